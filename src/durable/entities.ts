@@ -92,7 +92,7 @@ export interface EntitiesOptions {
   readonly takeOver?: boolean | undefined;
   /**
    * About how many bytes the cached rows of all collections may take. Text beyond Latin-1 takes up to twice as many.
-   * Rows that are being read or stored come on top.
+   * Rows that are being read or stored are not counted.
    *
    * @default {67_108_864}
    */
@@ -202,7 +202,7 @@ export class Entities implements AsyncDisposable {
   #hasLostStore = false;
 
   private constructor(system: ActorSystem, { node, store }: EntitiesOptions) {
-    // The program may have been loaded anew since earlier entities were opened.
+    // The program may have been reloaded since earlier entities were opened.
     doubtSubclasses();
     const isClustered = node !== undefined;
     this.#system = system;
@@ -508,7 +508,7 @@ export class Entities implements AsyncDisposable {
     }
     this.#hosted.set(name, hosting);
     if (hosting instanceof HostedKind) {
-      // Also a release that loads no actor counts for the order of defaults.
+      // Even a release that loads no actor is recorded, because it affects which defaults actors get.
       const recorded = hosting.releases.recordIn(this.#home.store!).catch(
         ignore("The first load retries, and reports"),
       );
@@ -958,7 +958,9 @@ export class Entities implements AsyncDisposable {
       throw new TypeError(`Cannot project "${kind.name}": its state is not an instance of ${state.name}`);
     }
     checkKey(name);
-    if (this.#projections.has(name)) throw new TypeError(`Cannot start the projection "${name}" twice`);
+    if (this.#projections.has(name)) {
+      throw new TypeError(`Cannot start the projection "${name}" twice: dispose of the running one first`);
+    }
     const projection = this.#home.project({
       name,
       kind: kind.name,

@@ -27,7 +27,7 @@ export interface EntitiesParts extends Pick<DurableView, "entities" | "isCluster
   readonly clock: Clock;
   /** A function, because the home is created after the view. */
   readonly home: () => EntitiesHome;
-  /** How many actors are being read from the store, or wait for that. */
+  /** How many actors are being loaded from the store, or are waiting to be. */
   readonly recoveries: () => number;
   /** The kinds that are hosted, by name. */
   readonly hosted: ReadonlyMap<string, Hosted>;

@@ -57,9 +57,9 @@ export interface DurableView {
   readonly turns: number;
   /** Turns that wait to be stored. */
   readonly waiting: number;
-  /** Actors that are being read from the store, or wait for that. */
+  /** Actors that are being loaded from the store, or are waiting to be. */
   readonly recoveries: number;
-  /** Messages between actors, and timers that are due, that are on their way or wait for another try. */
+  /** Tells and due timers that are being delivered or are waiting for a retry. */
   readonly deliveries: number;
   /** How many shards this process has. */
   readonly shardCount: number;

@@ -26,7 +26,7 @@ export interface EntitiesInternals {
 
 const internals: WeakMap<object, EntitiesInternals> = new WeakMap();
 
-/** Makes the parts of entities known. */
+/** Registers the internals of an `Entities`. */
 export function setInternals(entities: object, parts: EntitiesInternals): void {
   internals.set(entities, parts);
 }

@@ -1,5 +1,5 @@
 /**
- * The one way by which events and failures of durable actors reach a program and its operators.
+ * Reports all events and failures of durable actors to the program and its operators.
  * @module
  */
 
@@ -25,7 +25,7 @@ interface Failure {
   readonly cause: unknown;
 }
 
-/** The address in a failure only names who has failed. */
+/** The address in a failure only identifies what failed, and accepts no messages. */
 const NOWHERE: Routes = {
   to(stream) {
     throw closedError(stream, "the address in a failure takes no messages: use entities.at()");
@@ -60,7 +60,7 @@ export class Reporter {
     this.#probe?.failed(event.kind, kindOf(stream));
     if (isObserved) return;
     const error = cause === undefined ? new CinemaError(text) : new CinemaError(`${text}: ${textOf(cause)}`, { cause });
-    // Its own stack would only show the way to this line.
+    // Its own stack would only point to this line.
     error.stack = `${error}`;
     const addr = KeyedRef.of(NOWHERE, stream);
     runtimeOf(this.#system).reports.failed({ addr, reason: "failed", error, isFatal: false });
@@ -81,7 +81,7 @@ function failureOf(event: DurableEvent): Failure | undefined {
       if (source === "receive") {
         return { stream: streamOf(entity, key), text: `The message "${messageType}" is lost`, cause };
       }
-      const outcome = isRetried ? `failed on try ${tries}, and will be retried` : "failed, and will not be retried";
+      const outcome = isRetried ? `failed on attempt ${tries}, and will be retried` : "failed, and will not be retried";
       return { stream: streamOf(entity, key), text: `The ${source} "${messageType}" ${outcome}`, cause };
     }
     case "unreadable":
@@ -92,7 +92,7 @@ function failureOf(event: DurableEvent): Failure | undefined {
       const { workflow, key, step, isUndo, tries, error: cause } = event;
       return {
         stream: streamOf(workflow, key),
-        text: `The ${isUndo ? "undo of" : "step"} "${step}" failed on try ${tries}`,
+        text: `The ${isUndo ? "undo of" : "step"} "${step}" failed on attempt ${tries}`,
         cause,
       };
     }
@@ -139,7 +139,8 @@ function failureOf(event: DurableEvent): Failure | undefined {
       return { stream: "~store/connection", text: "The store does not respond", cause: event.error };
     case "changes-lost": {
       const kinds = [...new Set(event.shards.map(({ entity }) => `"${entity}"`))].sort().join(", ");
-      const text = `The store has lost changes that it had confirmed, of ${kinds}. The actors go on from an earlier ` +
+      const text =
+        `The store has lost changes that it had confirmed, of ${kinds}. The actors continue from an earlier ` +
         "state. A synchronous standby prevents this in a failover";
       return { stream: "~store/connection", text, cause: undefined };
     }
@@ -157,7 +158,7 @@ function failureOf(event: DurableEvent): Failure | undefined {
     }
     case "closed":
       return { stream: "~store/connection", text: "Nothing can be stored any more", cause: event.error };
-    // What a failed commit or a lost shard does to a message goes to its sender, or is a failed delivery.
+    // A message that a failed commit or lost shard affects is reported to its sender, or as a failed delivery.
     case "not-stored":
     case "shard-lost":
     case "committed":

@@ -1,6 +1,6 @@
 /**
- * Of an array with named fields, such as the result of a regular expression, only the items arrive. Programs that use
- * only the items rely on that, so it is reported, and not refused.
+ * Named fields of an array, such as those of a regular expression's result, are dropped: only its items arrive.
+ * Programs that use only the items rely on this, so it causes a warning instead of an error.
  * @module
  */
 

@@ -75,7 +75,7 @@ const DAY_MS = 86_400_000;
 /** The codes of `0`, `-`, `T`, `:`, `.` and `Z`. */
 const [ZERO, DASH, T, COLON, DOT, Z] = [48, 45, 84, 58, 46, 90] as const;
 
-/** The same as `toISOString()`, which in V8 takes longer than all else that is done to write a `Date`. */
+/** Equivalent to `toISOString()`, but faster: in V8 that call is the most expensive part of writing a `Date`. */
 function isoTextOf(date: Date): string {
   const year = date.getUTCFullYear();
   if (!(year >= 0 && year <= 9_999)) return date.toISOString();
@@ -98,7 +98,7 @@ function digit(number: number, place: number): number {
   return ZERO + (number / place | 0) % 10;
 }
 
-/** `Date` parses many texts, and moves 30 February into March. */
+/** Parses strictly, because `Date` accepts many formats and turns 30 February into a day in March. */
 function dateOf(data: unknown): Date {
   const date = new Date(isText(data) ? data : NaN);
   return !Number.isNaN(date.getTime()) && isoTextOf(date) === data ? date : refuseDamage();

@@ -1,6 +1,6 @@
 /**
- * The cause of an error on its way to another process. It must not keep that error from arriving, so it travels as a
- * text of its own, and is never refused.
+ * The cause of an error on its way to another process. A bad cause must not stop the error from arriving, so it is
+ * encoded separately and is never refused.
  * @module
  */
 
@@ -12,7 +12,7 @@ import { textOfValue } from "./encode.ts";
 import { asFields } from "./fallbacks.ts";
 import { carriedError } from "./thrown.ts";
 
-/** The text of a cause. An error keeps the fields that can be carried; any other value that cannot says why. */
+/** Encodes a cause. An error keeps its encodable fields; any other unencodable value is replaced by the reason. */
 export function textOfCause(cause: unknown): string | undefined {
   const carried = carriedError(cause, CAUSE_LENGTH_MAX, keepStart(textOf(cause), CAUSE_LENGTH_MAX));
   try {
@@ -22,7 +22,7 @@ export function textOfCause(cause: unknown): string | undefined {
   }
 }
 
-/** Gives an error the cause that a text stands for. If this process cannot read that, the cause says why. */
+/** Decodes a cause and attaches it to an error. If decoding fails, that failure becomes the cause. */
 export function withCause<E extends Error>(error: E, text: string | undefined): E {
   if (!text) return error;
   let value: unknown;

@@ -32,7 +32,7 @@ interface Registration {
 interface Registry {
   /** The latest class of each name. */
   readonly byName: Map<string, Registration>;
-  /** Also the earlier ones, whose objects may outlive a hot reload. */
+  /** Includes classes that were replaced, because their objects may outlive a hot reload. */
   readonly byPrototype: WeakMap<object, ValueType>;
 }
 
@@ -47,7 +47,9 @@ const registry: Registry = (globalThis as { [REGISTRY]?: Registry })[REGISTRY] ?
 /** The latest registrations through this copy. They come first, so that its callers get their own classes. */
 const ownByName: Map<string, Registration> = new Map();
 
-/** The prototypes that were found to have no type. The class of a state with events is asked for in every turn. */
+/**
+ * The prototypes that were found to have no type. Cached, because every turn looks up the class of a state with events.
+ */
 const untyped: WeakSet<object> = new WeakSet();
 
 /** See {@linkcode useStandIns}. */

@@ -1,5 +1,5 @@
 /**
- * Reads the text of a value. Tags construct objects, so the text of a stranger goes to `JSON.parse` instead.
+ * Reads the text of a value. Tags construct objects, so untrusted text goes to `JSON.parse` instead.
  * @module
  */
 
@@ -30,7 +30,7 @@ export function treeOfText(text: string): unknown {
   return JSON.parse(text[0] === TAGGED ? text.slice(1) : text);
 }
 
-/** The value of a tagged tree, which is used up. With `values`, a part that the tree has twice becomes one object. */
+/** Decodes a tagged tree, modifying it in place. With `values`, a part that appears twice becomes one object. */
 export function valueOfTree(tree: unknown, values?: Map<object, unknown>): unknown {
   try {
     return new Reader(values).part(tree, 0);

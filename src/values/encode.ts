@@ -51,7 +51,7 @@ export function textOfValue(value: unknown, options: EncodeOptions = NO_OPTIONS)
   return look.hasNegativeZero && options.keepsNegativeZero ? JSON.stringify(value, keepZero) : JSON.stringify(value);
 }
 
-/** Puts a text into the JSON that `around` makes of it. That JSON must have no other names that a program chose. */
+/** Embeds a text in the JSON that `around` builds. That JSON must contain no other user-chosen field names. */
 export function within(text: string, around: (json: string) => string): string {
   return text[0] === TAGGED ? TAGGED + around(text.slice(1)) : around(text);
 }

@@ -57,7 +57,7 @@ export function errorType(name: string, prototype: object): ValueType {
     decode: (fields: Fields | null): Error => {
       const { name, message } = fields ?? {};
       if (typeof name !== "string" || typeof message !== "string") return refuseDamage();
-      // Workflows watch the constructor of `Rejection`, to learn which ones their code has got.
+      // Workflows watch the constructor of `Rejection`, to track which rejections their code has received.
       const blank = base === "DOMException" ? new DOMException(message, name) : new Base(message);
       const error: Error = Object.setPrototypeOf(blank, prototype);
       // A stack that leads into the decoder would mislead.
@@ -87,8 +87,8 @@ function classesBelow(prototype: object, error: Error): readonly string[] | unde
 }
 
 /**
- * The texts, numbers and booleans that an error has from getters of classes below `prototype`. It arrives without those
- * classes, so they become fields. A `Rejection` gets its class back by name.
+ * The strings, numbers and booleans that an error has from getters of subclasses of `prototype`. The error arrives
+ * without those subclasses, so these values become fields. A `Rejection` regains its class by name.
  */
 function gettersOf(error: Error, prototype: object): Fields | undefined {
   if (error instanceof Rejection || !(error instanceof Error)) return undefined;

@@ -8,7 +8,7 @@ import { warnOfNamedFields } from "./array_fields.ts";
 /** The maximum nesting depth. No message needs more, and the limit also catches cycles. */
 export const LEVELS_MAX = 1_000;
 
-/** The loss of a value that is nested too deeply. Only the first levels of its path and the last are shown. */
+/** The problem reported for a value that is nested too deeply. Its path shows only the first levels and the last. */
 export const TOO_DEEP = `is ${LEVELS_MAX} levels deep, or in a circle` as string;
 const LEVELS_SHOWN = 5;
 
@@ -39,7 +39,7 @@ export function jsonLoss(value: unknown, look: JsonLook, isRevived: boolean): st
   return loss.startsWith(" ") ? `it${loss}` : loss.startsWith(".") ? loss.slice(1) : loss;
 }
 
-/** The loss, with its path from this value. The path is only built once a loss is found. */
+/** Describes what JSON would lose, with its path from this value. The path is built only once a problem is found. */
 function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: number): string | undefined {
   if (typeof value === "boolean" || value === null) return undefined;
   if (typeof value === "string") {
@@ -97,7 +97,7 @@ function within(step: string, loss: string, level: number): string {
   return level === LEVELS_SHOWN ? `…${loss}` : loss;
 }
 
-/** Whether a value is a message that is all in its fields, whatever its class. */
+/** Whether a value is a message whose data is entirely in its own fields, whatever its class. */
 export function isMessageOfFields(value: unknown): value is object {
   return isObject(value) && isMessage(value) && classLoss(value) === undefined;
 }

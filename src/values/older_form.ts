@@ -22,7 +22,9 @@ type Patch = readonly [path: readonly string[], kind: string, errorClass?: strin
 
 const ERROR_NAMES: ReadonlySet<string> = new Set([...ERROR_TYPES.values()].map(({ name }) => name));
 
-/** A tagged text in the older form; any other text itself, as also one that has types which that form lacks. */
+/**
+ * Converts a tagged text to the older form. Returns it unchanged if it has no tags, or types that the older form lacks.
+ */
 export function inOlderForm(text: string): string {
   if (text[0] !== TAGGED) return text;
   const patches: Patch[] = [];

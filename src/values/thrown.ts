@@ -9,7 +9,7 @@ import { textOfValue } from "./encode.ts";
 import { errorType, isError } from "./errors.ts";
 import { asFields } from "./fallbacks.ts";
 
-/** Causes within causes that are followed. They may form a circle. */
+/** How many nested causes are followed. They may form a cycle. */
 const CAUSES_MAX = 8;
 
 /**

@@ -6,7 +6,7 @@
 import type { ActorRef } from "../addr.ts";
 import type { RegisteredClasses } from "./classes.ts";
 
-/** The objects that are carried whole, so that the compiler need not look at their members. */
+/** The object types that are encoded as a unit, so the compiler need not check their members. */
 export type WholeValue =
   | Date
   | URL

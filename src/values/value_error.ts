@@ -14,7 +14,7 @@ export class ValueError extends TypeError {
   /** The part that cannot be written. */
   readonly part: unknown;
   readonly #reason: string;
-  /** The innermost first. Each level adds its own while the error passes, so a value without fault pays nothing. */
+  /** The path, innermost step first. Each level adds its step as the error propagates, so valid values pay nothing. */
   readonly #steps: string[] = [];
 
   /** `reason` continues a sentence that begins with the path, as in `is NaN`. */

@@ -13,7 +13,7 @@ const isCrashLoop = (error: unknown) => /the process has died \d+ times/.test(`$
 await using system = new ActorSystem({
   // The service fails some calls on purpose.
   onUnobservedFailure: ({ error }) =>
-    isCrashLoop(error) || /failed on try \d+: 50[03]: /.test(`${error}`) || console.error(error),
+    isCrashLoop(error) || /failed on attempt \d+: 50[03]: /.test(`${error}`) || console.error(error),
 });
 await using store = await SqliteStore.open(path);
 await using entities = await Entities.open(system, { store });

@@ -54,8 +54,8 @@ export class ActorMemory {
   /** The import count when the actor was loaded. Another import forces a reload. */
   #imports = 0;
   /**
-   * The id of the last tell that it took from each shard, or from the only one of a store that is not shared; unless a
-   * turn has failed to be stored since.
+   * The id of the last tell that the actor handled from each shard. A store that is not shared has one shard. Cleared
+   * when a turn fails to be stored.
    */
   #lastTells: Map<string | undefined, string> | string | undefined;
 
@@ -130,7 +130,7 @@ export class ActorMemory {
     else this.#lastTells = new Map([[tell.shard, id]]);
   }
 
-  /** Makes the next tell come again, so that it is not taken in the place of one that was not stored. */
+  /** Forces the next tell to be sent again, so that it cannot overtake one whose turn was not stored. */
   forgetTells(): void {
     this.#lastTells = undefined;
   }

@@ -30,7 +30,7 @@ export function addedPaths(before: Fields, after: Fields): Path[] | undefined {
 }
 
 /**
- * The fields of `state` with the addition made anew; undefined if the migration converts something in this state.
+ * The fields of `state` with the addition applied again; undefined if the migration converts something in this state.
  *
  * @throws {Error} If it sets a field to which the events have given another value.
  */
@@ -53,12 +53,12 @@ export function addAgain(state: object, { migration, index, paths }: Addition): 
   const twice = valueAt(attempt(migration, copyOf(after), index), conflict);
   if (value === undefined || uncheckedText(twice) !== uncheckedText(value)) return undefined;
   throw new Error(
-    `migrations[${index}].state sets ${pathText(conflict)} to another value than today's methods do for the old ` +
+    `migrations[${index}].state sets ${pathText(conflict)} to another value than the current methods do for the old ` +
       "events: convert those too, with `events` in the same migration",
   );
 }
 
-/** Undefined if it fails, as one does that converts the items of an array which today's events have made. */
+/** Undefined if it fails, as one does that converts the items of an array that the current event methods have built. */
 function attempt(migration: Migration, fields: Fields, index: number): Fields | undefined {
   try {
     return migrateState(migration, fields, index);

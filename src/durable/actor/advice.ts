@@ -1,5 +1,5 @@
 /**
- * What a program is told once for each kind, because it works but probably not as meant.
+ * Warnings about code that runs, but probably not as intended. Each is reported once for each kind.
  * @module
  */
 
@@ -46,11 +46,11 @@ export function adviseOfReruns(to: Adviser, kind: HostedKind, stream: string, ty
       "not in memory, and then sends again. Use ctx.tell() or ctx.start(), or declare the handler async";
     to.slow(stream, "rerun", advice);
   }
-  // A run that was stopped may not have come to that read yet.
+  // A run that was stopped may not have reached that read yet.
   const name = run.miss === undefined ? run.missedBefore?.unrepeated : undefined;
   if (name !== undefined && addNew(kind.reported, `unrepeated ${type}`)) {
     const advice = `The handler of "${type}" ran again to get rows of "${name}", but then did not read them, as when ` +
-      "it takes keys from chance or the clock. Its result therefore favours the rows that are in memory. Declare " +
+      "it takes keys from Math.random() or Date.now(). Its result then depends on which rows are cached. Declare " +
       "the handler async and await read(): it then runs once";
     to.slow(stream, "rerun", advice);
   }

@@ -13,7 +13,7 @@ const DOUBTS = 100;
 export class AnsweredKeys {
   readonly #pending: Map<string, AnsweredRow> = new Map();
   readonly #stored: Map<string, AnsweredRow> = new Map();
-  /** For how many more messages the store is asked first. */
+  /** How many more messages look their key up in the store before they are handled. */
   #doubts = 0;
   /** The last key that was looked up. */
   #lookedUpId: string | undefined;

@@ -57,7 +57,7 @@ export function isKeyConflict(error: unknown): boolean {
   return codeOf(error) === "key-conflict";
 }
 
-/** Whether a result may be another one next time, and so is not kept under the idempotency key of its message. */
+/** Whether a retry may give a different result. Such a result is not stored under the message's idempotency key. */
 export function isTemporary(result: TurnResult): boolean {
   const code = result.kind === "rejection" ? codeOf(result.error) : undefined;
   return code === "workflow-not-started" || code === "inbox-full" || code === "input-refused";
@@ -70,7 +70,7 @@ export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = f
     ? { reply: uncheckedText(result.value), content, isRead: isRead || undefined }
     : { ...storedRejection(result.error), content };
   const text = uncheckedText(stored);
-  // The row must stay JSON. An earlier release takes this for a reply, and fails to parse it.
+  // The row must stay JSON. An earlier release treats this as a reply, and fails to parse it.
   return hasTags(text) ? JSON.stringify({ reply: text, content, isWrapped: true } satisfies StoredAnswer) : text;
 }
 

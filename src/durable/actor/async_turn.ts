@@ -30,7 +30,7 @@ export async function repeatedAnswer(
   return known === undefined || known.until <= host.now() ? undefined : answerAgain(known, message, origin);
 }
 
-/** Waits for one async handler. A handler cannot be stopped, so a turn that ends early leaves it behind. */
+/** Waits for one async handler. A handler cannot be stopped, so a turn that ends early abandons it. */
 export class AsyncTurn {
   readonly cell: Cell;
   /** Set if the actor was taken away, so that the turn must not be stored. It is final after `end`. */
@@ -39,7 +39,7 @@ export class AsyncTurn {
   readonly #messageType: string;
   readonly #timeoutMs: number;
   readonly #imports: number;
-  /** Leaves the handler behind; set while that is waited for. */
+  /** Abandons the handler. Set while the turn waits for the handler. */
   #interrupt: ((reason: unknown) => void) | undefined;
 
   constructor(host: EntityHost, cell: Cell, messageType: string, timeoutMs: number) {
@@ -80,7 +80,7 @@ export class AsyncTurn {
     }
   }
 
-  /** Leaves the handler behind, because nothing of its turn can be stored. */
+  /** Abandons the handler, because its turn can no longer be stored. */
   abort(cause: unknown): void {
     this.voided ??= { cause };
     this.#interrupt?.(cause);
@@ -103,7 +103,7 @@ export class AsyncTurn {
     return timers.schedule(timeoutMs, () => {
       const virtual = virtualTimes.get(clock);
       if (virtual === undefined) return timeOut();
-      // A test's clock gets here in no time, so it stands still for a while, in case the handler waits for real I/O.
+      // A test's clock reaches the timeout instantly, so it pauses briefly in case the handler waits for real I/O.
       virtual.waitFor(waitAtMost(systemClock, Math.min(timeoutMs, REAL_IO_MS), outcome).then(timeOut));
     });
   }
@@ -118,7 +118,7 @@ function stoppedError(): Error {
   return new Error("The actor was stopped while its handler ran");
 }
 
-/** The error of an ask that a handler has made must not pass for the outcome of the message that it handles. */
+/** Wraps the error of a handler's own ask, so that it is not mistaken for the outcome of the message being handled. */
 function asOwnFailure(error: unknown): unknown {
   return error instanceof MessageError ? new Error(error.message, { cause: error }) : error;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds changes that a restart would not bring back: those of a state that bypass its events, those of an object that
- * is no longer a part of the state, and those of an object that several states share.
+ * Finds changes that would be lost in a restart: changes that bypass a state's events, changes to an object that is no
+ * longer part of the state, and changes to an object that several states share.
  * @module
  */
 
@@ -12,7 +12,7 @@ import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
 
-/** A state as it once was, and the events since. Together they must lead to the state in memory. */
+/** An earlier state, and the events since. Replaying the events must give the state in memory. */
 export class EventAudit {
   readonly #from: EncodedState;
   /** The state that earlier events have led to, once they were too large to keep. */
@@ -47,7 +47,7 @@ export class EventAudit {
     return state;
   }
 
-  /** Throws unless the events lead to the state with this text. */
+  /** Throws unless replaying the events gives the state with this text. */
   check(text: string, initial: InitialState): void {
     let expected = this.#from.text;
     if (this.#replayed !== undefined) {
@@ -57,8 +57,8 @@ export class EventAudit {
     if (expected === text) return;
     for (const path of differences(decode(expected), decode(text))) {
       throw new TypeError(
-        `Cannot store the state: ${pathText(path)} is not what its events lead to. Only the method of an event may ` +
-          "change it, and that must take times and random values from the event",
+        `Cannot store the state: ${pathText(path)} differs from a replay of its events. Only the method of an ` +
+          "event may change it, and that must take times and random values from the event",
       );
     }
   }
@@ -87,7 +87,7 @@ export class SeenParts {
       if (contains(state, seen.part, new Set())) this.#parts.delete(name);
       else {
         throw new TypeError(
-          `Cannot store a change of ${name}: a field of the actor keeps it from an earlier state. ` +
+          `Cannot store a change of ${name}: a field of the actor still refers to an earlier state. ` +
             `Use this.state.${name} in each handler`,
         );
       }
@@ -102,7 +102,7 @@ function contentOf(part: object): readonly unknown[] {
 }
 
 /**
- * The objects that were seen in a state, outside arrays: in which one, unless in several, and their content at first.
+ * The objects seen in states, outside arrays. Each has its original content and, unless several share it, its state.
  */
 const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
 
@@ -138,7 +138,7 @@ export function unshareParts(state: object, parent: object = state, path: Path =
   }
 }
 
-/** The objects that were seen in a row and not in the state: by which instance of an actor, and their content then. */
+/** The objects seen in rows and not in the state, each with the actor instance that stored it and its content then. */
 const rowParts: WeakMap<object, { readonly instance: object; readonly hash: number }> = new WeakMap();
 
 /**

@@ -74,7 +74,7 @@ export class Backlog {
     return this.#redoing?.late;
   }
 
-  /** Has a message handled again before any other. */
+  /** Queues a message to be handled again before any other. */
   rollBack(message: Unanswered): void {
     this.#redoSoon().push(message);
   }

@@ -21,7 +21,7 @@ export type Origin =
     readonly marksReads?: boolean;
     readonly isRepeat?: boolean;
   }
-  /** A timer of the actor itself is due. One that `isGivenUp` has used up its tries, and is only deleted. */
+  /** A timer of the actor itself is due. One that `isGivenUp` has used up its attempts, and is only deleted. */
   | { readonly kind: "timer"; readonly timer: Pick<TimerRow, "name" | "dueAt">; readonly isGivenUp?: boolean }
   | TellOrigin;
 
@@ -34,11 +34,11 @@ export interface TellOrigin {
   readonly version?: number;
   /** The tell of the same shard that the actor must have taken just before, because that may not be stored yet. */
   readonly after?: string | undefined;
-  /** Whether it has used up its tries, and is only deleted. */
+  /** Whether it has used up its attempts, and is only deleted. */
   readonly isGivenUp?: boolean | undefined;
 }
 
-/** The reply to a tell that has come before its turn. */
+/** The reply to a tell that has arrived before an earlier one. */
 export const SEND_AGAIN = "~send again";
 
 /** A constructor that returns its argument, so that a subclass adds its private fields to that. */
@@ -48,7 +48,10 @@ class Existing {
   }
 }
 
-/** A copy of a message does not get a private field, and a `WeakSet` would take a tenth of the time of a `doSend`. */
+/**
+ * Marks messages with a private field, which copies do not inherit. A `WeakSet` would add a tenth to the time of a
+ * `doSend`.
+ */
 class Unawaited extends Existing {
   readonly #isUnawaited = true;
 

@@ -7,7 +7,7 @@
 import { addNew } from "../../internal/add_new.ts";
 import { isFields } from "../value/storable.ts";
 
-/** Called before each use of a watched object. Returns whether to go on watching that object. */
+/** Called before each use of a watched object. Returns whether to keep watching that object. */
 export type OnUse = (isChange: boolean) => boolean;
 
 /** A state, and all objects in it that are not behind an accessor. */
@@ -38,7 +38,7 @@ function watchField(parent: object, name: string, onUse: OnUse): void {
   let { value, writable } = Object.getOwnPropertyDescriptor(parent, name)!;
   if (!writable) return;
   const use = (isChange: boolean, next: unknown): unknown => {
-    // The object may be a constant that the program goes on using.
+    // The object may be a constant that the program keeps using.
     if (!onUse(isChange)) Reflect.defineProperty(parent, name, { value: next, writable });
     return value = next;
   };

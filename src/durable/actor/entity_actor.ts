@@ -60,7 +60,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     return this.#host.store.forgets;
   }
 
-  /** Has supervision report the failure: with the next message, or as that of `stopped`. */
+  /** Passes the failure to supervision, either with the next message or as the failure of `stopped`. */
   hookFailed(hook: Hook, error: unknown): void {
     if (!this.#host.notify(this.#stream, new Reminder(hook, { error }))) this.#lastFailure = { error };
   }
@@ -82,7 +82,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     const { isClosing, gate } = this.#host;
     if (this.#replies.isWaiting) await gate.idle();
     const { backlog } = this.#replies;
-    // Replies that it only passes back have their askers' time-outs, and need not come within that of the stop.
+    // Relayed replies are limited by their askers' timeouts, not by the stop timeout.
     if (backlog !== undefined) await backlog.finish(isClosing, () => this.#cell.handlerWait.lift());
     this.#memory.actor?.end();
     this.#memory.rows?.drop();
@@ -154,8 +154,8 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   }
 
   /**
-   * Loads what a handler has missed and runs it again, until a run comes to its end. `finish` gets that run at once,
-   * because no earlier turn may fail before its turn is at the gate. `received` is the message that waits meanwhile.
+   * Loads what a handler has missed and runs it again, until a run completes. `finish` gets that run at once, because
+   * no earlier turn may fail before its turn is at the gate. `received` is the message that waits meanwhile.
    */
   async #rerun(stopped: Stopped, received: AnyMessage | Delivery, finish: (ran: Ran) => unknown): Promise<unknown> {
     const { message, origin, now } = stopped;
@@ -180,7 +180,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     return ran === undefined ? this.#startOver(received) : finish(ran);
   }
 
-  /** Takes a message from the start, because an earlier turn was not stored, or there was an import. */
+  /** Handles a message again from the start, because an earlier turn was not stored, or there was an import. */
   #startOver(received: AnyMessage | Delivery): unknown {
     this.#memory.forgetTells();
     return this[ANY_MESSAGE](received);
@@ -268,7 +268,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       if (timer.dueAt > (sentAt ??= this.#host.now())) break;
       // The delivery of a timer has waited already, and the tells of one shard come in their order.
       if (row?.kind !== "timer" && earlierTells?.exist(this.#stream, timer.dueAt, row?.id)) {
-        // No tell will come before the end, so only a message that the store keeps can wait for it.
+        // No more tells will arrive before the actor stops, so only a stored message can wait for one.
         if (isClosing && row === undefined) break;
         return this.#awaitEarlierTells(received, timer, row);
       }
@@ -299,7 +299,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     this.#replies.whenStored(ran.turn, ran.answer, undefined);
   }
 
-  /** Puts a message off until the tells before `timer` are handled. They come through the mailbox, which must go on. */
+  /**
+   * Defers a message until the tells before `timer` are handled. They come through the mailbox, which must not be
+   * blocked.
+   */
   #awaitEarlierTells(received: AnyMessage | Delivery, timer: TimerRow, tell: TellOrigin | undefined): unknown {
     const handled = this.#host.earlierTells!.handled(this.#stream, timer.dueAt, tell?.id);
     const backlog = this.#replies.needBacklog();

@@ -31,7 +31,7 @@ export type TurnOutcome =
   | { readonly kind: "duplicate" | "undone" }
   | { readonly kind: "refused" | "unknown"; readonly cause: unknown };
 
-/** A queued turn or, without `turn`, a caller that waits for the turns ahead of it. */
+/** A queued turn or, without `turn`, a caller waiting for the turns ahead of it. */
 interface Waiting {
   readonly stream: string;
   readonly turn: Turn | undefined;
@@ -95,7 +95,7 @@ export class Gate {
   #tries = 0;
   /** How many turns the next commit briefly waits for. */
   #expected = 0;
-  /** The actors whose next turn it briefly waits for; see `Turn.isFollowed`. */
+  /** The actors whose next turn the gate briefly waits for; see `Turn.isFollowed`. */
   readonly #followed: Set<string> = new Set();
   /** How long the last of these waits took, and the quickest of the recent commits. */
   #gatherMs = 0;

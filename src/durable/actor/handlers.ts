@@ -18,7 +18,7 @@ import {
   type PersistedEvent,
 } from "./durable_actor.ts";
 
-/** What no message may ever call. */
+/** The method names that no message may call. */
 const RESERVED: ReadonlySet<string> = new Set([
   "started",
   "stopped",

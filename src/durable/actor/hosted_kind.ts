@@ -77,7 +77,7 @@ export class HostedKind {
   readonly extensionOf: KindOptions["extensionOf"];
   /** The types of the messages whose handlers were seen to change the state only through events. */
   readonly auditedTypes: Set<string> = new Set();
-  /** What was reported of it already, and is reported only once. */
+  /** The warnings that were already reported for this kind. Each is reported only once. */
   readonly reported: Set<string> = new Set();
   /** Whether one of its actors has persisted an event. */
   hasEvents = false;

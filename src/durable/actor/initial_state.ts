@@ -20,9 +20,12 @@ export type FieldNames = readonly ReadonlySet<string>[];
 
 /** What a handler has done with an initial state, besides changing it. */
 export interface Watch {
-  /** Whether it has read a value that the next initial state would not have. */
+  /** Whether the handler has read a generated value, which would differ in the next initial state. */
   readonly hasReadDrawn: boolean;
-  /** Whether it has assigned a field without reading it. Such a choice must not follow a later default. */
+  /**
+   * Whether the handler has assigned a field without reading it. A later change of the default must not override that
+   * value.
+   */
   readonly hasAssigned: boolean;
   /** Makes the fields ordinary again. */
   end(): void;
@@ -162,9 +165,9 @@ export class InitialState {
   }
 
   /**
-   * Watching leaves objects in V8's slow form, and one such object makes `JSON.stringify` half as slow again for a
-   * whole state. Enumerating an object that inherits from them restores the fast form, at a cost that only a large
-   * state or a busy actor repays.
+   * Watching leaves objects in V8's slow form, and one such object makes `JSON.stringify` 50% slower for the whole
+   * state. Enumerating an object that inherits from them restores the fast form, at a cost that only a large state or a
+   * busy actor repays.
    */
   speedUp(state: object): void {
     for (const path of this.#records) {

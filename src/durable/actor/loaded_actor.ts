@@ -68,7 +68,7 @@ export interface AsyncRun {
   readonly rows: RowRun | undefined;
 }
 
-/** Calls the handlers of one actor, so that each either changes the state and has that stored, or changes nothing. */
+/** Calls the handlers of one actor, and ensures that each either has all of its changes stored or changes nothing. */
 export class LoadedActor {
   /** Whether the state has, or may still get, changes that were not stored, so that it must be loaded again. */
   isSpoilt = false;
@@ -187,7 +187,10 @@ export class LoadedActor {
     if (!this.#isStarted) this.#start();
   }
 
-  /** No handler has run since the state was encoded, so a change comes from work that ran on. It is reported. */
+  /**
+   * No handler has run since the state was encoded, so a change comes from work that outlived its handler. It is
+   * reported.
+   */
   #wasChangedLate(): boolean {
     const { whole } = this.#writer;
     if (this.#rejected === undefined || whole === undefined || isUnchanged(this.#state, whole)) return false;
@@ -195,7 +198,10 @@ export class LoadedActor {
     return true;
   }
 
-  /** No handler has run since those rows were stored, so a change in one of them comes from work that ran on. */
+  /**
+   * No handler has run since those rows were stored, so a change in one of them comes from work that outlived its
+   * handler.
+   */
   #checkLastRead(): void {
     if (this.#lastRead === undefined) return;
     const { type, rows } = this.#lastRead;
@@ -205,9 +211,10 @@ export class LoadedActor {
   }
 
   /**
-   * Separates an unchanged state from a rejected turn, whose work may continue and hold objects of it. The turn keeps
-   * those, and the actor gets a copy. If the actor's fields refer to them too, it keeps and guards them instead,
-   * until that handler is found to leave work running. A state with events needs neither: only `persist` changes it.
+   * Detaches an unchanged state from a rejected turn, whose unfinished work may still refer to its objects. That work
+   * keeps the objects, and the actor gets a copy. If the actor's own fields refer to the objects too, the actor keeps
+   * and guards them instead, until the handler is found to leave work running. A state with events needs neither,
+   * because only `persist` changes it.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;
@@ -241,12 +248,12 @@ export class LoadedActor {
   #refuseStaleChange(): never {
     this.#owner.usedStaleField();
     throw new TypeError(
-      "Cannot change this object: a field of the actor keeps it from the state before an async handler threw a " +
-        "Rejection. Derive the field in started(), or reach the object through this.state",
+      "Cannot change this object: it belongs to a state that was replaced when an async handler threw a " +
+        "Rejection. Set the field that refers to it in started(), or reach the object through this.state",
     );
   }
 
-  /** Takes back what a handler has changed that did not reply. */
+  /** Reverts the changes of a handler that did not reply. */
   #rollBack(events: readonly PersistedEvent[], rows: RowRun | undefined): void {
     const { whole } = this.#writer;
     rows?.rollBack();
@@ -278,7 +285,7 @@ export class LoadedActor {
     if (this.#owner.forgets) this.#replaceState(this.#writer.whole ? undefined : encodeSnapshot(this.#state));
   }
 
-  /** Adds to the turn of a rejection what that may reveal and the store lacks, such as a drawn initial value. */
+  /** Stores, with a rejection, any unstored state that it may reveal, such as a generated initial value. */
   writeRevealed(context: TurnContext): void {
     this.#writer.writeOwed(context);
   }
@@ -361,7 +368,7 @@ export class LoadedActor {
     return { kind: "reply", value: copyForSender(reply, `the reply to "${type}"`, this.#state) };
   }
 
-  /** Rethrows an error that is no rejection. */
+  /** Rethrows any error that is not a rejection. */
   #rejectionOf(error: unknown): TurnResult {
     if (!isRejection(error)) throw error;
     detachRejection(error, this.#state);
@@ -382,7 +389,7 @@ export class LoadedActor {
     watch.end();
     if (result === undefined) return;
     const { drawn } = this.#kind.initial;
-    // A field of the actor may hold a drawn value, and reveal it unnoticed.
+    // A field of the actor may hold a generated value, and reveal it unnoticed.
     const isRevealed = watch.hasReadDrawn || (this.#seenParts !== undefined && drawn.length > 0);
     if (isRevealed || (watch.hasAssigned && result.kind === "reply")) this.#writer.oweInitialState();
     else if (result.kind === "reply" && drawn.length === 0) this.#readType = type;

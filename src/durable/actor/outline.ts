@@ -1,23 +1,25 @@
 /**
- * Tells that a large state of plain data is untouched, in less time than it takes to write its JSON. The JSON could not
- * tell that either: it is the same for `null` and `Infinity`, and for a text and the equal `Date`.
+ * Detects that a large plain state is unchanged, faster than encoding it. Comparing JSON would not be enough either: it
+ * is the same for `null` and `Infinity`, and for a `Date` and its ISO string.
  * @module
  */
 
-/** Every name and value of a state, in order. Objects are listed too, so one that is replaced by its equal shows. */
+/**
+ * Every name and value of a state, in order. Objects are listed too, so replacing one with an equal object is detected.
+ */
 export type Outline = readonly unknown[];
 
 /** Ends the parts of an object, so that a part cannot move to the next one unnoticed. */
 const END = Symbol("end");
 
-/** The outline of a state that has no circle, and no objects but plain ones and arrays. */
+/** The outline of a state that has no cycle, and no objects but plain ones and arrays. */
 export function outlineOf(state: object): Outline {
   const outline: unknown[] = [];
   add(state, outline);
   return outline;
 }
 
-/** Whether a state has the very parts that it had when its outline was made. */
+/** Whether a state has exactly the same parts that it had when its outline was made. */
 export function fitsOutline(state: object, outline: Outline): boolean {
   return skip(state, outline, 0) === outline.length;
 }

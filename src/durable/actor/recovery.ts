@@ -48,7 +48,7 @@ export interface StoredState {
   readonly isRolledBack: boolean;
   /** How many events followed the last whole state, and their characters. */
   readonly since: { events: number; length: number };
-  /** What an upgrade has made of it, to be stored with the next turn. */
+  /** The result of upgrading the state, to be stored with the next turn. */
   readonly upgrade: (EncodedState & { readonly seq: number; readonly isBase: boolean }) | undefined;
 }
 
@@ -185,7 +185,7 @@ class EventReplay {
 
 /**
  * Sets new fields back to their defaults, and encodes the state; undefined if its text would lose a part of it. A new
- * field begins with its default, wherever the snapshot fell, so the replay must leave no trace in it.
+ * field begins with its default, wherever the snapshot was taken, so the replay must leave no trace in it.
  */
 function encodeWithDefaults(
   kind: HostedKind,
@@ -199,12 +199,12 @@ function encodeWithDefaults(
   return encodeSnapshot(state);
 }
 
-/** A row without the version that only keeps older nodes from reading it. */
+/** A row without the version marker whose only purpose is to stop older nodes from reading it. */
 function readable(row: StateRow | undefined, kind: HostedKind): StateRow | undefined {
   return kind.isBuiltIn && row !== undefined && row.version <= EXTENSION_MAX ? { ...row, version: kind.version } : row;
 }
 
-/** The start for a replay of all events. Values that the actor drew after its base was stored come from `latest`. */
+/** The start for a replay of all events. Values that were generated after its base was stored come from `latest`. */
 function fromBase(kind: HostedKind, base: StateRow, own: object, latest: Start | undefined): Start {
   for (const path of kind.initial.drawn) {
     const value = valueAt(latest?.fields, path);

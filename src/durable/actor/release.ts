@@ -44,7 +44,7 @@ export class Release {
   readonly version: number;
   /** The fields of its initial state, parents first. */
   readonly defaults: readonly Default[];
-  /** The fields for which each actor needs a default of its own. */
+  /** The fields whose default is generated separately for each actor. */
   readonly drawn: readonly Path[];
   /**
    * A text that is equal for releases with the same migrations, fields and types. A changed default of the same type

@@ -98,7 +98,7 @@ export class Releases {
   /**
    * Applies the migrations and defaults of the later releases to a stored state.
    *
-   * @param own The initial state that was made for this actor, which provides the drawn defaults.
+   * @param own The initial state that was made for this actor, which provides the generated defaults.
    */
   upgrade(row: StateRow, notes: Notes, own: object): Upgraded {
     checkVersion(row.version, this.#migrations);
@@ -140,7 +140,7 @@ export class Releases {
         if (reset.length > 0) {
           checkDropped(migration.state, before, reset, `the result of migrations[${version}].state`);
         }
-        // Today's events keep only today's fields up to date, and the migration may read the others.
+        // The current event methods update only the current fields, and the migration may read the others.
         const paths = dropped.length === 0 ? addedPaths(before, fields) : undefined;
         if (paths !== undefined) additions.push({ index: version, migration, paths });
       }
@@ -215,7 +215,7 @@ function addDefaults(
     if (isDeleted.has(JSON.stringify(path))) continue;
     const ownValue = valueAt(own, path);
     const ownType = typeOf(ownValue);
-    // Only the running code can draw a value. A default of another type was withdrawn, if no migration converts it.
+    // Only the running code can generate a value. A default of another type was withdrawn, if no migration converts it.
     const isOwn = drawn.some((parent) => isWithin(path, parent)) || (isLatest && areOtherTypes(ownType, type));
     // If the field has another name or type now, a later release provides it.
     if (isOwn && (ownValue === undefined || (ownType !== type && !isLatest))) continue;

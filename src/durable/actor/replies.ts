@@ -176,7 +176,7 @@ export class Replies {
     return this.backlog ??= new Backlog(this.#host, this.#stream, (received) => this.#taker[ANY_MESSAGE](received));
   }
 
-  /** Puts a message off until the backlog stops deferring. */
+  /** Defers a message until the backlog stops deferring. */
   defer(received: AnyMessage | Delivery, backlog: Backlog): LateReply<unknown> {
     if (backlog.isFull) {
       const cause = new Error(`${DEFERRED_MAX} messages already wait for an overdue timer and the tells before it`);

@@ -77,7 +77,7 @@ export function encodeState(state: object, what: string): EncodedState {
   return new Scan(what, "freeze").encode(state);
 }
 
-/** Encodes a state that its events can restore; undefined if only they can, because its text would lose a part. */
+/** Encodes a state with events. Returns undefined if the text would lose data that only a replay can restore. */
 export function encodeSnapshot(state: object): EncodedState | undefined {
   try {
     return new Scan("a snapshot", "refuse").encode(state);
@@ -95,7 +95,7 @@ export function encodeChange(state: object, before: EncodedState): EncodedState 
   if (outline !== undefined && fitsOutline(state, outline)) return undefined;
   const change = changeOfPlain(state, before);
   if (change !== undefined) return change;
-  // One that has not fitted, as with a getter that makes a new object, is not made again at once.
+  // An outline that did not match, as with a getter that returns a new object, is not rebuilt immediately.
   before.reads = outline === undefined ? (before.reads ?? 0) + 1 : 0;
   before.outline = before.reads > 1 ? new WeakRef(outlineOf(state)) : undefined;
   return undefined;
@@ -141,7 +141,7 @@ function write(state: object, what: string): { readonly encoded: EncodedState; r
   }
 }
 
-/** Tells the getters of initial states from fields. `fields` stands for `state` itself. */
+/** Distinguishes the getters of initial states from fields. `fields` stands for `state` itself. */
 function computedIn(state: object, fields: object): EncodeOptions["isComputed"] {
   if (!hasInitialGetters) return undefined;
   return (parent, name) =>
@@ -161,7 +161,7 @@ function linksText({ links }: EncodedState): string {
   return links?.same === undefined && links?.bare === undefined ? "" : JSON.stringify([links.same, links.bare]);
 }
 
-/** The text of a state, even if it cannot be stored. Throws only for a circle. */
+/** The text of a state, even if it cannot be stored. Throws only for a circular reference. */
 export function textOfState(state: object): string {
   const fields = { ...state };
   try {
@@ -172,8 +172,8 @@ export function textOfState(state: object): string {
 }
 
 /**
- * The text of a state if it needs no tags; undefined for a bigint or a circle. A `toJSON()` of its class is for other
- * readers, and need not keep all fields.
+ * The text of a state if it needs no tags; undefined for a bigint or a circular reference. A `toJSON()` of its class is
+ * for other readers, and need not keep all fields.
  */
 export function jsonOfState(state: object): string | undefined {
   try {
@@ -331,7 +331,7 @@ function isOrdinaryObject(value: object | null, seen: Set<object>, level: number
 function strayKeyOf(array: readonly unknown[]): string | undefined {
   if (array.length > LISTED_ITEMS_MAX) return (-1) in array ? "-1" : undefined;
   const key = Object.keys(array)[array.length];
-  // The result of a regular expression has such fields, and means its items.
+  // The result of a regular expression has such fields, but only its items matter.
   if (key !== "index" || !("input" in array)) return key;
   warnOfNamedFields(array);
   return undefined;

@@ -45,7 +45,7 @@ export class StateWriter {
   /** Whether no event has led to its base state. */
   #isComplete: boolean;
   #deleted: readonly Path[] = NO_PATHS;
-  /** A state that senders may learn of, and that the store does not have yet. It goes with the next turn. */
+  /** A state that may be revealed to senders, but is not stored yet. It is stored with the next turn. */
   #owed: Pick<Turn, "state"> | Pick<Turn, "snapshot"> | undefined;
   /** The events since the last whole state, their characters, and those of that state. */
   #eventsSince = 0;
@@ -60,7 +60,7 @@ export class StateWriter {
   #snapshot: "usual" | "put off" | "failed" = "usual";
   /**
    * The fields of the last whole state. An event that adds another causes a snapshot, because a later release may give
-   * that field a default, and must not take it for a new one. `"unknown"` for a row that names no release; `"loose"`
+   * that field a default, and must not mistake it for a new one. `"unknown"` for a row that names no release; `"loose"`
    * for one that is marked so.
    */
   #names: FieldNames | "unknown" | "loose" | undefined;
@@ -115,13 +115,13 @@ export class StateWriter {
     if (this.#audit === undefined || this.#auditsEveryTurn) this.#audit = auditFrom(encodeSnapshot(state));
   }
 
-  /** Throws if the events so far, with those of this turn, are known not to lead to `state`. */
+  /** Throws if the events so far, with those of this turn, are known not to produce `state`. */
   checkEvents(state: object, events: readonly PersistedEvent[]): void {
     const audit = this.whole === undefined ? this.#audit?.with(events) : new EventAudit(this.whole, events);
     audit?.check(textOfState(state), this.#kind.initial);
   }
 
-  /** Has the initial state stored with the next turn, although it has not changed. */
+  /** Ensures that the initial state is stored with the next turn, although it has not changed. */
   oweInitialState(): void {
     this.#owed = { state: this.#initialRow() };
   }
@@ -202,7 +202,10 @@ export class StateWriter {
     return isDue || hasNewField;
   }
 
-  /** A snapshot is due once as much was written as it has, so that it doubles the writes; or to bound the replay. */
+  /**
+   * A snapshot is due once the writes since the last one equal its size, which at most doubles the writes. It is also
+   * due when a replay would get too long.
+   */
   #isSnapshotDue(): boolean {
     const length = this.#snapshotLength;
     const isLong = this.#eventsSince >= EVENTS_PER_SNAPSHOT_MAX;

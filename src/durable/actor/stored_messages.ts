@@ -22,7 +22,10 @@ export class StoredMessages {
     this.version = migrations.findLastIndex(({ messages }) => messages !== undefined) + 1;
   }
 
-  /** The message as today's code takes it; undefined if a migration drops it. Throws if it cannot be read. */
+  /**
+   * The message in the shape that the current code expects; undefined if a migration drops it. Throws if it cannot be
+   * read.
+   */
   read(stored: AnyMessage, version: number): AnyMessage | undefined {
     if (version === this.version || version === UNKNOWN_VERSION) return stored;
     checkVersion(version, this.#migrations);

@@ -37,7 +37,7 @@ export class Timers {
     return this.#byName.get(name);
   }
 
-  /** Replaces all timers by those that were read from the store. Those that were passed stay so. */
+  /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` keep that mark. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
     for (const timer of timers) this.#set(timer);
@@ -53,7 +53,7 @@ export class Timers {
     throw new RangeError(`Cannot have ${count} timers in one actor: the limit is ${TIMERS_PER_ACTOR_MAX}. ${remedy}`);
   }
 
-  /** Takes over what a turn has set and cancelled. */
+  /** Applies the timers that a turn has set and cancelled. */
   apply({ isDeleted, timers }: Turn): void {
     if (isDeleted) {
       this.#byName.clear();

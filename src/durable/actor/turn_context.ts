@@ -172,7 +172,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
     );
   }
 
-  /** The handler has returned, or is left behind for this `reason`. */
+  /** The handler has returned, or was abandoned for this `reason`. */
   close(reason?: unknown): void {
     this.#isOver = true;
     this.#ended?.abort(reason);
@@ -182,7 +182,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
 /** The largest number that the column of a store takes. */
 const TRIES_MAX = 2 ** 31 - 1;
 
-/** The limit of tries as it is stored. */
+/** The limit of attempts, as it is stored. */
 function triesIn({ tries = Infinity }: TellOptions = {}): number {
   if (tries === Infinity) return 0;
   if (Number.isInteger(tries) && tries >= 1) return Math.min(tries, TRIES_MAX);

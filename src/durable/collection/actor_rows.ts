@@ -60,7 +60,10 @@ export class ActorRows implements Droppable {
     for (const { name, size } of stored) if (this.#cache.has(name)) this.#cache.set(name, new KnownRows(size));
   }
 
-  /** Whether they must be dropped before the next message. A test store keeps none, so that tests see every rerun. */
+  /**
+   * Whether the caches must be dropped before the next message. A test store caches nothing, so that tests see every
+   * rerun.
+   */
   get isFull(): boolean {
     const { store, rowBudget } = this.#host;
     return this.#length > (store.forgets || rowBudget.isExceeded ? 0 : ACTOR_CACHE_LENGTH_MAX);
@@ -118,7 +121,7 @@ export class ActorRows implements Droppable {
     this.#loading = this.#missed = undefined;
   }
 
-  /** Counts the caches, and drops them or lets the budget do so if they are not needed. */
+  /** Updates the caches' size in the budget. If they are not needed, drops them or allows the budget to drop them. */
   settle(): void {
     this.#count();
     const isInUse = this.#loading !== undefined || this.#awaited !== undefined;

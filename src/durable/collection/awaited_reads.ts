@@ -1,5 +1,5 @@
 /**
- * The reads of an async handler. One that misses the cache is tried again after a load, so the handler runs only once.
+ * The reads of an async handler. One that misses the cache is repeated after a load, so the handler runs only once.
  * @module
  */
 
@@ -21,7 +21,7 @@ const GATHER_MICROTASKS = 8;
 
 /** Reads that begin together are loaded together. They settle in the order of their calls, cached or not. */
 export class AwaitedReads {
-  /** Why the store could not be read. The turn is then void, whatever its handler catches. */
+  /** Why the store could not be read. The turn is then discarded, whatever its handler catches. */
   failure: { readonly cause: unknown } | undefined;
   readonly #run: RowRun;
   readonly #load: LoadRows;

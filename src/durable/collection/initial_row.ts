@@ -27,7 +27,7 @@ interface Misfit {
   readonly wanted: Shape;
 }
 
-/** Gives a row the defaults that the store has recorded, which take precedence over today's. */
+/** Gives a row the defaults that the store has recorded, which take precedence over the current ones. */
 type AddRecorded = (name: string, row: unknown) => void;
 
 /** Fits the rows of one collection to its initial row. */

@@ -25,7 +25,7 @@ export class KnownRows {
   /** The start and the end of each complete range, in order. */
   readonly #edges: string[];
 
-  /** Knows only the size; which is everything if that is 0. */
+  /** Starts with only the size known. If that is 0, the whole collection is known. */
   constructor(size: number | undefined) {
     this.size = size;
     this.#edges = size === 0 ? ["", END] : [];

@@ -74,7 +74,8 @@ export class Loading {
     if (hasStalled && ++this.#unsettledRuns >= UNSETTLED_RUNS_MAX) {
       return new RangeError(
         `Cannot handle "${messageType}": each run of its handler needs other keys of "${name}", as when it takes ` +
-          "them from chance or the clock. Declare the handler async and await read() or count(): it then runs once",
+          "them from Math.random() or Date.now(). Declare the handler async and await read() or count(): " +
+          "it then runs once",
       );
     }
     this.#last = miss;
@@ -95,7 +96,7 @@ export class Loading {
     const keys = [...new Set(miss.keys)].sort();
     const last = this.#lastOf.get(name);
     this.#lastOf.set(name, miss);
-    // A handler that walks through a collection gets twice as many rows as the last load was good for.
+    // A handler that walks through a collection gets twice as many rows as it used of the last load.
     const ahead = this.#aheadLengthMax > this.#length ? 2 * Math.max(0, miss.rows - (last?.rows ?? 0)) : 0;
     if (span !== undefined) {
       return await this.#loadSpan(name, known, span, Math.max(ahead, this.#source.store.forgets ? 0 : READ_AHEAD_ROWS));
@@ -147,7 +148,9 @@ export class Loading {
     }
   }
 
-  /** Reads a page, and says whether its length has ended it. Only a few turns at a time read long pages. */
+  /**
+   * Reads a page, and returns whether the length limit cut it short. Only a few turns at a time may read long pages.
+   */
   async #read(
     read: (lengthMax: number) => Promise<readonly CollectionRow[]>,
   ): Promise<{ readonly rows: readonly CollectionRow[]; readonly isCut: boolean }> {

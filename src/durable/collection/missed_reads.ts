@@ -1,6 +1,6 @@
 /**
  * Checks that a synchronous handler that runs again repeats the reads that stopped its earlier runs. If it does not,
- * the cache has decided which run counts.
+ * its result depends on which rows were cached.
  * @module
  */
 

@@ -12,7 +12,7 @@ export interface Droppable {
   drop(): void;
 }
 
-/** Bounds the caches of rows. Of those that are not in use, the one that was used longest ago is dropped first. */
+/** Bounds the caches of rows. Among those that are not in use, the least recently used is dropped first. */
 export class RowBudget {
   /** A turn that loads rows keeps them until it ends, so the number of such turns is limited. */
   readonly loadings: Semaphore = new Semaphore(LOADINGS_MAX);

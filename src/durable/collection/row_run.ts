@@ -113,7 +113,7 @@ class Draft {
  * used again. Keys are encoded.
  */
 export class RowRun {
-  /** Once this or `held` is set the run is void, whatever its handler catches, returns or throws. */
+  /** Once this or `held` is set the run is discarded, whatever its handler catches, returns or throws. */
   miss: Miss | undefined;
   held: HeldBy | undefined;
   /** The keys that it has read, and the characters of those and of their rows. */
@@ -153,7 +153,7 @@ export class RowRun {
     return this.#cache.has(name);
   }
 
-  /** Makes a read for `awaited`. A miss does not void the run. */
+  /** Makes a read for `awaited`. A miss does not discard the run. */
   attempt(read: () => unknown): Attempt {
     this.#isAttempting = true;
     try {
@@ -275,7 +275,7 @@ export class RowRun {
       }
     }
     this.hasChanged = writes.all !== undefined;
-    // A migration may draw a value, which must stay as the run has seen it.
+    // A migration may generate a random value, which must stay as the run has seen it.
     for (const [name, key, text] of migrated) writes.add(name, key, text);
     this.rollBack();
     for (const [name, { known, blind, added }] of this.#drafts) {
@@ -338,7 +338,9 @@ export class RowRun {
     this.#stop();
   }
 
-  /** Throws, unless the handler keeps catching that: a loop that retries would never end. The run is void anyway. */
+  /**
+   * Throws, unless the handler keeps catching that: a loop that retries would never end. The run is discarded anyway.
+   */
   #stop(): void {
     if (this.#stops++ < STOPS_MAX) throw stopError ??= newStopError();
   }

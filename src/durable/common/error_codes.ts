@@ -11,7 +11,7 @@ export type ErrorCode =
   | "repeat-refused"
   /** An operation for a workflow has reached a kind of actor. */
   | "not-a-workflow"
-  /** A workflow has not taken a message, but may take it later. */
+  /** A workflow has not accepted a message, but may accept it later. */
   | "workflow-not-started"
   | "inbox-full"
   /** A workflow was not started, because its input gives it invalid tags or no valid place in its queue. */

@@ -9,7 +9,7 @@ import { MessageError } from "../../message_errors.ts";
 
 /**
  * The change was not stored. The message had no effect on its actor, and is safe to send again. `cause` says why. If an
- * async handler had begun, what that has done outside its actor, such as a `fetch`, has happened all the same.
+ * async handler had begun, its effects outside the actor, such as a `fetch`, have still happened.
  *
  * @example
  * ```ts
@@ -187,7 +187,7 @@ export class StoreError extends CinemaError {
   }
 }
 
-/** A part of what is stored cannot be read, so the actor is held. */
+/** A part of the stored data cannot be read, so the actor is held. */
 export class HeldBy extends Error {
   readonly what: string;
 

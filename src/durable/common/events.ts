@@ -11,8 +11,8 @@
  *   {@linkcode NotStoredError};
  * - `"delivery-failed"`: a message that nobody waits for failed with `error`, was rejected, or is for a kind that
  *   nobody hosts. It came from a timer, `ctx.tell`, or `doSend` or `trySend`. If `isRetried` is `false`, it is gone.
- *   With the source `"receive"`, a workflow has ended without receiving it, or a part of the workflow has taken it that
- *   had lost a race;
+ *   With the source `"receive"`, a workflow has ended without receiving it, or it was received by a branch that lost a
+ *   race;
  * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
  *   compaction is left out, a field or collection that seems renamed keeps its old name, and a field of the state
@@ -26,17 +26,17 @@
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes,
  *   and for each node that keeps `caughtUp()` waiting because it has not started the projection;
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
- *   `entity`, because they were compacted. It goes on with the events that are left;
- * - `"follow-failed"`: this node has failed for 15 s to follow the actor `key`, and others of its shard, lastly with
- *   `error`. Their readers wait, and it keeps trying;
+ *   `entity`, because they were compacted. It continues with the remaining events;
+ * - `"follow-failed"`: this node has failed for 15 s to follow the actor `key`, and others of its shard, most recently
+ *   with `error`. Their readers wait, and it keeps trying;
  * - `"step-failed"`: a workflow's step, or its undo, has failed `tries` times, the last with `error`. The first two
- *   failures are not reported. It also reports a try that goes on long after it was aborted, and a failed message
- *   that the step did not await;
+ *   failures are not reported. It also reports an attempt that keeps running long after it was aborted, and a failed
+ *   message that the step did not await;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
  *   it is one, and the `cause` of `error` is what the code has thrown;
  * - `"warning"`: the code of a workflow runs, but may not do what was meant; `text` says why, and what to change. Most
  *   warnings are emitted once for each kind and process;
- * - `"schedule-skipped"`: the schedule `name` does not run `count` instants, the first at `from` and the last at `to`.
+ * - `"schedule-skipped"`: the schedule `name` skips `count` scheduled times, the first at `from` and the last at `to`.
  *   Its `reason` is that a run was `"busy"`, that they were `"missed"`, or that they were `"replaced"` while they
  *   waited;
  * - `"schedule-failed"`: the run `key` of the schedule `name` was undone for a `reason`;
@@ -54,7 +54,7 @@
  * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
  *   whose turns were not stored go to the next owner, unless their async handler had begun;
  * - `"changes-lost"`: the store no longer has changes that this node had answered in `shards`, as after a failover to
- *   an asynchronous replica. The actors go on from what it has;
+ *   an asynchronous replica. The actors continue from the earlier state;
  * - `"strangers"`: `nodes` use the store but are not members of this cluster, so their actors are unreachable. Each
  *   cluster needs its own schema. With `hasSameId`, another process has this node's id, which is the one in `nodes`;
  * - `"store-silent"`: a shared store does not respond; see `error`. Pending work keeps waiting;

@@ -158,7 +158,7 @@ export interface Workflow<in out I, in out R, in out M extends AnyMessage = neve
   /** Distinguishes a workflow from a kind of actor. */
   readonly "~workflow": true;
   /** Phantom: makes the compiler reject a workflow where a kind of actor is expected. */
-  readonly "~messages"?: "a workflow is started, and not told what a durable actor is" | undefined;
+  readonly "~messages"?: "this is a kind of workflow, but a kind of durable actor is expected" | undefined;
   /** Phantom: never present at run time. */
   readonly "~types"?: ((input: I, result: R, message: M) => [I, R, M]) | undefined;
 }

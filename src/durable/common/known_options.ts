@@ -100,7 +100,7 @@ export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
   schedules: { call: "schedules()", names: ["prefix", "after", "limit"] },
   schedule: { call: "This call of a schedule", names: SEND },
   trigger: { call: "trigger()", names: ["idempotencyKey", ...SEND] },
-  // An item of `omitted` can be passed as it is, with its `total`.
+  // An item of `omitted` can be passed unchanged, with its `total`.
   state: { call: "state()", names: ["path", "from", "maxLength", "total"] },
   events: { call: "events()", names: ["after", "limit"] },
   rows: { call: "rows()", names: ["after", "limit"] },

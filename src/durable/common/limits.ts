@@ -1,5 +1,5 @@
 /**
- * Every bound and default of durable actors, with its reason.
+ * Every limit and default of durable actors, with its reason.
  * @module
  */
 
@@ -23,7 +23,9 @@ export const ROW_KEY_LENGTH_MAX = 512;
 /** Characters of the value of a row as JSON. A read of many rows must stay small. */
 export const ROW_LENGTH_MAX = 1_048_576;
 
-/** Bytes of cleared or deleted rows after which a step of housekeeping ends, so that it holds up nothing for long. */
+/**
+ * Bytes of cleared or deleted rows that one housekeeping step removes, so that it does not block other work for long.
+ */
 export const REMOVED_BYTES_MAX = 4_194_304;
 
 /** Rows of one `range` or `getMany`. */
@@ -35,19 +37,28 @@ export const ROWS_PER_TURN_MAX = 100_000;
 /** Characters of keys and values that one turn may write, and that it may read. All of them are in memory at once. */
 export const ROWS_LENGTH_MAX = 33_554_432;
 
-/** Times that one turn may load rows, and rows that its discarded runs may read in all. Each takes about a second. */
+/**
+ * How many times one turn may load rows, and how many rows its discarded runs may read in total. Reaching either limit
+ * takes about a second.
+ */
 export const LOADS_MAX = 1_000;
 
 /** See {@linkcode LOADS_MAX}. */
 export const REREAD_ROWS_MAX = 2_000_000;
 
-/** Loads of one turn from which its handler counts as reading row after row. It is reported, and gets rows ahead. */
+/**
+ * Loads in one turn after which its handler is assumed to read one row at a time. It is then reported, and rows are
+ * prefetched.
+ */
 export const LOADS_ADVISED = 10;
 
-/** Runs of a handler that get no further than the one before, after which it counts as reading random keys. */
+/** Reruns of a handler without progress after which it is assumed to read random keys. */
 export const UNSETTLED_RUNS_MAX = 20;
 
-/** How often a run is stopped for a missing row. A handler that catches more of that gets empty results instead. */
+/**
+ * How many times one run is interrupted for a missing row. A handler that keeps catching the error then gets empty
+ * results.
+ */
 export const STOPS_MAX = 1_000;
 
 /** Rows beyond a range that are loaded with it, for an actor that works through a collection a row per message. */
@@ -80,7 +91,7 @@ export const LARGE_STATE_LENGTH = 262_144;
 /** Events that one turn may store. Their ids are made of the position of the turn and of their number within it. */
 export const EVENTS_PER_TURN_MAX = 1_000;
 
-/** How far apart the ids of the events of two turns are: the next power of two. */
+/** The distance between the event ids of consecutive turns: the next power of two above the limit of events. */
 export const EVENT_ID_STEP = 1_024;
 
 /** Turns per commit. Larger commits add more latency than they save work. */
@@ -122,7 +133,7 @@ export const RECOVERIES_MAX = 500;
 /** Replies or deliveries between two yields to the event loop. Together they take a few ms. */
 export const ROWS_PER_MACROTASK = 50;
 
-/** Events after which a snapshot is worth its row, where the state is small. */
+/** The number of events after which a small state gets a snapshot. */
 export const EVENTS_PER_SNAPSHOT_MIN = 100;
 
 /** Events after which a snapshot is due however large the state is, so that a load replays no more. */
@@ -143,7 +154,10 @@ export const AUDITED_ROWS_MAX = 8;
 /** Characters up to which a changed state is searched for getters and symbols, which triples the cost of its check. */
 export const SCANNED_LENGTH_MAX = 1_024;
 
-/** Actors that `host` makes to learn which initial values vary. All show the same side of a coin once in 30,000. */
+/**
+ * How many actors `host` creates to learn which initial values vary. A random boolean goes unnoticed once in 30,000
+ * times.
+ */
 export const SAMPLES = 16;
 
 /** Fields of a new actor's state in which an assignment of the default value is noticed, and stores the actor. */
@@ -164,13 +178,13 @@ export const CROWD_IN_FULL_HEAP = 10_000;
 /** See {@linkcode CROWD}. */
 export const CROWDED_IDLE_MS = 1_000;
 
-/** Ms for which the answer to an idempotency key is kept: clients try again within a day, or ask a person. */
+/** Ms for which the answer to an idempotency key is kept. Clients are expected to retry within a day. */
 export const ANSWER_KEPT_MS = 86_400_000;
 
 /**
  * How long an answer to a workflow step is kept: ten years, because a retry can follow any amount of downtime. Answers
- * are normally deleted when the step's result is stored. This only expires those that an earlier try requested and the
- * last one did not.
+ * are normally deleted when the step's result is stored. This only expires those that an earlier attempt requested and
+ * the last one did not.
  */
 export const STEP_ANSWER_KEPT_MS = 315_360_000_000;
 
@@ -208,7 +222,7 @@ export const HANDLER_TIMEOUT_MS = 30_000;
 /** Real ms for which a test's clock stands still before an async handler times out, which may wait for real I/O. */
 export const REAL_IO_MS = 1_000;
 
-/** Tells that a shard knows to be unhandled. Some are never delivered, because an operator drops them. */
+/** How many unhandled tells a shard remembers. A limit is needed because an operator may drop tells before delivery. */
 export const TELLS_REMEMBERED_MAX = 10_000;
 
 /** Messages to one actor that wait for its overdue timer, while that waits for an earlier tell. */
@@ -222,7 +236,7 @@ export const INBOX_PACE = {
   /** The pause between looks while rows are coming, and for how long after the last one it stays that short. */
   busyLookMs: 40,
   busyForMs: 10_000,
-  /** After how long a host of a kind takes rows that its first host has left. */
+  /** How long another host of a kind waits before it takes rows that the first host has left. */
   stepInMs: 2_000,
   /** After how long rows that the hosts of their kind do not take are reported: longer than a handler may take. */
   stuckMs: 40_000,
@@ -230,7 +244,10 @@ export const INBOX_PACE = {
   waitForRoom: { minMs: 5, maxMs: 250 },
 } as const;
 
-/** Kinds that a look at the inbox finds besides those of its node. A wrong program may invent one for every row. */
+/**
+ * How many kinds one inbox poll returns besides those that its node hosts. A buggy program may use a new kind in every
+ * row.
+ */
 export const INBOX_OTHER_KINDS_MAX = 100;
 
 /** The pauses between the reads of a `Caller` that waits for a result. */
@@ -251,7 +268,7 @@ export const PROJECTION_ABSENT_MS = 5_000;
 /** Ms after which a message between actors of two nodes is tried again. */
 export const DELIVERY_TIMEOUT_MS = 30_000;
 
-/** Failed commits in a row whose outcome was unknown, after which their turns are refused. */
+/** Consecutive failed commits with an unknown outcome, after which their turns are refused. */
 export const COMMIT_TRIES_MAX = 3;
 
 /** Ms between two rounds of housekeeping, which removes answers that are too old and events that nobody needs. */
@@ -260,7 +277,7 @@ export const HOUSEKEEPING_MS = 3_600_000;
 /** Characters of a workflow's input, message, step result or result. One history holds many of them. */
 export const RESULT_LENGTH_MAX = 1_048_576;
 
-/** Ms after which a try of a step is given up: a service that never answers must not hold a workflow up for ever. */
+/** Ms after which an attempt of a step times out. A service that never answers must not block a workflow forever. */
 export const STEP_TIMEOUT_MS = 3_600_000;
 
 /** The same for a `transaction` step, which holds a connection and locks meanwhile. */
@@ -269,7 +286,7 @@ export const TRANSACTION_TIMEOUT_MS = 60_000;
 /** Ms beyond that timeout after which the server ends a transaction. A process that still runs aborts it first. */
 export const FROZEN_TRANSACTION_MS = 5_000;
 
-/** How often the mark of a `transaction` step is tried while an aborted attempt still has it. */
+/** The back-off for writing the mark of a `transaction` step while an aborted attempt still holds it. */
 export const MARK_RETRY: Backoff = { minMs: 20, maxMs: 1_000 };
 
 /** Ms for which `terminate` waits until open transactions are closed, and after which the journal asks again. */
@@ -304,7 +321,7 @@ export const REPLAYS_MAX = 32;
 
 /**
  * Calls of `sleep` and `receive` between two `again`. A workflow that was unloaded during a wait reads and replays its
- * whole history, so a loop without a limit would get slower for ever.
+ * whole history, so a loop without a limit would keep getting slower.
  */
 export const WAITS_MAX = 10_000;
 
@@ -323,7 +340,7 @@ export const INDEXED_COMMANDS_MIN = 32;
 /** Characters of the text of an error that are stored with a workflow. A few lines say what went wrong. */
 export const ERROR_LENGTH_MAX = 2_000;
 
-/** Characters of the fields and causes of such an error, which are stored with each failed try. */
+/** Characters of the fields and causes of such an error, which are stored with each failed attempt. */
 export const ERROR_FIELDS_LENGTH_MAX = 8_192;
 
 /** Ms for which an operator's call waits for the node of a shard: long enough for another to take it over. */
@@ -335,7 +352,7 @@ export const HELD_ACTORS_MAX = 1_000;
 /** Different errors that a history keeps of a step, and of its undo. A step may fail for weeks. */
 export const FAILURES_KEPT_MAX = 5;
 
-/** The least `keep`, in ms. A caller that waits for the result must get to see it. */
+/** The minimum `keep`, in ms, so that a caller that waits for the result can still read it. */
 export const KEEP_MIN_MS = 1_000;
 
 /** Ms for which the history of a workflow that has ended is kept: 30 days. Its key and its result stay. */
@@ -347,10 +364,10 @@ export const EARLY_KEPT_MS = 86_400_000;
 /** How far the times of two nodes may differ when a cancel is compared with the start that it has overtaken. */
 export const CLOCK_SKEW_MS = 1_000;
 
-/** The failed try of a step from which each is reported. Fewer are what retries are for. */
+/** The number of failed attempts from which a step's failures are reported. Earlier ones are ordinary retries. */
 export const REPORTED_TRIES_MIN = 3;
 
-/** How often a step is resumed after a crash before it is suspected of causing them. */
+/** How many times a step is resumed after a crash before it is suspected of causing the crashes. */
 export const RESTARTS_TRUSTED = 2;
 
 /** Ms for which a suspected step first runs as the only suspect. It grows fourfold with each restart. */
@@ -392,22 +409,22 @@ export const RUN_ERRORS_PENDING_MAX = 1_000;
 /** Workflows that a list reads at a time. Each may have 10,000 characters of tags. */
 export const LISTED_RUNS_MAX = 250;
 
-/** Workflows that a count passes at a time, which holds up the store for a few ms. */
+/** Workflows that a count scans at a time. One scan blocks the store for a few ms. */
 export const TALLIED_RUNS_MAX = 10_000;
 
 /** How long a list waits by default for the `run` table to be filled: enough for about 100,000 workflows. */
 export const INDEX_WAIT_MS = 60_000;
 
-/** How often it looks meanwhile. */
+/** How often a list checks that table while it waits. */
 export const INDEX_POLL: Backoff = { minMs: 10, maxMs: 500 };
 
 /** Journals that are loaded at a time to fill the `run` table. They leave most of `RECOVERIES_MAX` to callers. */
 export const BACKFILLS_MAX = 100;
 
-/** Characters in the name of a schedule. The keys of its runs add their instant. */
+/** Characters in the name of a schedule. The keys of its runs add their scheduled time. */
 export const SCHEDULE_NAME_LENGTH_MAX = 800;
 
-/** Characters of a cron text: enough to list every second, minute, hour and day. */
+/** Characters of a cron expression: enough to list every second, minute, hour and day. */
 export const CRON_LENGTH_MAX = 1_000;
 
 /** Characters of the input of a schedule. One turn may store it for `SCHEDULED_RUNS_MAX` runs. */
@@ -416,16 +433,16 @@ export const SCHEDULE_INPUT_LENGTH_MAX = 16_384;
 /** Runs of a schedule that wait, and running ones that it remembers. All of them are in its state. */
 export const SCHEDULED_RUNS_MAX = 1_000;
 
-/** Ms of delay from which `missed: "none"` drops an instant: more than a restart, or the takeover of a shard. */
+/** Ms of delay from which `missed: "none"` drops a scheduled time: more than a restart, or the takeover of a shard. */
 export const SCHEDULE_LATE_MS = 60_000;
 
-/** Missed instants that a schedule skips in one turn. Finding them takes about 20 ms. */
+/** Missed times that a schedule skips in one turn. Finding them takes about 20 ms. */
 export const SKIPS_PER_TURN_MAX = 1_000;
 
 /** Schedules of a kind that have series in the metrics. Each is loaded whenever those are collected. */
 export const SCHEDULES_MEASURED_MAX = 20;
 
-/** Parsed cron texts, and time zones, that a process keeps. Parsing one takes as long as a tick. */
+/** Parsed cron expressions, and time zones, that a process keeps. Parsing one takes as long as a tick. */
 export const CALENDARS_KEPT_MAX = 1_000;
 
 /**
@@ -445,13 +462,15 @@ export const QUEUE_SWEEP_ROWS = 500;
 /** Ms for which a start waits to reach a queue that keeps order: time for another node to take the queue over. */
 export const QUEUE_JOIN_MS = 15_000;
 
-/** How old an admission under a rate may be when a process begins to host its kind. An older one is made anew. */
+/**
+ * The maximum age of a rate-limited admission when a process starts hosting its kind. An older one is requested again.
+ */
 export const ADMISSION_SLACK_MS = 1_000;
 
-/** How late a retry may begin for the time that a rate has given it. It allows for the loading of its workflow. */
+/** How long after its rate-limited start time a retry may still begin. This allows for loading its workflow. */
 export const RETRY_SLACK_MS = 2_000;
 
-/** Ms between two tries to reach it. */
+/** Ms between two attempts to reach that queue. */
 export const QUEUE_JOIN_PAUSE_MS = 250;
 
 /** Ms for which metrics wait for queues and schedules: well within the timeout of a scrape. */
@@ -460,7 +479,7 @@ export const METRICS_WAIT_MS = 2_000;
 /** Keys and groups in the status of a queue: about as many as a person reads. */
 export const QUEUE_SHOWN_MAX = 20;
 
-/** Steps of a kind of workflow that run at a time: thousands that wake at once must not call a service all together. */
+/** Steps of a workflow kind that run concurrently, so that thousands that wake together do not overload a service. */
 export const STEPS_MAX = 100;
 
 /**
@@ -478,7 +497,10 @@ export const PACKED_FAILURES_MIN = 5_000;
 /** Bytes of packed failures that are allocated, and freed, together. */
 export const PACKED_CHUNK_BYTES = 32_768;
 
-/** Pending commands from which a step is its own record among them. That saves memory, but makes snapshots longer. */
+/**
+ * The number of pending commands from which a step's object also serves as its pending record. That saves memory, but
+ * makes snapshots longer.
+ */
 export const SHARED_OPEN_MIN = 10_000;
 
 /**
@@ -517,7 +539,7 @@ export const RETAKE_MS = 500;
 /** Messages buffered for a moving shard. Further senders are told that there is no room. */
 export const LANE_LENGTH_MAX = 10_000;
 
-/** Ms for which a message that nobody waits for is kept while its shard has no owner within reach. */
+/** Ms for which a `trySend` message is kept while its shard has no reachable owner. */
 export const TRIED_KEPT_MS = 5_000;
 
 /**
@@ -527,8 +549,8 @@ export const TRIED_KEPT_MS = 5_000;
 export const HANDOVER_MS: number = LEASE_MS + TRIED_KEPT_MS;
 
 /**
- * Ms for which a shard that should move holds new async handlers back, in its first attempts to have none running. They
- * are below the default time-out of an ask. The last attempt waits for as long as the running handlers take.
+ * Ms for which a shard that should move delays new async handlers, in its first attempts to reach a moment with none
+ * running. These are below the default timeout of an ask. The last attempt waits until the running handlers end.
  */
 export const MOVE_PAUSES_MS: readonly number[] = [1_000, 3_000];
 
@@ -539,8 +561,8 @@ export const BACKLOG_WAIT_MS = 4_000;
 export const PAUSE_CHECK_MS = 10;
 
 /**
- * Ms for which a shard that should move waits for the current batches of its projections, while its actors go on. A
- * batch that takes longer is delivered again by the next owner.
+ * Ms for which a shard that should move waits for the current batches of its projections, while its actors keep
+ * running. A batch that takes longer is delivered again by the next owner.
  */
 export const LAST_BATCH_MS = 500;
 
@@ -577,7 +599,7 @@ export const LAST_SEARCH_MAX = { events: 10_000, length: 16_777_216 } as const;
 /** Characters of an actor's events that go with one push. Followers read larger ones from the store. */
 export const PUSH_LENGTH_MAX = 262_144;
 
-/** Ms after which a push is tried again if the connection had no room. */
+/** Ms after which a push is retried if the connection had no room. */
 export const PUSH_RETRY_MS = 50;
 
 /** Characters after which a batch of events ends. A reader that stalls holds one batch. */
@@ -638,7 +660,7 @@ export const BUILD_OPEN_MS = 500;
 export const BUILD_LOCK_MS = 30_000;
 
 /**
- * The characters of the rows that are kept after an async turn, to notice a late change. They are outside the budget
- * of the row caches, and are encoded once more.
+ * Characters of rows that are kept after an async turn, to detect a late change. They do not count towards the row
+ * cache's budget, and are encoded a second time.
  */
 export const RECHECKED_ROWS_LENGTH_MAX = 4_096;

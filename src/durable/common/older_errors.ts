@@ -1,6 +1,6 @@
 /**
  * Finds the codes of errors that come from releases without codes. This is the only place that reads the text of an
- * error. The texts are those of the older releases, so they must not follow when today's are reworded.
+ * error. The texts are those of the older releases, so they must stay unchanged when the current texts are reworded.
  * @module
  */
 

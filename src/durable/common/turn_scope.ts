@@ -1,5 +1,5 @@
 /**
- * Tells which async turn of a durable actor the running code belongs to, also after an `await` and when the turn is
+ * Tracks which async turn of a durable actor the running code belongs to, also after an `await` and when the turn is
  * over. Code in the context of a failed turn is kept out of later turns. Code in that of a successful turn counts for
  * the turn that is running, because a client or a queue may call back in the context of the turn that first used it.
  * @module
@@ -22,7 +22,7 @@ export class TurnScope {
   readonly messageType: string;
   isOver = false;
   hasSucceeded = false;
-  /** The state that its code keeps if the turn has thrown and the actor has gone on with a copy. */
+  /** The state that its code keeps if the turn has thrown and the actor has continued with a copy. */
   discardedState: object | undefined;
   /** Called when its code uses the state, or the rows of a later turn, after its own turn. */
   onLateUse: (() => void) | undefined;
@@ -43,13 +43,13 @@ export class TurnScope {
     return scope?.isOver && scope.actor === actor ? scope : undefined;
   }
 
-  /** Calls the handler. All that it starts belongs to this scope. */
+  /** Calls the handler. Everything that it starts belongs to this scope. */
   run<R>(handler: () => R): R {
     return (running ??= newAsyncVariable()).run(this, handler);
   }
 
   /**
-   * Lets its code act after the turn, as a part of the turn that is running now.
+   * Allows code of this finished turn to act as part of the turn that is running now.
    *
    * @throws {TypeError} If this turn has failed, or no turn is running.
    */

@@ -31,7 +31,7 @@ export function encodeCursor({ seq, at, parts }: Cursor): string {
   return parts === undefined ? `${seq}.${at}` : `${seq}.${at}.${parts}`;
 }
 
-/** A cursor that also names its reader's view: a hash of what has decided which events that gets. */
+/** A cursor that also identifies its reader's view: a hash of the settings that select the reader's events. */
 export function withView(cursor: string, view: string): string {
   return `${view}_${cursor}`;
 }

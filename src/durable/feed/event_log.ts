@@ -110,7 +110,7 @@ export class EventLog {
         const { stretch, isReset, isTruncated } = beginning;
         return this.#pageOf(stretch, { isReset: isReset || isMarkGone, isTruncated, isPartial: false, isRemote });
       }
-      // Events were removed behind the owner's back, as a compaction does.
+      // Events were removed without the owner's knowledge, as by a compaction.
       this.#setFloor(await this.#source.recoveries.run(() => this.#source.store.load(this.#stream)));
       if (this.#floor === floor) {
         return { kind: "failed", why: `the store lacks some of its events after number ${floor}` };
@@ -118,7 +118,7 @@ export class EventLog {
     }
   }
 
-  /** Whether a mark belongs to the present history, and not to one that was restored or numbered anew since. */
+  /** Whether a mark belongs to the present history, and not to one that was restored or renumbered since. */
   async #hasMark({ seq, run, witness }: Mark, presentRun: string): Promise<boolean> {
     if (run === presentRun) return true;
     return witness.at === NO_EVENT ? seq <= this.head!.seq : await this.#after(witness, false) !== undefined;

@@ -24,7 +24,7 @@ export interface FeedOwner {
   read(feed: Feed, request: Omit<Read, "name" | "node">): Promise<Page>;
 }
 
-/** Holds one lease, however many subscriptions there are. Pushes only fill its cache: the store is the truth. */
+/** Holds one lease, however many subscriptions there are. Pushes only fill its cache: the store is authoritative. */
 export class Feed implements ReaderFeed {
   readonly stream: string;
   readonly readers: Set<Reader> = new Set();

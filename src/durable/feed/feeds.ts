@@ -1,6 +1,6 @@
 /**
- * The follower's side of following: the subscriptions of this node to actors on any node. Their events, who is present
- * at them, and that they have changed all come under one lease for each actor.
+ * The follower's side of following: the subscriptions of this node to actors on any node. One lease for each actor
+ * covers its events, its presence and its change notifications.
  * @module
  */
 
@@ -82,7 +82,7 @@ export interface FeedReaders
 
 const FEEDS: WeakMap<object, FeedReaders> = new WeakMap();
 
-/** Makes the feeds of entities known. */
+/** Registers the feeds of an `Entities`. */
 export function setFeeds(entities: object, feeds: FeedReaders): void {
   FEEDS.set(entities, feeds);
 }

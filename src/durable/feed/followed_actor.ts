@@ -79,8 +79,8 @@ export class FollowedActor {
   load(): Promise<void> | undefined {
     return this.log?.load()?.then(() => {
       if (this.#mark === undefined) return;
-      // The read may have seen later events: of a commit that is still under way, or of the shard's next owner. When
-      // the gate calls back, the first has settled the mark in `stored`, and the second has closed the gate.
+      // The read may have seen later events: of a commit that is still under way, or of the shard's next owner. By the
+      // time the gate calls back, such a commit has settled the mark in `stored`, and a new owner has closed the gate.
       const { gate } = this.source as DurableSource;
       gate.push(this.stream, undefined, () => this.#settleMark(gate.closed ? "lost" : this.#markAtHead()));
     });

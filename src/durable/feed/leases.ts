@@ -112,7 +112,7 @@ export class Leases implements FeedOwner {
         const page = await this.#ask<Page>(feed.stream, { name: "feed.read", node: this.#host.self(), ...request });
         this.#reading.failures = 0;
         if (page.kind !== "stale" || !isWanted()) return page;
-        // The reader goes on when the lease has named the next run.
+        // The reader continues when the lease has named the next run.
         feed.dropEvents();
         this.renew(feed);
       } catch (error) {
@@ -132,7 +132,7 @@ export class Leases implements FeedOwner {
   #start(): void {
     if (this.#isBusy || this.#isClosed) return;
     this.#isBusy = true;
-    queueInRootContext(() => void this.#run().catch(ignore("Only a sink can throw, and the next renewal goes on")));
+    queueInRootContext(() => void this.#run().catch(ignore("Only a sink can throw, and the next renewal continues")));
   }
 
   async #run(): Promise<void> {
@@ -169,7 +169,7 @@ export class Leases implements FeedOwner {
       length += feed.stream.length + lengthOfChange(interest.presence?.own);
       if (wanted.push(interest) === LEASE_KEYS_MAX || length >= LEASE_LENGTH_MAX) break;
     }
-    // A lease that fails to be given up runs out.
+    // A lease that cannot be released simply expires.
     const dropped = this.#dropped.values().take(LEASE_KEYS_MAX).toArray();
     for (const stream of dropped) this.#dropped.delete(stream);
     const stream = feeds[0]?.stream ?? dropped[0]!;
@@ -197,7 +197,7 @@ export class Leases implements FeedOwner {
       const reply = await this.#host.operate(stream, operation, { timeout: FOLLOW_RENEW_MS });
       if (reply !== undefined) return reply as R;
     } catch (error) {
-      // A node of format 1 takes every operation for one on a workflow.
+      // A node of format 1 treats every operation as a workflow operation.
       if (codeOf(error) !== "not-a-workflow") throw error;
       cause = error;
     }

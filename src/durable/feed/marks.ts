@@ -72,7 +72,7 @@ export class Marks {
       const reply = await this.#operate(stream, request, { timeout: Infinity, signal });
       return reply as Mark | "lost" | undefined ?? "unsupported";
     } catch {
-      // The reader's lease meets the same trouble, retries, and reports it.
+      // The reader's lease hits the same failure, retries, and reports it.
       return "lost";
     }
   }

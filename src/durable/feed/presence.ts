@@ -67,7 +67,7 @@ export class Presence {
     return { own: change, run: this.#run, version: this.#all.version };
   }
 
-  /** Has the next lease carry all entries of this node. */
+  /** Makes the next lease request carry all entries of this node. */
   resend(): void {
     this.#isSent = false;
   }

@@ -137,12 +137,12 @@ export type Page =
     readonly rows: readonly Row[];
     /** Whether the reader's history does not lead to `anchor`. */
     readonly isReset: boolean;
-    /** Of a reset: whether the reader has asked for events before `anchor`, and cannot have them. */
+    /** For a reset: whether the reader asked for events before `anchor` that are no longer available. */
     readonly isTruncated?: boolean | undefined;
   }
   /** The run is over. */
   | { readonly kind: "stale" }
-  /** Trying again would not help. `isHeld` says that other code can read the event. */
+  /** Retrying would not help. `isHeld` says that other code can read the event. */
   | { readonly kind: "failed"; readonly why: string; readonly isHeld?: boolean | undefined };
 
 /** Sends a message that must not change its actor. The reply is the handler's. */

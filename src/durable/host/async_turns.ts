@@ -20,7 +20,7 @@ const pausing: Set<AsyncTurns> = new Set();
  */
 export class AsyncTurns implements RunningTurns {
   readonly #clock: Clock;
-  /** Each with what must be called when it ends, if anybody waits for that. */
+  /** The running turns, each with the callback for its end if anybody is waiting for it. */
   readonly #running: Map<AsyncTurn, (() => void) | undefined> = new Map();
   #state: "open" | "pausing" | "paused" | "closed" = "open";
   /** Lets each actor that is held back continue. */
@@ -89,7 +89,7 @@ export class AsyncTurns implements RunningTurns {
     for (const turn of [...this.#running.keys()]) turn.abort(cause);
   }
 
-  /** A handler that outlasts a short pause gets its time with the shard open, so that it holds up nobody. */
+  /** If a handler outlasts a short pause, the shard reopens until that handler ends, so that it blocks nobody. */
   async #awaitPause(): Promise<void> {
     for (const pauseMs of MOVE_PAUSES_MS) {
       await waitAtMost(this.#clock, pauseMs, this.#tryToPause());

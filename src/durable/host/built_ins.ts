@@ -1,5 +1,5 @@
 /**
- * The kinds of durable actors that the library brings along. A process hosts one only once it is needed, so a program
+ * The kinds of durable actors that are built into the library. A process hosts one only once it is needed, so a program
  * that uses none of their features has no further kind, shard or read.
  * @module
  */
@@ -50,7 +50,9 @@ export class BuiltIns {
   need(kind: BuiltIn): void {
     if (this.#hosted.has(kind.name)) return;
     if (this.#isTaken(kind.name)) {
-      throw new TypeError(`Cannot host the built-in kind "${kind.name}": give your own kind of that name another one`);
+      throw new TypeError(
+        `Cannot host the built-in kind "${kind.name}": your program uses that name; rename your kind`,
+      );
     }
     this.#host(kind);
     this.#hosted.add(kind.name);

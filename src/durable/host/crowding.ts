@@ -1,5 +1,5 @@
 /**
- * Tells when a shard has so many actors in memory that it must unload further ones soon after their last message.
+ * Detects when a shard has so many actors in memory that it must unload further ones soon after their last message.
  * @module
  */
 
@@ -12,7 +12,7 @@ interface V8 {
 
 const platform = globalThis as unknown as { process?: { getBuiltinModule?(name: string): V8 | undefined } };
 
-/** The heap is looked at once in so many calls. */
+/** The heap is checked once in this many calls. */
 const CALLS_PER_LOOK = 100;
 
 let calls = 0;

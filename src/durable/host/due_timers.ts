@@ -34,9 +34,9 @@ interface PendingTimer extends Pending<DueTimer> {
 }
 
 /**
- * Each scan goes on from the time of the one before, so a timer that stays in the store is not read again: one whose
- * kind is not hosted waits for a restart, and one that fails waits in memory for its next try. Failing timers for which
- * there is no room in memory are found once a minute by a sweep, which runs beside the scans.
+ * Each scan continues from the time of the one before, so a timer that stays in the store is not read again: one whose
+ * kind is not hosted waits for a restart, and one that fails waits in memory for its next attempt. Failing timers for
+ * which there is no room in memory are found once a minute by a sweep, which runs beside the scans.
  */
 export class DueTimers {
   readonly #options: DueTimersOptions;
@@ -72,7 +72,7 @@ export class DueTimers {
     }, this.#retrying);
   }
 
-  /** How many timers are being delivered, or wait for another try. */
+  /** How many timers are being delivered, or wait for a retry. */
   get size(): number {
     return this.#pending.size;
   }
@@ -95,7 +95,7 @@ export class DueTimers {
     this.#wakeAt(timer.dueAt);
   }
 
-  /** What is known of a timer that is being delivered, or waits for another try. */
+  /** What is known of a timer that is being delivered, or is waiting for a retry. */
   find(stream: string, timer: TimerRow): Pending | undefined {
     return this.#pending.get(idOf(stream, timer));
   }
@@ -105,7 +105,7 @@ export class DueTimers {
     return this.#pending.values().filter(({ failures, isDropped }) => failures > 0 && !isDropped);
   }
 
-  /** Tries a due timer now, or forgets it if its row was dropped. */
+  /** Retries a due timer now, or forgets it if its row was dropped. */
   retry(stream: string, timer: TimerRow, isDropped: boolean): void {
     const pending = this.find(stream, timer);
     if (pending === undefined) return isDropped ? undefined : this.add(stream, timer);
@@ -120,7 +120,7 @@ export class DueTimers {
     for (const part of [this.#due, this.#starts, this.#sweep, this.#retries]) part.close();
   }
 
-  /** A scan for timers up to `until`, which reads on while fewer than `most` of them are on their first try. */
+  /** A scan for timers up to `until`, which reads on while fewer than `most` of them are on their first attempt. */
   #newScan(most: number, until: () => number, begin: () => DueTimer | undefined, limit?: Semaphore): Scan<DueTimer> {
     const { clock, store, isHosted } = this.#options;
     let trying = 0;

@@ -11,7 +11,7 @@ import type { Outbox } from "./outbox.ts";
 export class EarlierTells implements TellsAhead {
   /** The outboxes that may have tells. */
   readonly busy: Set<Outbox> = new Set();
-  /** Opens the shards of kinds that were hosted since the last time. They have no outbox before. */
+  /** Functions that open the shards of newly hosted kinds. Those shards have no outbox until then. */
   #openers: (() => Promise<unknown>)[] = [];
   #opening: Promise<void> | undefined;
 

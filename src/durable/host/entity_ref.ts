@@ -93,15 +93,15 @@ export interface AtOptions {
 }
 
 /**
- * An inner option of `at`: the hash of the request that the messages are made from. Those of equal requests count as
- * the same message, even if they have other ids or times.
+ * An internal option of `at`: the hash of the request from which the messages are built. Messages from equal requests
+ * count as the same message, even if their ids or times differ.
  */
 export const CONTENT: unique symbol = Symbol("content");
 
 /** Returns the idempotency key for the next message of a type that a workflow step sends. */
 export type KeyOf = (type: string) => string;
 
-/** Other libraries take the key with each call. Ignored in silence, it would let a repeated call take effect twice. */
+/** Other libraries take the key with each call. Ignoring it silently would let a repeated call take effect twice. */
 function warnOfKey(options: SendOptions & AtOptions): void {
   if (options?.idempotencyKey !== undefined) warnOfUnknown(OPTIONS.send, { idempotencyKey: true });
 }

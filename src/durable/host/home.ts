@@ -63,7 +63,9 @@ export interface EntitiesHome extends OperationRoutes {
   project(plan: ProjectionPlan): Projection;
   /** The ids of the shards that may have tells to an actor; `""` for the one shard of a store for one process. */
   sendersTo(stream: string): Promise<readonly string[]>;
-  /** A stream by which an operation reaches the shard with this id; undefined if any will do, or there is no such. */
+  /**
+   * A stream by which an operation reaches the shard with this id; undefined if any will do, or there is no such shard.
+   */
   streamIn(shard: string): string | undefined;
   /** A name that the actors of one shard have in common. */
   shardOf(stream: string): string;

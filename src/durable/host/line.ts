@@ -8,7 +8,7 @@ import type { Pending } from "./retries.ts";
 
 /** A tell that this process is delivering. */
 export interface PendingTell extends Pending<TellRow> {
-  /** Whether an earlier try may have been stored. */
+  /** Whether an earlier attempt may have been stored. */
   isInDoubt: boolean;
   /** Its neighbours in its line. */
   before: PendingTell | undefined;

@@ -183,7 +183,7 @@ export class LivingActors implements Mailboxes {
     for (const pause of this.#pauses.values()) pause.cancel();
     const stopped: Promise<unknown>[] = [];
     for (const addr of [...this.#living.values()]) {
-      // Thousands at once would hold the event loop up.
+      // Stopping thousands at once would block the event loop.
       if (stopped.push(system.stop(addr, { drain: true })) % STOPS_AT_A_TIME === 0) await system.clock.yield();
     }
     await Promise.all(stopped);

@@ -31,7 +31,7 @@ export interface OutboxOptions extends RetriesOptions {
 /**
  * Many tells to one actor are on their way at a time, so each names the one before it. The receiver takes it only right
  * after that one, and otherwise answers `SEND_AGAIN`. When a tell does not arrive or its commit fails, its line backs
- * off, and starts again from that tell. A tell whose handler fails leaves its line instead, and holds up nobody.
+ * off, and starts again from that tell. A tell whose handler fails leaves its line instead, and blocks no other tell.
  */
 export class Outbox {
   readonly #options: OutboxOptions;
@@ -88,7 +88,7 @@ export class Outbox {
     return this.#options.shard;
   }
 
-  /** How many tells are being delivered, or wait for another try. */
+  /** How many tells are being delivered, or wait for a retry. */
   get size(): number {
     return this.#known.size;
   }
@@ -144,7 +144,7 @@ export class Outbox {
     await line.moved.promise;
   }
 
-  /** What is known of a tell that is being delivered, or waits for another try. */
+  /** What is known of a tell that is being delivered, or is waiting for a retry. */
   find(row: TellRow): PendingTell | undefined {
     return this.#known.get(idOf(this.#idOf(row)));
   }
@@ -154,7 +154,7 @@ export class Outbox {
     return this.#known.values().filter(({ failures, isDropped }) => failures > 0 && !isDropped);
   }
 
-  /** Tries a tell now, after those before it in its line, or forgets it if its row was dropped. */
+  /** Retries a tell now, after those before it in its line, or forgets it if its row was dropped. */
   retry(row: TellRow, isDropped: boolean): void {
     const tell = this.find(row);
     if (tell !== undefined) tell.isDropped ||= isDropped;

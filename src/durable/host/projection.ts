@@ -240,7 +240,7 @@ export class RunningProjection implements Projection {
     return true;
   }
 
-  /** Ends the pause after a failure, and goes on with the event or after it. */
+  /** Ends the pause after a failure, and retries or skips the event. */
   retry(isSkipped: boolean): void {
     if (isSkipped) this.#skippedId = this.#failing?.id;
     this.#wake?.();
@@ -373,7 +373,7 @@ export class RunningProjection implements Projection {
 function toldOf(row: RecordedEvent, kind: HostedKind): Told<MigratedEvent>[] {
   const { id, stream, seq, at, name, text } = row;
   const events: MigratedEvent[] = name === DELETED ? [{ type: DELETED }] : kind.readEvent(row);
-  // Made only of what a copy of the store keeps. An event that replaces a lost one has a later time.
+  // Built only from data that every copy of the store keeps. An event that replaces a lost one has a later time.
   const uid = `${at}-${seq}-${checksum(`${stream}\0${name}\0${text}`)}`;
   // Halves, quarters and so on are exact, whatever a consumer stores them in.
   const step = 2 ** -Math.ceil(Math.log2(events.length));

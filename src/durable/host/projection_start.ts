@@ -19,7 +19,10 @@ export class ProjectionStart {
     });
   }
 
-  /** Calls `storeCursor`. What is missing is counted afterwards, because from then on no event is removed unseen. */
+  /**
+   * Calls `storeCursor`. What is missing is counted afterwards, because from then on no event is removed before the
+   * projection has seen it.
+   */
   async begin(storeCursor: () => Promise<void>): Promise<void> {
     const isNew = await this.#isNew();
     await storeCursor();

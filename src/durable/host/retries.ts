@@ -1,5 +1,5 @@
 /**
- * What timers and tells have in common when they fail: the report, the back-off and the limit of tries.
+ * What timers and tells have in common when they fail: the report, the back-off and the limit of attempts.
  * @module
  */
 
@@ -29,7 +29,7 @@ export interface Pending<Row extends MessageTerms & { readonly text: string } = 
   isSetAside: boolean;
   /** Its latest failure. */
   error?: unknown;
-  /** Ends the pause before its next try, if it is in one. */
+  /** Ends the pause before its next attempt, if it is in one. */
   hurry?: () => void;
   /** Whether an operator has removed its row, so that it is only forgotten. */
   isDropped?: boolean;
@@ -40,7 +40,7 @@ export function isHandlerFailure(error: unknown): boolean {
   return error instanceof ActorFailedError || error instanceof UnhandledMessageError;
 }
 
-/** Whether a message has used up its tries, so that its next delivery only deletes it. */
+/** Whether a message has used up its attempts, so that its next delivery only deletes it. */
 export function isGivenUp({ row: { tries = 0 }, handlerFailures }: Pending): boolean {
   return tries > 0 && handlerFailures >= tries;
 }
@@ -58,7 +58,7 @@ export interface RetriesOptions {
   readonly probe: DurableProbe | undefined;
 }
 
-/** Reports the failed timers, or tells, of a shard, times their next tries, and bounds the memory that they take. */
+/** Reports the failed timers, or tells, of a shard, schedules their retries, and bounds the memory that they take. */
 export class Retries {
   readonly #source: "timer" | "tell";
   readonly #options: RetriesOptions;

@@ -20,8 +20,8 @@ export interface Routes {
 }
 
 /**
- * A request that only the process with an actor's shard can perform, such as a repair. It travels there as JSON. Its
- * other fields are the business of the feature that has sent it.
+ * A request that only the process with an actor's shard can perform, such as a repair. It travels there as JSON. Only
+ * the feature that sent it interprets its other fields.
  */
 export interface Operation {
   readonly name: string;

@@ -78,7 +78,7 @@ export class Scan<Row extends { readonly text: string }> {
     this.resume();
   }
 
-  /** Reads on, if there is something to read and room for it. */
+  /** Continues reading, if there is something to read and room for it. */
   resume(): void {
     if (this.#isReading || !this.#canRead) return;
     this.#isReading = true;

@@ -52,7 +52,7 @@ import { deliveryFailed } from "./retries.ts";
 import type { Operation, OperationRoutes, Routes } from "./routes.ts";
 import { Unhosted } from "./unhosted.ts";
 
-/** What a shard of a shared store needs besides. */
+/** The additional dependencies of a shard in a shared store. */
 export interface Sharing {
   /** The id of the shard in the store. */
   readonly id: string;
@@ -277,8 +277,8 @@ export class Shard implements EntityHost {
       // The original sender has its own timeout.
       return this.actors.send(stream, received, { timeout: Infinity, signal });
     }
-    // A tell or a step's result may rest on turns that the store has lost, so it goes back to its sender. Everybody who
-    // sends to a workflow waits for the answer, and can send again. A query would lose its mark on the way.
+    // A tell or a step's result may depend on turns that the store has lost, so it goes back to its sender. Everybody
+    // who sends to a workflow waits for the answer, and can send again. A query would lose its mark on the way.
     const isReturned = this.workflows.size > 0 || isQuery(received) ||
       (received instanceof Delivery && received.origin.kind === "tell");
     return isReturned
@@ -429,7 +429,7 @@ export class Shard implements EntityHost {
   }
 
   async #deliverTell({ target, text }: TellRow, origin: TellOrigin, pacer: TellPacer): Promise<unknown> {
-    // A remote delivery times out and is retried, so that it does not take the room of others for ever. It must not
+    // A remote delivery times out and is retried, so that it does not occupy a delivery slot forever. It must not
     // outlive the claim: after a failover, its id may belong to another tell.
     const options = this.#options.shared === undefined
       ? { timeout: Infinity }

@@ -51,7 +51,10 @@ export class Unhosted {
     return this.#seen.delete(`tell ${kind}`);
   }
 
-  /** Reports the tells at once, or a short program would never hear of them. It may well leave timers to another. */
+  /**
+   * Reports the tells immediately, or a short-lived program would never see the report. Timers are not reported,
+   * because leaving them to another process is normal.
+   */
   close(): void {
     for (const event of this.#unreported.keys()) event.source === "tell" ? this.#report(event) : this.#drop(event);
   }

@@ -126,7 +126,9 @@ export class InboxReader {
     const forwarder = streamOf(INBOX_KIND, hosting.name);
     builtIns.found(INBOX_KIND);
     if (!builtIns.has(INBOX_KIND)) {
-      throw new TypeError(`Cannot host the built-in kind "${INBOX_KIND}": give your own kind of that name another one`);
+      throw new TypeError(
+        `Cannot host the built-in kind "${INBOX_KIND}": your program uses that name; rename your kind`,
+      );
     }
     let refused: ReadonlySet<string> = new Set();
     let limit: number = PAGE.max;

@@ -82,7 +82,7 @@ export class ForwardedFeeds implements FeedReaders {
   }
 }
 
-/** Subscribes as soon as its kind is served, and again whenever its generation gives way. */
+/** Subscribes as soon as its kind is served, and again whenever its generation is replaced. */
 class Lasting<S extends Subscription> implements Subscription {
   current: S | undefined;
   readonly #forwarder: Forwarder;

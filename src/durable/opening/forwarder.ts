@@ -17,7 +17,7 @@ import { throwWithOwnClass, withOwnClasses } from "./crossing.ts";
 import type { Generation } from "./generation.ts";
 import type { Place } from "./place.ts";
 
-/** The operations that only wait for a workflow, perhaps for ever. They are repeated in the next generation. */
+/** The operations that only wait for a workflow, perhaps forever. They are repeated in the next generation. */
 const WAITS: readonly string[] = ["wait", "reply"] satisfies WorkflowOperation["name"][];
 
 /** The routes of entities that own their parts. They outlast a hot reload. */
@@ -35,7 +35,7 @@ export class Forwarder implements OperationRoutes, Mailboxes {
     return this.#isReleased ? this.#own : this.#place.latest;
   }
 
-  /** Whether a successor will serve the calls, however closed the current generation is. */
+  /** Whether a successor will serve the calls, even if the current generation has closed. */
   get isBetween(): boolean {
     return !this.#isReleased && this.#place.isBetween;
   }
@@ -50,7 +50,7 @@ export class Forwarder implements OperationRoutes, Mailboxes {
     return this.#isReleased ? undefined : this.#place.delayOf(kind);
   }
 
-  /** Makes a call once its kind is served. The generation answers it before it gives way. */
+  /** Makes a call once its kind is served. The generation answers it before it is replaced. */
   call<R>(kind: string, options: SendOptions | undefined, call: (on: Generation) => Promise<R>): Promise<R> {
     if (this.delayOf(kind) === undefined) return this.current.track(call);
     return this.#whenServed(kind, options, (generation) => generation.track(call));

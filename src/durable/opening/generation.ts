@@ -88,7 +88,7 @@ export class Generation {
     return new Generation(core, options, parts);
   }
 
-  /** Once it has begun to close: the end of that. */
+  /** Set once closing has begun, and resolves when it has finished. */
   get closing(): Promise<void> | undefined {
     return this.#closing;
   }

@@ -13,11 +13,11 @@ import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
 import type { Place, SharedPlace } from "./place.ts";
 
-/** Leads calls to the running entities. A guest's own generation is in memory, and only checks what it hosts. */
+/** Routes calls to the running entities. A guest's own generation is in memory, and only checks what it hosts. */
 export class GuestPlace implements Place {
   readonly isGuest = true;
   readonly #shared: SharedPlace;
-  /** For each kind that the guest has hosted: the wait for the first load, which may not have come to that yet. */
+  /** For each kind that the guest has hosted: the wait for the first load, which may not have hosted it yet. */
   readonly #kinds: Map<string, Promise<void>> = new Map();
   readonly #limits: Set<Delay> = new Set();
   #isClosed = false;

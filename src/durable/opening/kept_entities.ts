@@ -1,6 +1,6 @@
 /**
  * Warns of entities that a program keeps on `globalThis` during development. Hot reload then skips `Entities.open` and
- * `host`, so the code from before an edit goes on running, and no call of this library shows that.
+ * `host`, so the code from before an edit keeps running, and no call of this library shows that.
  * @module
  */
 
@@ -23,7 +23,7 @@ export function warnIfKept(entities: object, isClosed: () => boolean): void {
     if (name === undefined) return warnIfKept(entities, isClosed);
     console.warn(
       `The entities are kept in the global ${String(name)}. If that keeps hot reload from opening them again, they ` +
-        "go on running the code from before your edits. Call Entities.open(pathOrUrl) and host() each time that " +
+        "keep running the code from before your edits. Call Entities.open(pathOrUrl) and host() each time that " +
         "their module runs, and export the entities from there",
     );
   });

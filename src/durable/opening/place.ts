@@ -19,7 +19,7 @@ export interface Place {
   readonly isGuest?: true;
   /** Nothing if a call to this kind can go to `latest` now; or else a promise after which to ask again. */
   delayOf(kind: string): Promise<void> | undefined;
-  /** Whether an earlier generation hosted this kind, and the latest has not come to that yet. */
+  /** Whether an earlier generation hosted this kind, and the latest has not hosted it yet. */
   expects(kind: string): boolean;
   /** Hosts a kind or starts a projection, in the generation of the entities that were asked to. */
   install<R>(generation: Generation, install: (into: Generation) => R): R;

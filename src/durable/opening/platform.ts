@@ -30,7 +30,7 @@ export interface Platform {
 
 let plugged: Platform | undefined;
 
-/** Makes the platform known. */
+/** Registers the platform. */
 export function setPlatform(given: Platform): void {
   plugged = given;
 }

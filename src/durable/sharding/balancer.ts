@@ -125,7 +125,9 @@ export class Balancer {
     this.#startAlways();
   }
 
-  /** Gives all shards to other nodes. Heartbeats go on meanwhile, or others would start actors that still run here. */
+  /**
+   * Gives all shards to other nodes. Heartbeats continue meanwhile, or others would start actors that still run here.
+   */
   async leave(): Promise<void> {
     this.#isLeaving = true;
     this.updatePlaces();
@@ -222,7 +224,7 @@ export class Balancer {
 
   /**
    * Compares the shards of this node with what the store says: drops those that were taken from it, and takes those
-   * that nobody runs. A message would find out the same, but timers and workflows must go on without one.
+   * that nobody runs. A message would find out the same, but timers and workflows must continue without one.
    */
   async #reconcile(): Promise<void> {
     const { context: { builtIns }, kinds, hosted, stored } = this.#options;
@@ -231,8 +233,8 @@ export class Balancer {
     const before = [...kinds].map(([name, kind]) => {
       return { name, kind, held: new Map(kind.own.held.map((index) => [index, kind.own.get(index)])) };
     });
-    // Built-in kinds serve workflows, and must go on when the node that first needed them has gone.
-    // The forwarders of the inbox serve actors too.
+    // Built-in kinds serve workflows, and must continue when the node that first needed them has gone. The forwarders
+    // of the inbox serve actors too.
     const hasWorkflows = hosted.values().some(isHostedWorkflow);
     const hasInbox = store.inbox !== undefined && hosted.size > 0;
     const missing = builtIns.missing.filter((name) => name === INBOX_KIND ? hasInbox : hasWorkflows);

@@ -37,7 +37,10 @@ export class Duplicates {
     this.#emit = emit;
   }
 
-  /** How often another process with this id has stopped. It may have left shards that this one takes for its own. */
+  /**
+   * How many times another process with this id has stopped. It may have left shards that this process mistakes for its
+   * own.
+   */
   get ended(): number {
     return this.#ended;
   }

@@ -74,7 +74,7 @@ export class Heartbeat {
 
   /**
    * Resolves when this node has a lease, which it renews if necessary. Without one it must not answer: the store that
-   * it reaches may be a former primary, while other nodes go on with its shards on the new one.
+   * it reaches may be a former primary, while other nodes run its shards on the new one.
    */
   async checkLease(): Promise<void> {
     // A heartbeat that is pending may have been sent too long ago to count.

@@ -8,11 +8,11 @@ import { asReportedJson } from "../../values/fallbacks.ts";
 import { findTag, hasJsonForm } from "../../values/find_tag.ts";
 import type { PeerResponse } from "./peer_response.ts";
 
-/** An inner option of `send`: the reply is for a client that reads only JSON. */
+/** An internal option of `send`: the reply is for a client that reads only JSON. */
 export const READS_JSON: unique symbol = Symbol("reads JSON");
 
 /**
- * The response as `JSON.stringify` writes it, which such askers have always got: a `Date` is text. A reply whose
+ * The response as `JSON.stringify` writes it, which such askers have always received: a `Date` is text. A reply whose
  * contents would be lost that way, such as a `Map`, stays as it is. The asker cannot read that, and its ask fails.
  */
 export function asJsonResponse(response: PeerResponse): PeerResponse {

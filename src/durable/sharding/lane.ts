@@ -16,7 +16,7 @@ export type Attempt = "done" | "again";
  * @typeParam T Where the shard is: in this process, or on another node.
  */
 export interface Outgoing<in T> {
-  /** Whether nobody waits for it any more. */
+  /** Whether its sender has stopped waiting for it. */
   readonly isOver: boolean;
   /** Starts a delivery attempt synchronously, and resolves with its result. Never rejects. */
   deliver(to: T): Promise<Attempt>;

@@ -57,7 +57,7 @@ export interface OwnShardsOptions {
 export class OwnShards {
   readonly #options: OwnShardsOptions;
   readonly #held: Map<number, Held> = new Map();
-  /** The closings of shards that are gone, but whose actors have not ended yet. */
+  /** The pending closes of shards that are gone, but whose actors have not ended yet. */
   readonly #ending: Set<Promise<unknown>> = new Set();
   /** Resolves when those of an index have passed on all of their messages. */
   readonly #forwarding: Map<number, Promise<unknown>> = new Map();
@@ -124,7 +124,7 @@ export class OwnShards {
     if (isHeld) this.#options.settled(index, undefined);
   }
 
-  /** Has later messages wait for a backlog that the last owner of a shard passes on, until `wait` is over. */
+  /** Makes later messages wait, until `wait` settles, for a backlog that the shard's previous owner is forwarding. */
   expectBacklog(index: number, wait: Delay): void {
     const earlier = this.#expected.get(index);
     this.#expected.set(index, wait);

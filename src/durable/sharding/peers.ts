@@ -119,11 +119,11 @@ export interface Peers {
   isMember(node: string): boolean;
   /** Whether a node has ended for certain: one that is only silent may still answer others. */
   hasEnded(node: string): boolean;
-  /** Takes and sends nothing any more. */
+  /** Stops receiving and sending. */
   close(): void;
 }
 
-/** The peers that a node has; `listener` hears of them from now on. */
+/** Opens a node's connection to its peers. From now on, `listener` receives their requests and changes. */
 export function openPeers(node: EntityNode, listener: PeersListener): Peers {
   const open: unknown = node?.["~peers"];
   if (typeof open !== "function") throw new TypeError("The node option is not a node: pass a ClusterNode");

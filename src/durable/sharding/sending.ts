@@ -62,7 +62,7 @@ export class Sending<in T> implements Outgoing<T> {
   #timer: ClockTimer | undefined;
   #forget: (() => void) | undefined;
   #reason: unknown;
-  /** Set where an earlier try may have been handled. */
+  /** Set if an earlier attempt may have been handled. */
   #ownerLost: OwnerLostError | undefined;
 
   /** Starts the time-out. The caller puts it into a lane. */

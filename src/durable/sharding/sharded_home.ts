@@ -223,7 +223,7 @@ export class ShardedHome implements EntitiesHome {
   async #close(): Promise<void> {
     this.#inboxReader?.close();
     const stopped = Promise.all([...this.#projections].map((projection) => projection[Symbol.asyncDispose]()));
-    // The actors go on meanwhile. A consumer that needs longer is waited for after the handover.
+    // The actors keep running meanwhile. A consumer that needs longer is waited for after the handover.
     if (this.#projections.size > 0) await waitAtMost(this.#context.clock, LAST_BATCH_MS, stopped);
     this.#isLeaving = true;
     this.#shown?.[Symbol.dispose]();

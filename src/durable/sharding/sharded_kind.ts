@@ -59,15 +59,18 @@ export class ShardedKind implements Mailboxes {
   readonly receiver: Receiver;
   readonly #options: ShardedKindOptions;
   readonly #lanes: Map<number, Lane<Location>> = new Map();
-  /** The lanes for what shards that are gone pass on. They go first: see {@linkcode OwnShards.forwarding}. */
+  /**
+   * The lanes for messages that lost or released shards forward. They have priority: see
+   * {@linkcode OwnShards.forwarding}.
+   */
   readonly #forwardLanes: Map<number, Lane<Location>> = new Map();
   /** The version of each shard, as far as this node knows. */
   readonly #versions: number[];
   /** The owner of each shard, as last reported by the store or another node. */
   readonly #owners: Map<number, string> = new Map();
-  /** Shards that could not be taken, because their owner or the store is silent, until the next try. */
+  /** Shards that could not be taken, because their owner or the store is silent, until the next attempt. */
   readonly #blocked: Map<number, { readonly timer: ClockTimer; readonly why: string }> = new Map();
-  /** The shards whose owner is no host, and is being asked whether it still serves them. */
+  /** The shards whose owner is not a host, and is being asked whether it still serves them. */
   readonly #askedOwners: Set<number> = new Set();
   /** When a shard was last handed to, or found at, the node that should have it. */
   readonly #placedAt: Map<number, number> = new Map();
@@ -106,7 +109,7 @@ export class ShardedKind implements Mailboxes {
     return this.#options.clock.now() - this.#changedAt;
   }
 
-  /** Sets the nodes that can have shards. Waiting messages are tried again in any case: an owner may have died. */
+  /** Sets the nodes that can have shards. Waiting messages are always retried: an owner may have died. */
   setHosts(hosts: ReadonlyMap<string, number>): void {
     const isSame = hosts.size === this.#hosts.size &&
       [...hosts].every(([node, version]) => this.#hosts.get(node) === version);
@@ -255,7 +258,7 @@ export class ShardedKind implements Mailboxes {
     return this.#post({ ...task, request: { ...task.request, isForwarded: true } }, options, lane);
   }
 
-  /** Queues a task. With `keptIn`, it has no time-out, and waits in that lane for as long as an owner is in sight. */
+  /** Queues a task. With `keptIn`, it has no time-out, and waits in that lane for as long as an owner is expected. */
   #post(task: ShardTask, options: SendOptions, keptIn?: Lane<Location>): Promise<unknown> {
     const lane = keptIn ?? this.#laneOf(task.stream);
     const { stream, messageType, isTell } = task;
@@ -416,7 +419,7 @@ export class ShardedKind implements Mailboxes {
     if (owner !== undefined) this.#askLeavingOwner(index, owner);
   }
 
-  /** A node that is leaving is no host any more, but serves a shard for as long as that waits for async handlers. */
+  /** A node that is leaving is no longer a host, but serves a shard for as long as that waits for async handlers. */
   #askLeavingOwner(index: number, node: string): void {
     const { name: kind, peers } = this.#options;
     if (peers.isAlone || node === peers.self || !peers.isMember(node) || !addNew(this.#askedOwners, index)) return;

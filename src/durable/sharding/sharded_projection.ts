@@ -147,7 +147,7 @@ export class ShardedProjection implements Projection {
       try {
         if (part !== undefined) {
           await part.caughtUp();
-          // A part that stops lets its callers go, too.
+          // A part that stops also releases its waiting callers.
           if (!part.isClosed) return;
         }
         const cursor = await shard.cursor(this.name) ?? 0;

@@ -1,5 +1,5 @@
 /**
- * Tells a first delivery of a tell from a repeated one, before an async handler runs for it.
+ * Distinguishes the first delivery of a tell from a repeated one, before an async handler runs for it.
  * @module
  */
 

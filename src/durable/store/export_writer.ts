@@ -45,7 +45,10 @@ export class ExportWriter {
   #lines = 0;
   #order = 0;
 
-  /** The first line. Its version keeps an earlier release only from an export with lines that it does not know. */
+  /**
+   * The first line. It has the lowest version that fits, so earlier releases refuse only exports with lines that they
+   * do not know.
+   */
   start(hasRows: boolean, hasInbox = false): string {
     const version = hasInbox ? 4 : hasRows ? 3 : 2;
     return this.#line(`"format":"cinema-durable","version":${version},"unicode":"${UNICODE_SAMPLE}"`);
@@ -118,7 +121,7 @@ export class ExportWriter {
   }
 }
 
-/** Does without `kindOf` and `keyOf`, so that their module is not compiled into the SQLite thread. */
+/** Avoids `kindOf` and `keyOf`, so that their module is not compiled into the SQLite thread. */
 function about(stream: string): string {
   const slash = stream.indexOf("/");
   return `"kind":${JSON.stringify(stream.slice(0, slash))},"key":${JSON.stringify(stream.slice(slash + 1))}`;

@@ -1,6 +1,6 @@
 /**
- * Parses and validates the lines of an export. `export_writer.ts` describes the format. What takes several lines to
- * see, such as a gap between events, is checked by each store once it has staged them.
+ * Parses and validates the lines of an export. `export_writer.ts` describes the format. Errors that span several lines,
+ * such as a gap between events, are found by each store after it has staged the lines.
  * @module
  */
 

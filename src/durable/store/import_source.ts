@@ -103,7 +103,7 @@ function transcoder(encoding: string): ReadableWritablePair<Chunk, Chunk> {
   });
 }
 
-/** Passes `source` through `decoder`, and tells the decoder's errors from those of the source. */
+/** Passes `source` through `decoder`, and distinguishes the decoder's errors from those of the source. */
 async function* decoded(source: Chunks, form: string, decoder: ReadableWritablePair<Chunk, Chunk>): Chunks {
   let failure: { readonly error: unknown } | undefined;
   const input = new ReadableStream<Chunk>({

@@ -54,7 +54,7 @@ export interface OpenMark {
   write(outcome: string): Promise<boolean>;
   /** Makes the transaction fail, and releases its locks. A rollback would let later statements commit one by one. */
   fail(): Promise<void>;
-  /** Tells a store that is not part of the transaction how that has ended. */
+  /** Reports the transaction's outcome to a store that does not take part in it. */
   ended?(hasCommitted: boolean): void;
 }
 

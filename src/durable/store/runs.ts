@@ -67,7 +67,7 @@ export interface JournalKey {
   readonly hasEnded: boolean;
 }
 
-/** A place in the order of a kind's workflows, which is by start and then by stream. */
+/** A position in the order of a kind's workflows, which are sorted by start time and then by stream. */
 export interface RunPlace {
   readonly startedAt: number;
   readonly stream: string;

@@ -29,7 +29,7 @@ export interface SharedStore extends ProjectionStore, ReleaseStore, RunStore {
   renewLease(node: string): Promise<Lease>;
   /** Records that this node has left, so that others can take its shards at once. */
   endLease(node: string): Promise<void>;
-  /** Why calls are waiting or have just failed, if they are. It explains the time-outs of their callers. */
+  /** The reason why calls are waiting or have just failed, if any. It is added to their callers' timeout errors. */
   trouble?(): Error | undefined;
   /** The shards that lack commits which were confirmed to this process. Each loss is returned once. */
   lostChanges?(): Promise<readonly ShardName[]>;

@@ -73,12 +73,12 @@ export function newClaimId(): string {
  *
  * - `stored`;
  * - `refused`: nothing was stored, because one of its rows is invalid;
- * - `failed`: nothing was stored, because the store cannot write at all now: its disk is full, say;
+ * - `failed`: nothing was stored, because the store cannot write at all now: for example, its disk is full;
  * - `duplicate`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, or an
  *   idempotency key that has an answer;
  * - `fenced`: nothing was stored, because another owner has the shard;
  * - `went-back`: nothing was stored, because the store may have lost confirmed turns, as after a restart or failover;
- * - `unknown`: nobody knows; {@linkcode ExclusiveStore.settle} finds out.
+ * - `unknown`: the outcome is not known yet; {@linkcode ExclusiveStore.settle} finds out.
  */
 export type Commit =
   | { readonly kind: "stored" | "duplicate" | "fenced" | "went-back" }

@@ -1,6 +1,7 @@
 /**
  * How a store keeps a text with tags: without its `$`, in a row whose version is raised by `TAGGED_VERSION`. So SQL and
- * exports see JSON in every row, and an earlier release takes such a row for one of newer code, and holds it.
+ * exports see JSON in every row, and an earlier release treats such a row as written by newer code, and holds the
+ * actor.
  * @module
  */
 

@@ -105,7 +105,7 @@ export function placeTell(
   return { position, n, target, text, version, tries, at };
 }
 
-/** The event that projections are told of when an actor was deleted. No method of a state can have this name. */
+/** The event that projections receive when an actor was deleted. No method of a state can have this name. */
 export const DELETED = "~deleted";
 
 /** The kind that stores the output of workflows. Its events are what readers get, so a compaction leaves them. */

@@ -25,7 +25,7 @@ export interface ClassOfRejection {
 /** The prototypes of the subclasses that this process has described; undefined for names that several have. */
 const prototypes: Map<string, object | undefined> = new Map();
 
-/** Those of them that have been seen since entities were last opened. A reload may have replaced the others. */
+/** The prototypes that have been seen since entities were last opened. A reload may have replaced the others. */
 const current: Set<object | undefined> = new Set();
 
 /** Describes the subclass of a rejection as storable data; undefined for a plain `Rejection`. */
@@ -66,7 +66,7 @@ export function forgetSubclasses(): void {
   current.clear();
 }
 
-/** Notes that the subclasses seen so far may have successors of the same names. */
+/** Notes that a reload may have replaced the subclasses seen so far with new ones of the same names. */
 export function doubtSubclasses(): void {
   current.clear();
 }
@@ -81,8 +81,8 @@ function prototypeOf({ classes, registered }: ClassOfRejection): object | undefi
 }
 
 /**
- * Replaces the detail and the other fields of a rejection by copies, because they may be parts of `state`. A refusal
- * must not become a failure, so an object of a class that is not registered is copied as JSON would write it.
+ * Replaces the detail and the other fields of a rejection by copies, because they may be parts of `state`. Copying must
+ * not turn a rejection into a failure, so an object of a class that is not registered is copied as JSON would write it.
  *
  * @throws {TypeError | RangeError} If they are circular or too large.
  */

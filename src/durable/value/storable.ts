@@ -140,7 +140,7 @@ export function partsOf(value: object): readonly unknown[] {
 
 /**
  * A copy of a plain object that has only short strings, booleans and numbers that JSON keeps; undefined for any other
- * value. Most messages are such, and their way through JSON would take a quarter of the time of a read.
+ * value. Most messages qualify, and a round trip through JSON would take a quarter of the time of a read.
  */
 export function flatCopyOf<T extends object>(value: T): T | undefined {
   if (Object.getPrototypeOf(value) !== Object.prototype || Object.getOwnPropertySymbols(value).length > 0) {

@@ -1,5 +1,5 @@
 /**
- * The type of a value, as far as code that expects one type goes wrong with another.
+ * Classifies values by type, to detect stored data whose type the code no longer expects.
  * @module
  */
 
@@ -12,7 +12,7 @@ export function typeOf(value: unknown): string {
   if (Array.isArray(value)) return "array";
   const name = typeOfValue(value)?.name;
   if (name === undefined) return "object";
-  // A field for a base class takes these subclasses without the code's author thinking of them as other types.
+  // These subclasses count as their base class, because users do not think of them as different types.
   return value instanceof Error ? "Error" : name === "Buffer" ? "Uint8Array" : name;
 }
 

@@ -380,7 +380,7 @@ Deno.test("a field that a handler has pointed into the state is never stale in s
     const keep: Script = (box) => (items = box.s.items, box.first = box.s.items[0], refuse());
     await assertRejects(() => world.send(keep), Rejection);
     const sent = world.until(world.box.send(runSync(use)));
-    if (isChange) assertStringIncludes((await causeOf(sent)).message, "Derive the field in started()");
+    if (isChange) assertStringIncludes((await causeOf(sent)).message, "Set the field that refers to it in started()");
     else await sent;
     await assertRejects(() => world.send(keep), Rejection);
     assertEquals([await world.send(finish), causesIn(world.events)], [{ isDone: true }, ["stale-field"]]);

@@ -180,7 +180,7 @@ test("a map or a date that is changed beside the events fails the turn", async (
   for (const change of [(state: any) => state.by.set(1, 2), (state: any) => state.at.setTime(5)]) {
     const initial = () => Object.assign(new Tally(), { by: new Map(), at: new Date(0) });
     const make = actorWith(initial, (state, actor) => (count(state, actor, {}), change(state), 0));
-    assertStringIncludes(await new World().run(make), "is not what its events lead to");
+    assertStringIncludes(await new World().run(make), "differs from a replay of its events");
   }
 });
 
@@ -298,7 +298,7 @@ test("a change outside an event is refused after a load, with a type's first mes
     if (state.n === cheatsAt) state.extra = 1;
     return count(state, actor, {});
   });
-  const refusal = "extra is not what its events lead to";
+  const refusal = "extra differs from a replay of its events";
   assertStringIncludes(await world.run(make), refusal);
   cheatsAt = 2;
   assertEquals(await world.run(make, 2), 2);
@@ -307,7 +307,7 @@ test("a change outside an event is refused after a load, with a type's first mes
     if (state.n === 50) state.n++;
     return count(state, actor, {});
   });
-  assertStringIncludes(await world.run(late, 100), "n is not what its events lead to");
+  assertStringIncludes(await world.run(late, 100), "n differs from a replay of its events");
   assertThrows(
     () => (given(actorWith(() => new Tally(), (s, a) => count(s, a, s.n++))() as any) as any).when({ type: "run" }),
     TypeError,
@@ -330,9 +330,9 @@ test("an event whose error is caught fails the turn only if it has changed the s
   });
   await world.live(make, async (entities) => {
     const failureOf = (reply: Promise<unknown>) => reply.catch(({ cause }) => cause.message);
-    assertStringIncludes(`${await failureOf(send(entities))}`, "n is not what its events lead to");
+    assertStringIncludes(`${await failureOf(send(entities))}`, "n differs from a replay of its events");
     assertEquals([await send(entities, "a", { isChecked: true }), await send(entities, "a", { fills: true })], [0, 0]);
-    assertStringIncludes(`${await failureOf(send(entities))}`, "n is not what its events lead to");
+    assertStringIncludes(`${await failureOf(send(entities))}`, "n differs from a replay of its events");
   });
 });
 
@@ -387,7 +387,7 @@ test("a constructor that writes to the state only makes the initial one", async 
     () => world.live(() => new Counter(), (e) => send(e, "a", { logs: true })),
     Error,
   );
-  assertStringIncludes(`${cause}`, "a field of the actor keeps it from an earlier state");
+  assertStringIncludes(`${cause}`, "a field of the actor still refers to an earlier state");
 });
 
 test("a field that keeps a replaced part of the state is found, unless that part has only moved", async (world) => {

@@ -101,7 +101,7 @@ Deno.test("a tell that fails or is rejected is reported and holds up no other; i
   assertEquals(await process.notes("a"), ["1", "2"]);
   await process.clock.advance(HOUR);
   assertEquals(process.failures, [
-    '/script/a: The tell "note" failed on try 1, and will be retried: A bug',
+    '/script/a: The tell "note" failed on attempt 1, and will be retried: A bug',
     '/script/a: The tell "note" failed, and will not be retried: no',
     '/script/a: The tell "note" failed, and will not be retried: A bug',
   ]);
@@ -113,7 +113,7 @@ Deno.test("tells to a kind that is not hosted are reported once, and delivered a
   for (const text of numbers(3)) await process.act("sender", (ctx) => ctx.tell(Others, "a", note(text)));
   await process.clock.advance(HOUR);
   assertEquals(process.failures, [
-    '/other/a: The tell "note" failed on try 1, and will be retried: "other" is not hosted by this process or a node of its cluster, so its tells stay in the store until it is',
+    '/other/a: The tell "note" failed on attempt 1, and will be retried: "other" is not hosted by this process or a node of its cluster, so its tells stay in the store until it is',
   ]);
   process.entities.host(Others, () => new Scripted(), { migrations: [{ messages: { note: () => note("migrated") } }] });
   await process.clock.advance(1);

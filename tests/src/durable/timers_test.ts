@@ -59,8 +59,8 @@ Deno.test("a failing timer is reported on each try, and dropped after its last",
   await process.act("a", (ctx) => ctx.runLater(10, note("bug"), { tries: 3 }));
   await process.clock.advance(HOUR);
   assertEquals(process.failures, [
-    '/script/a: The timer "note" failed on try 1, and will be retried: A bug',
-    '/script/a: The timer "note" failed on try 2, and will be retried: A bug',
+    '/script/a: The timer "note" failed on attempt 1, and will be retried: A bug',
+    '/script/a: The timer "note" failed on attempt 2, and will be retried: A bug',
     '/script/a: The timer "note" failed, and will not be retried: A bug',
   ]);
   assertEquals([process.tried.length, (await engineOf(store).load("script/a")).timers], [3, []]);
@@ -211,7 +211,7 @@ Deno.test("messages of newer code, or whose migration fails, are kept until the 
     await using process = await Process.start(store, undefined, { migrations });
     await assertRejects(() => process.notes("timer"), ActorHeldError, "its timers");
     await process.clock.advance(10);
-    assert(process.failures.some((text) => text.startsWith('/script/tell: The tell "note" failed on try 1')));
+    assert(process.failures.some((text) => text.startsWith('/script/tell: The tell "note" failed on attempt 1')));
     assertEquals(process.tried, []);
   }
   await using process = await Process.start(store, undefined, { migrations: [append(" 1")] });

@@ -14,7 +14,7 @@ interface Holder {
   readonly released: PromiseWithResolvers<void>;
 }
 
-/** Adds a mark when the database reports the commit. A simulated kill never comes between the two. */
+/** Adds a mark when the database reports the commit. A simulated kill never happens between the two. */
 export class MemoryMarks implements Marks {
   readonly #answersOf: (stream: string) => Map<string, AnsweredRow>;
   readonly #holders: Map<string, Holder> = new Map();

@@ -88,7 +88,7 @@ export class Batcher<Item, Result> {
 
   async #run(expected: number): Promise<void> {
     const { act, clock } = this.#options;
-    // Callers that were answered together usually come back together, so a brief wait saves every second round trip.
+    // Callers that were answered together usually come back together, so a brief wait halves the round trips.
     this.#isGathering = true;
     const most = this.#wasAlone ? 1 : MACROTASKS_MAX;
     for (let yields = 0; yields < most && this.#waiting.length < expected; yields++) await clock.yield();

@@ -57,7 +57,7 @@ export async function checkClient(client: Client, database: Database): Promise<v
 /** A warning about the private parts that a client lacks, if any. The client must have run a statement. */
 export function warningsAbout({ lacks }: Client): readonly string[] {
   if (lacks.size === 0) return [];
-  const advice = "Pass the client itself instead of a wrapper. If you do, this version of it is not fully supported";
+  const advice = "Pass the client itself instead of a wrapper. If you already do, its version is not fully supported";
   return [`its client lacks what the store needs: ${[...lacks].join("; ")}. ${advice}`];
 }
 

@@ -93,7 +93,7 @@ export class Commits {
     return { kind, error: storeError(`Cannot write to ${this.#database.name}`, fault) };
   }
 
-  /** Whether a claim holds. If not, another owner has the shard, or the store has forgotten what it had confirmed. */
+  /** Whether a claim holds. If not, another owner has the shard, or the store has lost confirmed commits. */
   async #check({ shard, claim }: ShardCommit): Promise<Commit> {
     const { rows: [row], timeline } = await this.#requests.read("check a claim", "shard", {
       shard,

@@ -39,7 +39,7 @@ export class Confirmations {
     this.#latest.set(shard, { epoch, id, position, timeline });
   }
 
-  /** The server has forgotten something of this timeline, so all of its commits are in doubt. */
+  /** The server has lost some commits of this timeline, so all of them must be checked. */
   doubt(timeline: string | undefined): void {
     this.#doubt((claim) => claim.timeline === timeline);
   }

@@ -72,8 +72,8 @@ export class Database {
   name = "PostgreSQL";
   readonly timelines: Timelines = new Timelines();
   /**
-   * Whether a connection that is refused because of a setting fails its statement at once. A store that is in use tries
-   * again instead: its settings have worked, so a pooler may only be reloading, or a certificate being renewed.
+   * Whether a connection that is refused because of a setting fails its statement at once. A store that is in use
+   * retries instead: its settings have worked, so a pooler may only be reloading, or a certificate being renewed.
    */
   isOpening = false;
   readonly #options: DatabaseOptions;

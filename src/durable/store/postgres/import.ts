@@ -101,7 +101,7 @@ async function takeIn(
     if (Number(left.rows[0]![0]) > 0) throw storeError(action, fault);
     if ((await engine.ask("check the import", sql.MARK, markOf(id))).length > 0) return;
   }
-  const why = 'the server was lost, and the import may have been stored. If so, another try fails with "exists"';
+  const why = 'the server was lost, and the import may have been stored. If so, a second import fails with "exists"';
   throw new StoreError("unreachable", `${action}: ${why}`, { cause: fault.cause });
 }
 

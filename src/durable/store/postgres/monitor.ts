@@ -77,7 +77,7 @@ export class Monitor {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#outage = { fault: { ...fault, outcome: "unsent" }, over: promise, end: resolve };
     this.#pauses = 0;
-    // Whoever has nothing to do with the failed statement, such as the heartbeat, must not wait out a long pause.
+    // Callers that are unrelated to the failed statement, such as the heartbeat, must not wait out a long pause.
     this.#pause?.end();
     this.#running ??= this.#run();
   }

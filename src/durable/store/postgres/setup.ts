@@ -11,7 +11,7 @@ import { type PostgresTablesOptions, schemaFor, stepsFrom } from "./script.ts";
 import { DENIED, type Fault, LOCK_TIMEOUT, storeError } from "./store_error.ts";
 import { FORMAT_NEEDED, FORMATS, inSchema, SCHEMA } from "./tables.ts";
 
-/** How often a migration is tried while others hold locks on the tables. Each try waits for a second. */
+/** How many times a migration is attempted while others hold locks on the tables. Each attempt waits for a second. */
 const MIGRATION_TRIES = 10;
 
 /** The codes for a table, trigger, function or column that a migration cannot create, because it exists. */

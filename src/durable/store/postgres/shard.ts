@@ -62,7 +62,7 @@ export class PostgresShard implements SharedShard {
   readonly #engine: PostgresEngine;
   /** The timeline on which the shard was last taken through this handle. */
   #timeline: string | undefined;
-  /** The claim that follows each unsettled one. A later try reuses it, because an earlier one may have arrived. */
+  /** The claim that follows each unsettled one. A later attempt reuses it, because an earlier one may have arrived. */
   readonly #successors: WeakMap<Claim, string> = new WeakMap();
 
   /** Creates a handle. The shard's row is only added when the shard is first taken. */
@@ -99,7 +99,7 @@ export class PostgresShard implements SharedShard {
     const answer = await this.#engine.change("settle a commit", "settle", this.id, request);
     this.#successors.delete(claim);
     const [epoch, id, position, end] = answer as [...ClaimFields, number | null];
-    // Where the store has forgotten the epoch, it has forgotten the commit, too.
+    // If the store has lost the epoch, it has lost the commit too.
     const endedAt = end ?? -1;
     // After a failover the store may lack confirmed turns, and a new claim would let the caller build on them. It keeps
     // the ended claim instead, so that its next commit stores nothing and reports `went-back`.

@@ -17,11 +17,11 @@ export function commitOf(lists: readonly ListName[]): string {
   const names = lists.flatMap((list) => Object.keys(columnsOf(list)).map((column) => `${list}_${column}`));
   return `select * from cinema.commit_3(${names.map((name, at) => `${name} => $${at + 1}`).join(", ")})`;
 }
-/** A further row, without a request, has the timeline of the server that has answered. */
+/** An extra row, which belongs to no request, has the timeline of the server that has answered. */
 export const READ: string = statement(
   `select request, fields, content from cinema.read_3($1::text::jsonb) union all select null, null, ${TIMELINE}`,
 );
-/** It has the same further row. */
+/** Returns the same extra row as `READ`. */
 export const CHANGE_SHARDS: string = statement(
   `select request, fields::text, '' from cinema.change_shards_2($1::text::jsonb)
   union all select null, null, ${TIMELINE}`,

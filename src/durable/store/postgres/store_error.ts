@@ -14,8 +14,8 @@ export const SEQUENCE_BEHIND = "ZS001";
 /**
  * What became of a statement that has failed:
  *
- * - `lost`: nobody knows. That holds for every error that is not known to leave no effect, because a pooler that loses
- *   its server after a commit reports it with a code of its own choice;
+ * - `lost`: the outcome is unknown. This is the default for any error that may have had an effect, because a pooler
+ *   that loses its server after a commit reports it with a code of its own choice;
  * - `unsent`: the server never had it;
  * - `again`: it had no effect, because it conflicted with another transaction; it can be retried at once;
  * - `unprepared`: it had no effect, because a pooler does not support prepared statements;
@@ -132,12 +132,12 @@ export function faultOf(cause: unknown, statementTimeout = "0"): Fault {
 /** Classifies an error from an attempt to connect, before any statement was sent. */
 export function connectFaultOf(cause: unknown): Fault {
   const fault = faultOf(cause);
-  // Neither a wrong option nor a missing privilege passes with time.
+  // Retrying cannot fix a wrong option or a missing privilege.
   if (cause instanceof TypeError || fault.code === DENIED) return { ...fault, outcome: "failed" };
   return fault.outcome === "lost" ? { ...fault, outcome: "unsent" } : fault;
 }
 
-/** Whether the server could not be reached, or may not have been. */
+/** Whether the server was, or may have been, unreachable. */
 export function isOutage({ outcome }: Fault): boolean {
   return outcome === "unsent" || outcome === "lost";
 }

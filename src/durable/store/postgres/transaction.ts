@@ -50,7 +50,7 @@ export class ProgramTransaction {
   }
 
   /**
-   * Runs the queries of a `with` clause, which must write only if the condition holds that they are given. Returns the
+   * Runs the queries of a `with` clause, which are given a condition and must write only if it is true. Returns the
    * number of rows of the query named `written`, or nothing outside of the transaction that was entered.
    */
   async write(queries: (isInside: string) => string): Promise<number | undefined> {

@@ -2,14 +2,14 @@
  * How a store notices that another process has opened its file in spite of the lock, which happens if the lock file was
  * deleted or the lock was released by accident.
  *
- * Whoever takes the lock stamps the lock file by changing it, and waits for `STAMP_VALID_MS` before going on. The
+ * Whoever takes the lock stamps the lock file by changing it, and waits for `STAMP_VALID_MS` before it continues. The
  * earlier owner answers from memory only if it has seen its own stamp within that time, so it gives no stale answer.
  * @module
  */
 
 import { type Files, platformFiles } from "./platform.ts";
 
-/** How long a look at the stamp counts. A look takes some µs, which is too long to do it for every message. */
+/** How long a check of the stamp stays valid. A check takes a few µs, which is too slow to repeat for every message. */
 export const STAMP_VALID_MS = 1;
 
 /** The stamp on the lock of the store at `path`; empty if the lock file cannot be found. */

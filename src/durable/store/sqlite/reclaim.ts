@@ -31,7 +31,7 @@ export async function eraseFile(thread: SqliteThread, file: HeldFile, signal: Ab
     next = await thread.whileFrozen(() => withFileErrors(() => eraseStep(file, page)));
   }
   if (next === "impossible") {
-    // Unlike a reader, this cause does not pass by itself.
+    // Unlike a reader, this cause does not go away by itself.
     const remedy = `Close the store, and run this with the sqlite3 shell: ${RESTORE_MAP}`;
     console.warn(`compact() cannot erase deleted data from ${file.path}, because auto_vacuum is off. ${remedy}`);
   }

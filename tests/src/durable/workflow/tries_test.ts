@@ -72,8 +72,8 @@ test("a step, an undo and code that keep failing are reported with their causes"
   }, { failures });
   const errors = failures.map(({ error }) => error as Error & { cause: Error & { cause: Error } });
   assertEquals(errors.map(({ message, cause }) => [message, `${cause.cause}`]).sort(), [
-    ['The step "charge" failed on try 3: fetch failed', "Error: 401"],
-    ['The undo of "charge" failed on try 3: fetch failed', "Error: 401"],
+    ['The step "charge" failed on attempt 3: fetch failed', "Error: 401"],
+    ['The undo of "charge" failed on attempt 3: fetch failed', "Error: 401"],
     ["The workflow is held: its code has failed: A bug", "TypeError: A bug"],
   ]);
 });

@@ -1,5 +1,5 @@
 /**
- * Notices that a file which a connection has open was deleted or replaced. SQLite itself would go on using it, while
+ * Notices that a file which a connection has open was deleted or replaced. SQLite itself would keep using it, while
  * other connections use the new file of that name.
  * @module
  */
