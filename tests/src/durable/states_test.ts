@@ -311,7 +311,7 @@ test("a change outside an event is refused after a load, with a type's first mes
   assertThrows(
     () => (given(actorWith(() => new Tally(), (s, a) => count(s, a, s.n++))() as any) as any).when({ type: "run" }),
     TypeError,
-    "n is not",
+    "n differs from a replay",
   );
 });
 
