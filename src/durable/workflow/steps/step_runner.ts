@@ -484,6 +484,8 @@ export class StepRunner implements TaskHost {
       if (this.#tasks.get(name)?.isUntried && this.#isCancelled(name)) this.#settle(name, NOT_BEGUN);
     }
     for (const [name, { message }] of this.#heldSteps ?? []) {
+      // A held undo stays held, or it would count as done.
+      if (this.#tasks.get(name)?.isUndo) continue;
       const step = this.#steps!.get(name)!;
       if (this.#isCancelled(name) && !this.#undoesFailure(step)) this.#settle(name, { refusal: { text: message } });
     }
