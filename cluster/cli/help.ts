@@ -13,7 +13,7 @@ export function overview(commands: readonly Command[], width: number): string[] 
     "",
     "Usage: cinema <command> (--db <url|file> | --service <url>) [options]",
     ...section("Commands", commands.map(({ name, operands, summary }) => [usageOf(name, operands), summary]), width),
-    ...section("Options", rowsOf(COMMON_OPTIONS), width),
+    ...section("Options", rowsOf({ ...COMMON_OPTIONS, version: { help: "Show the version of Cinema" } }), width),
     ...section("Environment", [
       ["CINEMA_DB, CINEMA_SERVICE", "Used if neither --db nor --service is given"],
       ["CINEMA_TOKEN", "The token of the observer"],

@@ -18,6 +18,7 @@ import { CLOSE_MS } from "./limits.ts";
 import { type Outlet, Terminal } from "./output/terminal.ts";
 import { censorOf } from "./secrets.ts";
 import { connect } from "./targets/connect.ts";
+import { VERSION } from "./version.ts";
 
 /** All commands, in the order of the help. */
 export const COMMANDS: readonly Command[] = [LIST, SHOW, START, SEND, CANCEL, RETRY, BACKUP];
@@ -42,6 +43,10 @@ export async function run(argv: readonly string[], host: Host): Promise<number> 
   let command: Command | undefined;
   try {
     const args = new Arguments(argv, COMMANDS);
+    if (args.has("version") && args.command === undefined) {
+      await terminal.print([VERSION]);
+      return 0;
+    }
     const name = args.command === "help" ? args.operands[0] : args.command;
     command = name === undefined ? undefined : commandNamed(name);
     const width = Math.min(terminal.columns ?? 80, 100);

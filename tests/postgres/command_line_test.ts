@@ -37,7 +37,7 @@ Deno.test("The command line reads, changes and backs up a store, also while no n
   await client.run(PostgresStore.script({ schema, shards: 2 }));
   await using store = await PostgresStore.open(client.client, { schema });
   const cinema = withEnv({ CINEMA_DB: urlOf(schema) });
-  assertMatch((await cinema("start report 1")).err, /No node has hosted the kind "report"/);
+  assertMatch((await cinema("start report 1")).err, /Nothing of the kind "report" is stored yet/);
   assertMatch(await ok(cinema("show report 1")), /Status +pending/);
   await withWorker(store, fillShop);
   await assertReads(cinema);
@@ -67,6 +67,16 @@ Deno.test("The command line reads, changes and backs up a store, also while no n
   await ok(cinema(`backup ${folder.path}/shop.jsonl`));
   assertMatch(await Deno.readTextFile(`${folder.path}/shop.jsonl`), /"key":"ada","state":\{"cents":7/);
 });
+
+Deno.test("A kind without a release has the type that its data shows, or none", () =>
+  inStore(async ({ store, schema, run }) => {
+    await withWorker(store, fillShop);
+    await run(`delete from "${schema}".release`);
+    const types = async () => (await json(cinema(["list", "--json", "--db", urlOf(schema)]))).map(({ type }) => type);
+    assertEquals(await types(), ["actor", "workflow"]);
+    await run(`delete from "${schema}".state`);
+    assertEquals(await types(), ["unknown", "unknown"]);
+  }, { shards: 1 }));
 
 Deno.test("The command line creates and upgrades no tables, and backs up those of an earlier format", async () => {
   await using folder = await tempFolder();

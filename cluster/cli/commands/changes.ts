@@ -130,8 +130,10 @@ async function change(request: Change, make: (writer: Writer) => Promise<Changed
     retried: `Retried ${name}`,
     queued: `Queued the ${what} for ${name}`,
   }[outcome];
-  if (outcome === "queued" && type === undefined) {
-    terminal.note(`No node has hosted the kind ${JSON.stringify(address.kind)} yet. The ${what} waits until one does.`);
+  if (outcome === "queued" && (type ?? "unknown") === "unknown") {
+    // The database does not record which kinds are hosted.
+    const kind = JSON.stringify(address.kind);
+    terminal.note(`Nothing of the kind ${kind} is stored yet. Any node that hosts it will take the ${what}.`);
   }
   if (!args.has("wait")) {
     const isReplyCut = (reply?.omitted.length ?? 0) > 0 || undefined;

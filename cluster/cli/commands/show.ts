@@ -42,7 +42,7 @@ export const SHOW: Command = {
     const isPending = !kinds.some(({ name }) => name === address.kind) &&
       await reader.workflow(address, { ...extent, limit: 1 }) === "pending";
     const type = isPending ? "workflow" : typeOfKind(kinds, address.kind);
-    if (type === "workflow") await showWorkflow(await readWorkflow(reader, address, extent), address, view);
+    if (type !== "actor") await showWorkflow(await readWorkflow(reader, address, extent), address, view);
     else {
       args.refuse(["from"], "for an actor");
       await showActor(await reader.actor(address, Math.min(limit ?? ROWS_DEFAULT, PAGE_ROWS), isFull), address, view);

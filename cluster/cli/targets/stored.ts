@@ -21,6 +21,9 @@ export interface Catalog extends RunStore, Pick<ExclusiveStore, "keys" | "releas
   kinds(): Promise<readonly string[]>;
 }
 
+/** Fields that the stored history of a workflow has had in every release. */
+const HISTORY_FIELDS = ["isStarted", "entries", "undone"];
+
 /** Gives what the routes of an observer would. */
 export class StoredReader implements Reader {
   readonly #catalog: Catalog;
@@ -37,13 +40,10 @@ export class StoredReader implements Reader {
     return Promise.resolve(true);
   }
 
-  /** Only the code of actors is recorded as releases. The kinds of the library are left out. */
+  /** The kinds of the library are left out. */
   async kinds(): Promise<readonly KnownKind[]> {
-    const store = this.#catalog;
-    const names = (await store.kinds()).filter((name) => !name.startsWith("cinema."));
-    return await Promise.all(names.map(async (name) => {
-      return { name, type: (await store.releases(name)).length > 0 ? "actor" : "workflow" };
-    }));
+    const names = (await this.#catalog.kinds()).filter((name) => !name.startsWith("cinema."));
+    return await Promise.all(names.map(async (name) => ({ name, type: await this.#typeOf(name) })));
   }
 
   async workflows(kind: string, filter: Filter, { after, limit }: Page): Promise<WorkflowsDocument> {
@@ -108,6 +108,18 @@ export class StoredReader implements Reader {
         return { seq, at, type, event: excerpt({ ...parsed({ text }) as object, type }) };
       }),
     };
+  }
+
+  /** Only actors have releases, but those of an old store or export have none. Then a stored state shows the type. */
+  async #typeOf(kind: string): Promise<KnownKind["type"]> {
+    if ((await this.#catalog.releases(kind)).length > 0) return "actor";
+    const [key] = await this.#catalog.keys(kind, { prefix: "", after: undefined, limit: 1 });
+    if (key === undefined) return "unknown";
+    const stream = streamOf(kind, key);
+    const { state } = await readingTags(this.#source.shardOf(stream)).load(stream);
+    if (!state?.text) return "unknown";
+    const fields = parsed(state) as object;
+    return HISTORY_FIELDS.every((name) => Object.hasOwn(fields, name)) ? "workflow" : "actor";
   }
 
   #list(kind: string): WorkflowList {

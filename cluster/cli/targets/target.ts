@@ -14,7 +14,11 @@ import type {
 } from "../../observer/stored/documents.ts";
 
 /** A kind that a service hosts, or of which a database has data. */
-export type KnownKind = Pick<StoredKind, "name" | "type">;
+export interface KnownKind {
+  readonly name: string;
+  /** `"unknown"` if nothing in the database shows it. */
+  readonly type: StoredKind["type"] | "unknown";
+}
 
 /** Which workflows are listed or counted. Times are in ms since 1970. */
 export interface Filter {

@@ -4,6 +4,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { Arguments } from "../../../cluster/cli/arguments.ts";
 import { COMMANDS } from "../../../cluster/cli/run.ts";
 import { censorOf } from "../../../cluster/cli/secrets.ts";
+import config from "../../../deno.json" with { type: "json" };
 import { cinema, fails, HOSTILE, ok } from "./support.ts";
 
 Deno.test("the help names every command, and each has its options and examples that it accepts", async () => {
@@ -21,6 +22,10 @@ Deno.test("the help names every command, and each has its options and examples t
       new Arguments([command.name, ...words], COMMANDS).check(command);
     }
   }
+});
+
+Deno.test("--version prints the version of deno.json", async () => {
+  assertEquals(await ok(cinema("--version")), `${config.version}\n`);
 });
 
 Deno.test("wrong arguments exit with 2, and say what to write", async () => {
