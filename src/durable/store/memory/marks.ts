@@ -1,11 +1,18 @@
 /**
- * The marks of `transaction` steps in a `MemoryStore`. They run no SQL, so a test can use any database, or a fake.
+ * The marks of `transaction` steps in a `MemoryStore`. They need no table, so a test can use any database, or a fake.
  * @module
  */
 
 import { onAbort } from "../../../internal/abort_listeners.ts";
 import { DECIDED, type MarkedAttempt, type MarkRows, type Marks, type OpenMark } from "../marks.ts";
+import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
 import type { AnsweredRow } from "../turn.ts";
+
+/** It can be released only in the same transaction, and only if that has not failed. */
+const SAVEPOINT = "savepoint cinema_step";
+
+/** The SQLSTATEs for a statement outside of a transaction, and for a savepoint that does not exist. */
+const ENDED: readonly unknown[] = ["25P01", "3B001"];
 
 /** The attempt that has a mark open. */
 interface Holder {
@@ -23,7 +30,9 @@ export class MemoryMarks implements Marks {
     this.#answersOf = answersOf;
   }
 
-  async open(rows: MarkRows, { signal }: MarkedAttempt): Promise<OpenMark | undefined> {
+  async open(rows: MarkRows, { signal, transaction }: MarkedAttempt): Promise<OpenMark | undefined> {
+    const run = transaction && sqlRunnerOf(transaction);
+    if (run !== undefined && !await isInside(run(SAVEPOINT))) throw noTransactionError();
     const key = keyOf(rows);
     for (let other; (other = this.#holders.get(key)) !== undefined;) {
       // A server would by now have ended the transaction of a process that no longer answers.
@@ -37,10 +46,12 @@ export class MemoryMarks implements Marks {
     this.#holders.set(key, holder);
     let written = "";
     return {
-      write: (outcome) => {
-        if (this.#holders.get(key) !== holder) return Promise.reject(new Error("The transaction was aborted"));
+      write: async (outcome) => {
+        // PostgreSQL answers the commit of a failed transaction with a rollback, and no error.
+        if (run !== undefined && !await isInside(run(`release ${SAVEPOINT}`))) return false;
+        if (this.#holders.get(key) !== holder) throw new Error("The transaction was aborted");
         written = outcome;
-        return Promise.resolve(holder.isCommitting = true);
+        return holder.isCommitting = true;
       },
       fail: () => Promise.resolve(this.#release(key, holder)),
       ended: (hasCommitted) => {
@@ -78,6 +89,11 @@ export class MemoryMarks implements Marks {
     if (this.#holders.get(key) === holder) this.#holders.delete(key);
     holder.released.resolve();
   }
+}
+
+/** Whether a statement on the savepoint has run within the transaction of the attempt. */
+function isInside(statement: Promise<unknown>): Promise<boolean> {
+  return statement.then(() => true, (error) => ENDED.includes(error?.code) ? false : Promise.reject(error));
 }
 
 function keyOf({ mark }: MarkRows): string {

@@ -29,7 +29,7 @@ export class ProgramTransaction {
 
   /** @throws {TypeError} If `given` cannot run SQL. */
   constructor(given: Transaction, schema: string) {
-    this.#run = runnerOf(given);
+    this.#run = sqlRunnerOf(given);
     this.#schema = schema;
   }
 
@@ -83,6 +83,25 @@ export function noTransactionError(): TypeError {
     "No transaction is open on this connection. Pass the transaction instead of the pool, and await the call " +
       "before the transaction ends",
   );
+}
+
+/**
+ * Runs SQL in a transaction. A query builder may wrap the driver's error in one whose message is the SQL, which the
+ * program has not written. Such an error gets the message and the `code` of its cause.
+ *
+ * @throws {TypeError} If `given` cannot run SQL.
+ */
+export function sqlRunnerOf(given: Transaction): (sql: string) => Promise<unknown> {
+  const run = runnerOf(given);
+  return async (sql) => {
+    try {
+      return await run(sql);
+    } catch (error) {
+      if (!(error instanceof Error && error.cause instanceof Error) || "code" in error) throw error;
+      const { cause } = error;
+      throw Object.assign(new Error(cause.message, { cause }), "code" in cause && { code: cause.code });
+    }
+  };
 }
 
 function runnerOf(given: Transaction): (sql: string) => PromiseLike<unknown> {

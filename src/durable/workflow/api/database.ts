@@ -15,7 +15,7 @@ import type { Transaction } from "../../store/postgres/transaction.ts";
  *
  * @typeParam Tx What the step gets as its transaction.
  *
- * @example A fake for tests on a `MemoryStore`, which runs no SQL
+ * @example A fake for tests on a `MemoryStore`
  * ```ts
  * import type { Database } from "@cinema/cinema/durable";
  *
