@@ -6,6 +6,7 @@
 
 import process from "node:process";
 import postgres from "postgres";
+import type { ConnectOptions } from "../src/durable/opening/platform.ts";
 import { SCHEMA } from "../src/durable/store/postgres/tables.ts";
 
 /** A client, and the schema that has the store's tables. */
@@ -42,10 +43,19 @@ const PARTS =
   /^(\w+:\/\/(?:[^/?]*@)?(?:(?:\[[^\]]*\]|[^:/?#@,[]*)(?::\d*)?(?:,|(?=[/?]|$)))+(?:\/[^?#@]*)?)(?:\?([^#]*))?$/;
 
 /** Makes a client, which ends with the parts. It connects at its first query. */
-export function connectTo(given: string, parts: AsyncDisposableStack): Connected {
+export function connectTo(
+  given: string,
+  parts: AsyncDisposableStack,
+  { exitsWhenIdle = false }: ConnectOptions = {},
+): Connected {
   const { url, schema } = translate(given, process.env);
   // A pooler may stall on statements that are sent without waiting for the previous answer.
-  const sql = postgres(url, { "backoff": 0.5, "max_pipeline": 1, "onnotice": () => {} });
+  const sql = postgres(url, {
+    "backoff": 0.5,
+    "max_pipeline": 1,
+    "onnotice": () => {},
+    "unref_sockets": exitsWhenIdle,
+  });
   parts.defer(() => sql.end({ timeout: 1 }));
   return { sql, schema };
 }

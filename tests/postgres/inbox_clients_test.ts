@@ -1,6 +1,6 @@
 // A call commits or rolls back with a transaction of each client and query builder.
 
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { Kysely, PostgresDialect, sql as kyselySql } from "kysely";
 // @ts-types="@types/pg"
@@ -58,6 +58,10 @@ async function callWithEachClient(url: string): Promise<void> {
     };
     await assertRejects(() => begin(rollBack), Error, "Rolled back");
     await begin((transaction) => call(transaction, name));
+    const reuseKey = (transaction: Transaction) =>
+      caller.tell(Echoes, name, { type: "go", value: "other" }, { transaction, idempotencyKey: "go" });
+    const refusal = await assertRejects(() => begin(reuseKey), Error, "The idempotency key was used before");
+    assertEquals((refusal as { code?: string }).code, "22023");
     await assertRejects(() => call(notTransaction, "pool"), TypeError, "No transaction is open");
   }
   const forgetful = () => Promise.resolve();
@@ -78,3 +82,29 @@ Deno.test(
   { name: "So it does behind PgBouncer", ignore: !isLong || !hasPgBouncer },
   () => behindPgBouncer(serverUrl(), callWithEachClient),
 );
+
+Deno.test("JSON that was encoded twice is reported as an input, and refused as a message", async () => {
+  await using shop = await Shop.open();
+  const notices: string[] = [];
+  await using sql = postgres(serverUrl(), { onnotice: ({ message }) => void notices.push(message!) });
+  const [schema, message] = [sql(shop.schema), { type: "go" }];
+  for (const input of [sql.json(message), "[urgent] text"]) await sql`select ${schema}.start('echo', 'a', ${input})`;
+  assertEquals(notices, []);
+  for (const input of [message, [1]]) await sql`select ${schema}.start('echo', 'b', ${JSON.stringify(input)})`;
+  assertEquals(notices.length, 2);
+  assertMatch(notices[0]!, /echo\/b is a string .* sql\.json/);
+  await assertRejects(() => sql`select ${schema}.tell('echo', 'a', ${JSON.stringify(message)})`, Error, "sql.json(");
+});
+
+Deno.test("A script that does not close its caller exits once its calls have ended", async () => {
+  await using shop = await Shop.open();
+  const script = `import { Caller, workflow } from "${import.meta.resolve("@cinema/cinema/durable")}";
+    const caller = await Caller.open(Deno.args[0], { schema: Deno.args[1] });
+    for (const key of ["a", "b"]) await caller.start(workflow("echo"), key, 1);
+    await caller.result(workflow("echo"), "a", { timeout: 200 }).catch(() => console.log("waited"));`;
+  const config = new URL("deno.json", import.meta.url).pathname;
+  const args = ["eval", "--config", config, script, serverUrl(), shop.schema];
+  const { code, stdout } = await new Deno.Command(Deno.execPath(), { args, signal: AbortSignal.timeout(40_000) })
+    .output();
+  assertEquals([code, new TextDecoder().decode(stdout), await shop.count("cinema.inbox")], [0, "waited\n", 2]);
+});

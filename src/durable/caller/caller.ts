@@ -102,6 +102,8 @@ export class Caller implements AsyncDisposable {
    * afterwards. It creates the tables if there are none, unless `create` is `false`. It never upgrades them, because
    * nodes of an earlier version could then not start again.
    *
+   * A caller that was opened by a URL keeps the process alive only while a call is pending.
+   *
    * @throws {StoreError} When the store cannot be used; its `reason` says why.
    * @throws {TypeError} For a SQLite file, or anything else that is not PostgreSQL.
    *
@@ -385,7 +387,7 @@ async function clientOf(
   }
   const where = whereOf(database);
   if (where.is !== "postgres") throw new TypeError(`Cannot open a Caller on a file: ${ONLY_POSTGRES}`);
-  return (await platform().loadPostgres()).connectTo(where.url, parts);
+  return (await platform().loadPostgres()).connectTo(where.url, parts, { exitsWhenIdle: true });
 }
 
 /** A transaction in place of the options would otherwise be ignored, and the call would commit by itself. */

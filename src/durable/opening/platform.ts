@@ -9,7 +9,17 @@ import type { Store } from "../store/store.ts";
 import type { OpenReplica } from "./parts.ts";
 
 /** Makes a client from a URL, which also names the schema. The client ends with the parts. */
-export type ConnectTo = (url: string, parts: AsyncDisposableStack) => { sql: PostgresJsClient; schema: string };
+export type ConnectTo = (
+  url: string,
+  parts: AsyncDisposableStack,
+  options?: ConnectOptions,
+) => { sql: PostgresJsClient; schema: string };
+
+/** Options of {@linkcode ConnectTo}. */
+export interface ConnectOptions {
+  /** Whether the process may exit while the client has only idle connections. */
+  readonly exitsWhenIdle?: boolean;
+}
 
 /** The stores and the facts of a server's runtime. */
 export interface Platform {

@@ -107,6 +107,10 @@ end $json$;
 create or replace function cinema.start(kind text, key text, input jsonb default null) returns void
 language plpgsql ${AS_OWNER} as $start$
 begin
+  if jsonb_typeof(input) = 'string' and (input #>> '{}') collate "C" ~ '^([{].*[}]|[[].*[]])$' then
+    raise warning 'The input of %/% is a string that looks like JSON, and the workflow gets that string. %', kind, key,
+      'It was probably encoded twice: with postgres.js, pass sql.json(value) instead of JSON.stringify(value)';
+  end if;
   perform cinema.post('start', kind, key, cinema.checked_json_5(input), null);
 end $start$;
 
@@ -114,6 +118,11 @@ end $start$;
 create or replace function cinema.tell(kind text, key text, message jsonb, idempotency_key text default null)
 returns void language plpgsql ${AS_OWNER} as $tell$
 begin
+  if jsonb_typeof(message) = 'string' then
+    raise exception 'A message must be a JSON object, but is the string %. %', left(message::text, 100),
+      'It was probably encoded twice: with postgres.js, pass sql.json(value) instead of JSON.stringify(value)'
+      ${INVALID};
+  end if;
   if jsonb_typeof(message -> 'type') is distinct from 'string' then
     raise exception 'A message must be a JSON object whose type is a string, but is %',
       coalesce(left(message::text, 100), 'null') ${INVALID};
