@@ -4,22 +4,51 @@
  * @module
  */
 
-/** Listing the keys of an array costs more than writing it. So the first arrays are searched, and then a sample. */
-const ARRAYS_SEARCHED = 2_000;
-const SAMPLE_EVERY = 256;
-const ITEMS_MAX = 1_000;
+/** What an array loses. */
+export interface ArrayLoss {
+  /** The same for all arrays of one class. */
+  readonly sort: string;
+  /** Describes the array and its loss, and says what to do. */
+  readonly text: string;
+}
 
-let arrays = 0;
-let hasWarned = false;
+const MATCH: ArrayLoss = {
+  sort: "match",
+  text: "the result of a regular expression, which loses its named fields, such as index, input, groups. " +
+    "Use { ...match.groups } or [...match]",
+};
 
-/** Warns of the first array that is found to have a named field. */
-export function warnOfNamedFields(items: readonly unknown[]): void {
-  if ((++arrays > ARRAYS_SEARCHED && arrays % SAMPLE_EVERY !== 0) || hasWarned || items.length > ITEMS_MAX) return;
-  const names = Object.keys(items).slice(items.length, items.length + 3);
-  if (names.length === 0) return;
-  hasWarned = true;
-  console.warn(
-    `An array is stored or sent without its named fields, such as ${names.join(", ")}. Put them into an object ` +
-      "beside it; of a regular expression's result, pass { ...match.groups } or [...match]",
-  );
+const REMEDY = "Use [...array] for the items alone, or an object such as { rows: [...array], count: array.count }";
+
+const warnedOf: Set<string> = new Set();
+
+/** What an array loses, if anything. It reads all items, which is too slow for every message. */
+export function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
+  // In every realm, `Array.prototype` is an array, and the prototype of a subclass is not.
+  if (!Array.isArray(Object.getPrototypeOf(items))) {
+    const sort = `an array of the class ${items.constructor?.name}`;
+    return { sort, text: `${sort}, which loses its class and its named fields. ${REMEDY}` };
+  }
+  if (isMatch(items)) return MATCH;
+  // This is much faster than listing the keys. A hole could make up for a named field, though.
+  if (Object.values(items).length === items.length && !items.includes(undefined)) return undefined;
+  const names = Object.keys(items).slice(items.reduce((count: number) => count + 1, 0)).slice(0, 3);
+  if (names.length === 0) return undefined;
+  return { sort: "fields", text: `an array that loses its named fields, such as ${names.join(", ")}. ${REMEDY}` };
+}
+
+/** Warns if an array is the result of a regular expression. This costs next to nothing. */
+export function warnOfMatch(items: readonly unknown[]): void {
+  if (isMatch(items)) warnOfArrayLoss(MATCH, "a value that is stored or sent");
+}
+
+/** Warns once for each sort of array. `what` names the value that contains it. */
+export function warnOfArrayLoss({ sort, text }: ArrayLoss, what: string): void {
+  if (warnedOf.has(sort)) return;
+  warnedOf.add(sort);
+  console.warn(`In ${what}, there is ${text}`);
+}
+
+function isMatch(items: readonly unknown[]): boolean {
+  return (items as Partial<RegExpExecArray>).index !== undefined && "input" in items;
 }

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem, Rejection } from "@cinema/cinema";
-import { type Database, Entities, SqliteStore, type Store } from "@cinema/cinema/durable";
+import { type Database, Entities, MemoryStore, SqliteStore, type Store } from "@cinema/cinema/durable";
 import { ignore } from "../../src/internal/ignore.ts";
 import { killEverywhere } from "../../src/testing/mod.ts";
 import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
@@ -85,6 +85,35 @@ for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
       assertEquals(await rows(), ["fine", "undo at 7", "undone"]);
     }));
 }
+
+for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
+  Deno.test(`Through ${name}, returned queries run, and a MemoryStore notices a transaction that has failed`, () =>
+    withBooks(async ({ all, insert, rows }) => {
+      const { database, run } = all[name];
+      const code: Code = async (_, { key, transaction }) => {
+        await transaction("t", database, async (tx) => {
+          await run(tx, insert(key));
+          if (key === "swallows") await run(tx, "select 1 / 0").then(undefined, ignore("The step goes on"));
+          if (key === "rollback") await run(tx, "rollback");
+        }, { undo: (_, tx) => [run(tx, insert("undo 1")), { nested: run(tx, insert("undo 2")) }] });
+        throw new Rejection("Undo it");
+      };
+      await hosting(new MemoryStore(), code, async (at) => {
+        await assertRejects(() => resultOf(at("fine")), Rejection);
+        assertMatch(await errorOf(at("swallows")), /transaction is aborted/);
+        assertMatch(await errorOf(at("rollback")), /before its function had returned/);
+      });
+      assertEquals(await rows(), ["fine", "undo 1", "undo 2"]);
+    }));
+}
+
+Deno.test("A list of rows is refused as a result, because it would lose its count", () =>
+  withBooks(async ({ store, sql, insert, rows }) => {
+    // @ts-expect-error: The compiler refuses it too.
+    const code: Code = (_, { transaction }) => transaction("t", sql, (tx) => tx.unsafe(insert("lost")));
+    await hosting(store, code, async (at) => assertMatch(await errorOf(at("a")), /array of the class Result/));
+    assertEquals(await rows(), []);
+  }));
 
 type Begin = Extract<Database<unknown>, (run: never) => unknown>;
 

@@ -11,7 +11,7 @@ import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts"
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
-import { warnOfNamedFields } from "../../values/array_fields.ts";
+import { warnOfMatch } from "../../values/array_fields.ts";
 import { ValueError } from "../../values/value_error.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
@@ -333,7 +333,7 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   const key = Object.keys(array)[array.length];
   // The result of a regular expression has such fields, but only its items matter.
   if (key !== "index" || !("input" in array)) return key;
-  warnOfNamedFields(array);
+  warnOfMatch(array);
   return undefined;
 }
 

@@ -4,10 +4,12 @@
  * @module
  */
 
+import { type ArrayLoss, lossOfArray, warnOfArrayLoss } from "../../values/array_fields.ts";
+import { typeOfValue } from "../../values/classes.ts";
 import { asFields, type Fallback } from "../../values/fallbacks.ts";
 import { inOlderForm, OLDER_FORM, valueOfOlderForm } from "../../values/older_form.ts";
 import { RESULT_LENGTH_MAX } from "../common/limits.ts";
-import { decode, encode } from "./storable.ts";
+import { decode, encode, partsOf } from "./storable.ts";
 
 export { isEqual } from "./storable.ts";
 
@@ -18,8 +20,32 @@ export { isEqual } from "./storable.ts";
  * @throws {RangeError} If it is too large.
  */
 export function encodeValue(value: unknown, what: string, fallback: Fallback = asFields): string | undefined {
+  return encodeChecked(value, what, fallback, warnOfArrayLoss);
+}
+
+/** Like {@linkcode encodeValue}, but it refuses an array that would lose its class or its named fields. */
+export function encodeWholeValue(value: unknown, what: string): string | undefined {
+  return encodeChecked(value, what, asFields, ({ text }) => {
+    throw new TypeError(`Cannot store ${what}: it has ${text}`);
+  });
+}
+
+function encodeChecked(
+  value: unknown,
+  what: string,
+  fallback: Fallback,
+  onLoss: (loss: ArrayLoss, what: string) => void,
+): string | undefined {
   const text = encode(value, what, fallback);
-  return checkSize(text && inOlderForm(text), what);
+  const stored = checkSize(text && inOlderForm(text), what);
+  if (typeof value !== "object" || !text?.includes("[")) return stored;
+  const objects = new Set([value as object]);
+  for (const object of objects) {
+    const loss = Array.isArray(object) && typeOfValue(object) === undefined ? lossOfArray(object) : undefined;
+    if (loss !== undefined) onLoss(loss, what);
+    for (const part of partsOf(object)) if (typeof part === "object" && part !== null) objects.add(part);
+  }
+  return stored;
 }
 
 /** Returns the text, or throws a `RangeError` if it is too long for a history. */

@@ -256,8 +256,7 @@ test("a hole in an array is refused, and its named fields are warned of once", (
   const [warnings, { warn }] = [[] as string[], console];
   console.warn = (text) => warnings.push(text);
   try {
-    // Enough for a sample, however many arrays have come before.
-    for (let n = 0; n < 600; n++) assertEquals(again(/a(?<n>\d)/.exec("a1")), ["a1", "1"]);
+    for (let n = 0; n < 2; n++) assertEquals(again(/a(?<n>\d)/.exec("a1")), ["a1", "1"]);
   } finally {
     console.warn = warn;
   }

@@ -110,6 +110,10 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * The other marks the step as done. It is deleted too, unless the step was repeated, given up, skipped or terminated,
    * or is an undo. Then it stays for ten years, because a frozen process may still wake up.
    *
+   * Queries that the function or its undo returns in an array or an object are awaited before the commit; one that
+   * needs `execute()` holds the workflow. So does a result with an array that has named fields, such as the `count` of
+   * a list of rows. Return `[...rows]` or `rows.count` instead.
+   *
    * @example
    * ```ts
    * import { type Database, workflow } from "@cinema/cinema/durable";
@@ -125,7 +129,10 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
   readonly transaction: <Tx, R, S = undefined>(
     name: string,
     database: Database<Tx>,
-    run: ((tx: NoInfer<Tx>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
+    run:
+      & ((tx: NoInfer<Tx>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>)
+      & JsonSafe<NoInfer<R>>
+      & OnlyItems<NoInfer<R>>,
     options?: TransactionOptions<NoInfer<Tx>, NoInfer<R>, S>,
   ) => Promise<R>;
   /**
@@ -566,6 +573,17 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    */
   readonly abortOnCancel?: A;
 }
+
+/**
+ * A compile-time error message for a list of rows, whose `count` cannot be stored; otherwise `unknown`.
+ *
+ * @typeParam R The result of a transaction.
+ */
+type OnlyItems<R> = 0 extends 1 & R ? unknown
+  : [R] extends [never] ? unknown
+  : [R] extends [readonly unknown[] & { readonly count: unknown }]
+    ? "a list of rows would lose its count: return [...rows], rows.count, or nothing"
+  : unknown;
 
 /**
  * Options of {@linkcode WorkflowContext.transaction}.

@@ -15,7 +15,7 @@ import { ForeignDatabaseError, type MarkRows, markRowsOf, type OpenMark, UNDECID
 import type { Transaction } from "../../store/postgres/transaction.ts";
 import type { ShardStore } from "../../store/store.ts";
 import type { AnsweredId } from "../../store/turn.ts";
-import { decodeValue } from "../../value/values.ts";
+import { decodeValue, encodeWholeValue } from "../../value/values.ts";
 import type { StepContext } from "../api/code.ts";
 import { inTransaction } from "../api/database.ts";
 import { HeldError } from "../api/errors.ts";
@@ -23,6 +23,7 @@ import type { Step } from "../code/pending.ts";
 import { never } from "../code/replay.ts";
 import type { Settlement } from "../history/commands.ts";
 import { rejectionFrom } from "../history/refusal.ts";
+import { awaitQueries } from "./returned_queries.ts";
 import { resultOf } from "./try_result.ts";
 
 /** The outcome of a step or of an undo. */
@@ -153,9 +154,11 @@ export class Transactions {
       signal.throwIfAborted();
       let failing: Promise<void> | undefined;
       const forget = onAbort(signal, () => failing = opened.fail());
-      const value = await Promise.try(run, Object.assign(ctx, { tx })).finally(() => (forget(), failing));
+      const value = await Promise.try(run, Object.assign(ctx, { tx }))
+        .then((returned) => awaitQueries(returned, work.step))
+        .finally(() => (forget(), failing));
       signal.throwIfAborted();
-      isWritten = await opened.write(JSON.stringify(resultOf(work, value)));
+      isWritten = await opened.write(JSON.stringify(resultOf(work, value, encodeWholeValue)));
       if (!isWritten) throw endedEarlyError(work.step);
     };
     try {

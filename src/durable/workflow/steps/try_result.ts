@@ -17,6 +17,8 @@ import { conflictError } from "./sends.ts";
 /** How a try has ended. A `Rejection` is an outcome, a `HeldError` holds the task, and any other error is retried. */
 export type TryResult = StepResult | { readonly error: unknown };
 
+type Encode = (value: unknown, what: string) => string | undefined;
+
 /** The step or the undo that was tried. */
 interface Tried {
   readonly step: string;
@@ -28,9 +30,9 @@ interface Tried {
  *
  * @throws {HeldError} If the value cannot be stored.
  */
-export function resultOf({ step, isUndo }: Tried, value: unknown): StepResult {
+export function resultOf({ step, isUndo }: Tried, value: unknown, encode: Encode = encodeValue): StepResult {
   // What an undo returns is of no interest.
-  return isUndo ? {} : storable(() => ({ value: encodeValue(value, `the result of "${step}"`) }));
+  return isUndo ? {} : storable(() => ({ value: encode(value, `the result of "${step}"`) }));
 }
 
 /**

@@ -315,3 +315,119 @@ Deno.test("mistakes in a call of transaction are named, and commit nothing", asy
   }
   assertEquals(rows, []);
 });
+
+/** A query that runs only when it is awaited. */
+const lazy = (tx: string[], what: string) => ({ then: (resolve: (row: string) => void) => resolve(book(what)(tx)) });
+
+Deno.test("the queries that a transaction or its undo returns run in their order, wherever they are", async () => {
+  const { db, rows } = ledger();
+  const queries = (tx: string[]) => [lazy(tx, "a"), { b: lazy(tx, "b") }, new Map([[1, lazy(tx, "c")]]), 4];
+  let result: unknown;
+  await live(async (_, { transaction }) => {
+    result = await transaction("t", db, queries as never, { undo: (_, tx) => queries(tx) });
+    throw new Rejection("No");
+  }, (job, clock) => job.start(1).then(() => clock.runUntilIdle()));
+  assertEquals([result, rows.join("")], [["a", { b: "b" }, new Map([[1, "c"]]), 4], "abcabc"]);
+});
+
+Deno.test("an undo does not count if a query that it returns fails, or was never executed", async () => {
+  const undos: [() => unknown, RegExp][] = [
+    [() => ["First", "Second"].map((text) => Promise.reject(new Error(text))), /First/],
+    [() => ({ execute() {} }), /has not run: execute/],
+    [() => [{ query: { execute() {} } }], /has not run: execute/],
+  ];
+  for (const [queries, expected] of undos) {
+    const { db, rows } = ledger();
+    await live(async (_, { transaction }) => {
+      await transaction("t", db, book("t"), { undo: (_, tx) => (tx.push("undo"), queries()) });
+      throw new Rejection("No");
+    }, async (job, clock) => {
+      await job.start(1).then(() => clock.settle());
+      const { kind, error } = await job.status();
+      assertMatch(error!, expected);
+      assertEquals([kind === "undone", rows], [false, ["t"]]);
+    });
+  }
+});
+
+Deno.test("an array that would lose a field holds a transaction, and is reported for a step", async () => {
+  class RowList extends Array {}
+  const long = Object.assign(Array(5_000).fill(0), { total: 1 });
+  const values = [[new RowList(), /class RowList/], [new Map([[1, { long }]]), /such as total/]] as const;
+  const [warnings, { warn }] = [[] as string[], console];
+  console.warn = (text) => warnings.push(text);
+  using _ = { [Symbol.dispose]: () => console.warn = warn };
+  for (const [value, expected] of values) {
+    const { db, rows } = ledger();
+    await live(async (_, { step, transaction }) => {
+      for (const name of ["first", "second"]) await step(name, () => value as never);
+      await transaction("t", db, (tx) => (tx.push("t"), value as never));
+    }, async (job, clock) => {
+      await job.start(1).then(() => clock.settle());
+      const { kind, done, error } = await job.status();
+      assertEquals([kind, done, rows, warnings.length], ["held", 2, [], 1]);
+      for (const text of [error!, warnings.pop()!]) assertMatch(text, expected);
+    });
+  }
+});
+
+Deno.test("a workflow that replaces another begins when its open transaction has committed and is undone", async () => {
+  const [books, gate] = [ledger(), Promise.withResolvers<void>()];
+  books.beforeCommit = gate.promise;
+  const code: Code = (_, { key, transaction }) =>
+    Promise.all([
+      transaction("t", books.db, book(key), { undo }),
+      key === "a" && transaction("failing", books.db, () => Promise.reject(new Error("Down")), { undo }),
+    ]);
+  await live(code, async (job, clock, entities) => {
+    const next = entities.at(Jobs, "b");
+    await job.start(1).then(() => clock.advance(1));
+    await next.start(1).then(() => clock.advance(1_000));
+    gate.resolve();
+    await clock.runUntilIdle();
+    assertEquals([(await job.status()).error, await next.result()], ['The workflow was replaced by "b"', ["b", false]]);
+  }, { options: { queue: { groupLimit: 1, busy: "replace" } } });
+  assertEquals(books.rows, ["a", "undo a", "b"]);
+});
+
+Deno.test("keep deletes the result of a transaction but not its mark, and the key can write again", async () => {
+  const [{ db, rows }, store, ids] = [ledger(), new MemoryStore(), [] as string[]];
+  const code: Code = (_, { transaction }) =>
+    transaction("t", db, (tx, { attempt, idempotencyKey }) => {
+      if (attempt === 1) throw new Error("Try again");
+      return book(`run ${ids.push(idempotencyKey)}`)(tx);
+    });
+  await live(code, async (job, clock) => {
+    for (const run of [0, 1]) {
+      await job.start(1).then(() => clock.advance(30_000));
+      assertEquals(await job.result(), `run ${run + 1}`);
+      await clock.advance(3_600_000);
+      assertEquals([(await job.status()).kind, await rowsOf(store, ids[run]!)], ["none", ["transaction"]]);
+    }
+  }, { store, options: { keep: 60_000 } });
+  assertEquals(rows, ["run 1", "run 2"]);
+});
+
+Deno.test("an undo that is refused holds its workflow until it is retried", async () => {
+  for (const how of ["rejected", "cancelled", "lost", "lost and cancelled"]) {
+    const { db, rows } = ledger();
+    let isMended = false;
+    const code: Code = async (_, { transaction, race, sleep }) => {
+      const write = () =>
+        transaction("t", db, book("t"), {
+          undo: (result, tx) => isMended ? undo(result, tx) : Promise.reject(new Rejection("Locked")),
+        });
+      await (how.startsWith("lost") ? race([() => write().then(() => sleep(9_000)), () => sleep(10)]) : write());
+      if (how === "cancelled") await sleep(9_000);
+      throw new Rejection("No");
+    };
+    await live(code, async (job, clock) => {
+      await job.start(1).then(() => clock.advance(100));
+      if (how.endsWith("cancelled")) await job.cancel().then(() => clock.advance(100));
+      assertEquals([(await job.status()).kind, rows], ["held", ["t"]], how);
+      isMended = true;
+      await job.retry().then(() => clock.runUntilIdle());
+      assertEquals([(await job.status()).kind, rows], ["undone", ["t", "undo t"]], how);
+    });
+  }
+});
