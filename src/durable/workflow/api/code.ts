@@ -103,7 +103,7 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * - If `run` commits or rolls back, the workflow is held. Savepoints are allowed.
    * - Changing a `step` to a `transaction`, or the reverse, needs a new version.
    *
-   * On a `MemoryStore`, the step runs no SQL of its own, and takes every error of the database for a rollback. A
+   * On a `MemoryStore`, the step only sets a savepoint, and takes every error of the database for a rollback. A
    * `ManualClock` stands still while a real database works, for at most 5 s per attempt. It does not wait for a fake.
    *
    * The step adds two rows to the store's table `answered`. One has the result, and is deleted once the history has it.
