@@ -24,7 +24,9 @@ for (const format of RELEASED) {
   const fixture = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
 
   Deno.test(`The script for format ${format} is as it was released: a change needs a new format`, () => {
-    const released = fixture.slice(0, fixture.search(new RegExp(String.raw`\.store (values \(|select )${format},`)));
+    const end = fixture.search(new RegExp(String.raw`\.store (values \(|select )${format},`));
+    // The script has no indentation and no comments.
+    const released = fixture.slice(0, end).replaceAll(/^ *(--.*\n)?/gm, "");
     assertEquals(PostgresStore.script().slice(0, released.length), released);
   });
 
