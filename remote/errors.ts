@@ -176,6 +176,8 @@ export class ReplyLostError extends MessageError {
  * An error thrown in another process, found as the `cause` of an {@linkcode ActorFailedError}. It carries the original
  * error's name and message, but not its stack.
  *
+ * The message includes the messages of all the error's causes, up to 4,096 characters.
+ *
  * @example
  * ```ts
  * import { ActorFailedError, type Message } from "@cinema/cinema";

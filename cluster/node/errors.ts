@@ -84,6 +84,9 @@ export type JoinErrorCode = "cluster" | "id-taken" | "unreachable" | "key" | "cl
 /**
  * A join failed. The node has not become a member, and does not retry automatically.
  *
+ * For `"key"` and `"cluster"`, use the same `key` and `clusterName` on all nodes. For `"id-taken"`, use another id, or
+ * wait until the old node has left or is down. For `"unreachable"`, check `advertise` and the firewall.
+ *
  * @example
  * ```ts
  * import { ClusterNode, JoinError } from "@cinema/cinema/cluster";

@@ -27,6 +27,44 @@
  * With `OTEL_DENO=true`, Deno exports the data to `OTEL_EXPORTER_OTLP_ENDPOINT`. Any other OpenTelemetry SDK also works
  * if it is registered before {@linkcode startTelemetry} is called.
  *
+ * An error in the exporter never fails an actor.
+ *
+ * ## Spans
+ *
+ * - `ask <type>`: from `send()` until the reply or error. Its kind is `CLIENT` to another process, otherwise
+ *   `INTERNAL`.
+ * - `tell <type>` (`PRODUCER`): a `doSend()` or `trySend()` to another process.
+ * - `handle <type>`: the handler, as a child of the ask, the tell, or the active span of a local sender. Its kind is
+ *   `SERVER` or `CONSUMER` for a message from another process, otherwise `INTERNAL`.
+ * - `store`: from a durable actor's change until its commit, as a child of the handler.
+ * - `workflow <name>` for the start, and `step <name>` and `undo <name>` for each attempt. A workflow begins a new
+ *   trace that is linked to the caller's. A child workflow belongs to its parent's `workflow` span.
+ *
+ * The attributes are `cinema.actor.id`, `cinema.actor.class`, `cinema.message.type`, `cinema.mailbox.wait_ms`, and
+ * `error.type`, which is the name of the error or the result of a tell, such as `full`. Messages to another process
+ * also have `server.address` and `server.port`. Timers, hooks and streams belong to no trace. Between processes the
+ * trace travels as W3C `traceparent`; `tracestate` and baggage do not travel.
+ *
+ * ## Metrics
+ *
+ * Durations are histograms in seconds. Counts that rise and fall are up-down counters.
+ *
+ * - By `cinema.actor.class`: `cinema.actor.count`, `cinema.actor.failures`, `cinema.actor.restarts`,
+ *   `cinema.mailbox.depth`, `cinema.mailbox.wait` (from sending until the handler starts), and
+ *   `cinema.handler.duration` (also by `cinema.outcome`). Classes beyond the first 100 count as `other`.
+ * - `cinema.dead_letters` by `cinema.reason`, and `cinema.ask.timeouts` by `cinema.scope`.
+ * - By `error.type`: `cinema.durable.commit.duration`, and `cinema.durable.commit.size` (a histogram of turns).
+ * - By `cinema.durable.kind`: `cinema.durable.actor.count` (in memory), and, also by `error.type`,
+ *   `cinema.durable.recovery.duration` (loading an actor) and `cinema.durable.failures` (those that have no caller).
+ * - `cinema.durable.pending_turns` (waiting to be stored) and `cinema.durable.delivery.retries` (of tells and timers).
+ * - By `cinema.workflow.name`: `cinema.workflow.held`, `cinema.workflow.unfinished`, `cinema.queue.waiting`,
+ *   `cinema.queue.oldest_age`, and, also by `cinema.schedule.name`, `cinema.schedule.last_run` and
+ *   `cinema.schedule.next_run` (in seconds since 1970).
+ * - `cinema.remote.frames` and `cinema.remote.io` (bytes before encryption) by `cinema.io.direction`, and
+ *   `cinema.remote.connections` by `cinema.role`.
+ * - By `cinema.node`: `cinema.cluster.members` (also by `cinema.member.status`), and the gauge
+ *   `cinema.cluster.probe.round_trip` (also by `cinema.statistic`).
+ *
  * @module
  */
 export { startTelemetry, type Telemetry, type TelemetryOptions } from "./telemetry.ts";
