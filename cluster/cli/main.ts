@@ -6,7 +6,6 @@
  * deno run --allow-all jsr:@cinema/cinema/cli list order --status held --db data/shop.db
  * ```
  *
- *
  * The exit code is 0 for success, and 2 for wrong usage, in which case nothing was changed. It is 1 for a failure, a
  * timeout, or a list that lacks workflows because they are not indexed yet. SIGHUP, Ctrl-C and SIGTERM give 129, 130
  * and 143, and a closed pipe gives 141.

@@ -31,7 +31,11 @@ export interface ClusterNodeOptions
    * @default {"lan"}
    */
   readonly preset?: Preset;
-  /** Overrides individual settings of the preset. */
+  /**
+   * Overrides individual settings of the preset. Shorter timings detect dead machines sooner, but mistake slow nodes
+   * for dead ones more often. Raise `suspicionMult` if slow nodes are declared down. Try your settings in a
+   * `ClusterSimulator` first.
+   */
   readonly tuning?: Partial<MembershipConfig>;
   /**
    * The timeout in ms for asks that set no `timeout` of their own.

@@ -11,10 +11,7 @@
  * using _streams = page; // ends before the server, which would wait for open event streams
  * ```
  *
- * Begin with {@linkcode observer}. {@linkcode ObserverOptions} describes the routes that read and repair what is
- * stored.
- *
- * ## The page
+ * Begin with {@linkcode observer}.
  *
  * "Needs attention" lists held and failing workflows, unreadable actors, failing timers and tells, stuck projections,
  * unfinished workflows of a kind that no node hosts, and kinds whose rows stay in PostgreSQL's inbox table. Errors that
@@ -24,26 +21,6 @@
  * Troubled and busy actors are listed first, up to 200 children of one parent and 1,000 in all. Beyond that, the
  * observer searches 2,500 actors a second for activity, so a busy actor may take a while to appear. Each tab uses one
  * of the six connections that a browser opens to a host over plain HTTP, and 32 viewers are served at a time.
- *
- * ## Prometheus
- *
- * `/metrics` has these series, each with the prefix `cinema_`:
- *
- * - actors: `actors`, `turns_total`, `failures_total`, `restarts_total`, `dead_letters_total`;
- * - overload: `queued_messages`, `full_mailboxes`, `waiting_senders`, `event_loop_lag_max_seconds`;
- * - the cluster: `cluster_members{status}`, `durable_shards`;
- * - the store: `durable_commits_total`, `durable_turns_total`, `durable_waiting_turns`,
- *   `durable_troubles_total{event}`;
- * - durable actors: `durable_actors{kind}`, `unfinished_workflows{kind}`, `held_workflows{kind}`,
- *   `projection_lag_seconds{projection}`. The counts of workflows are stored, and survive a restart;
- * - queues, from the node that runs each: `queue_waiting_workflows{kind}`, `queue_oldest_age_seconds{kind}`;
- * - the first 20 schedules of a kind, by name: `schedule_last_run_timestamp_seconds{kind,schedule}`,
- *   `schedule_next_run_timestamp_seconds{kind,schedule}`;
- * - the gateway: `gateway_connections{type}`, for `socket` and `request`.
- *
- * Alert when fewer members are `up` than you have started, when nodes disagree about that for a minute, and when the
- * event loop is more than 100 ms late. For durations and metrics by class, use `@cinema/cinema/telemetry`. Both count
- * dead letters and members, so do not add those up.
  *
  * @module
  */

@@ -48,22 +48,6 @@ export interface ObserverOptions {
    * schedules, and export the store. No schema checks these inputs and messages. Needs a `token`. The export is
    * refused if `data` is `false` or `hide` is set.
    *
-   * These are further actions of `POST repair.json`, which is described under `control`:
-   *
-   * - `start`, with `key`, and optionally `input` and `idempotencyKey`. The status is 409 if the key exists, unless the
-   *   `idempotencyKey` is the same.
-   * - `send`, with `key`, `message`, and optionally `idempotencyKey`. The response has a durable actor's `reply`,
-   *   unless `data` is off or `hide` is set.
-   * - `backfill`, with `schedule`, `from`, and optionally `to` (by default now), both written like `since` in a filter.
-   *   The response has the `keys` of all runs in the range; the status is 409 if the range has no scheduled time.
-   *
-   * Inputs and messages are plain JSON, and never become a `Date` or another class. A number beyond 2^53, a field named
-   * `__proto__` and more than 64 levels of nesting are refused.
-   *
-   * `GET export.jsonl` streams the export of a SQLite or PostgreSQL store, one export at a time. If the system has
-   * several stores, choose one with `?kind=`. A complete export ends with the line `{"end":true,...}`. The response is
-   * aborted if the store fails, or if the client reads nothing for 60 s.
-   *
    * @default {false}
    *
    * @example
@@ -92,42 +76,6 @@ export interface ObserverOptions {
   /**
    * Whether anyone with the token may make repairs, such as retrying, skipping or cancelling. Needs a `token`.
    *
-   * `POST repair.json` takes a JSON object of up to 2 MiB with an `action`, a `kind`, and a target. The request must
-   * come from the page's own origin, or from a client that is not a browser.
-   *
-   * - For one workflow (`key`), or for up to 100,000 (`filter` and `count`): `retry` (with an optional `version`),
-   *   `skip` (`step`; `result`, or `"isVoid": true` if the step has none, or `"isUndo": true` to skip its undo),
-   *   `cancel` and `terminate` (`reason`), `fork` (`from`; `to`, or a `suffix` for many), `pause`, `resume` and
-   *   `delete`.
-   * - For a timer, a tell, or an event on which a projection is stuck (`key` and `id`): `retry` and `drop`.
-   * - For a schedule (`schedule`): `pause`, `resume` and `trigger`.
-   *
-   * The response has one line of JSON for each progress update, and ends with a line such as
-   * `{"total":40,"changed":39,"unchanged":1,"failed":0,"errors":[],"isOver":true}`. The status 200 is sent before the
-   * work is done, so check `failed` and `isOver`. `changed` counts the workflows to which the action was applied, not
-   * those that have recovered: a retried workflow may be held again at once. The repair stops when the connection
-   * closes or the observer is disposed of, and what it has changed stays changed.
-   *
-   * With a filter, which is described under `data`:
-   *
-   * - Nothing changes if `count` is missing or more workflows match; the error says how many do.
-   * - A workflow whose status or error no longer matches when the repair reaches it is left `unchanged`.
-   * - `skip` applies only to a step that is held or failing; if it applies to no workflow, all count as `failed`.
-   *   `retry` without a `version` leaves healthy workflows alone, and `fork` refuses a workflow that was forked before.
-   * - `cancel` and `terminate` handle parents before their children, and queued workflows before running ones, so that
-   *   ending one workflow does not start the next. A parent outside the filter gets a `Rejection` from its child. Other
-   *   actions handle the oldest workflow first.
-   *
-   * An error is `{ "error": "..." }`, with one of these statuses:
-   *
-   * - 400: a parameter is wrong or unknown, or the actor has no handler for the message;
-   * - 403: the action is not enabled, or the data is hidden;
-   * - 404: the kind or the workflow is unknown;
-   * - 409: the action does not apply, or the receiver has rejected the message;
-   * - 500: the actor's handler has thrown;
-   * - 503, 504: the store or a node has failed. The action may still take effect, so retry with the same
-   *   `idempotencyKey`.
-   *
    * Each action emits the event `"repaired"` on the node that serves the page. The event names the type of a message,
    * but never contains a message or an input.
    *
@@ -138,38 +86,7 @@ export interface ObserverOptions {
    * Whether to show stored data: inputs, results, tags, states, events and messages. Needs a `token`.
    *
    * Either `data` or `control` also allows listing and counting what is stored, and reading schedules, histories with
-   * full errors and stacks, and the types of an actor's events and messages. The `GET` routes are:
-   *
-   * - `kinds.json`: the kinds, and what is enabled;
-   * - `troubles.json`: `total`, `groups` by cause, `gaps` in what is known, and `at`, which can be two seconds ago;
-   * - `workflows.json?kind`, with a filter, `after` and `limit`: `workflows`, newest first, and `next` to pass as
-   *   `after`;
-   * - `count.json?kind`, with a filter: `count`;
-   * - `workflow.json?kind&key`, with `from` and `limit`: the status and the history, by default its last 50 entries;
-   * - `keys.json`, with `kind`, `prefix`, `after` and `limit`: `keys` and `next`; without `kind`, ten of each kind;
-   * - `actor.json?kind&key`, with `from`, `collection`, `after` and `limit`: `state`, `pending`, `events` and `rows`.
-   *   Here `after` is the key of a row as JSON, as `next` has it: `1002` is a number, and `"1002"` a string;
-   * - `queues.json`, with `kind`: `queues`;
-   * - `schedules.json?kind`, with `prefix`, `after` and `limit`: `schedules` and `next`;
-   * - `projections.json`: `projections`, each with the events on which it is `stuck`.
-   *
-   * `limit` is 50 by default, and at most 1,000. A filter has any of these parameters:
-   *
-   * - `status` and `tag`, which may be repeated. A tag is written `name=value`. Workflows that wait in a queue have no
-   *   tags yet, unless their kind has the option `tags`; a count or a repair by tag reports them as `untagged`;
-   * - `isFailing` and `isPaused`: `true` or `false`;
-   * - `since` and `until`, for the start time: an age such as `30m`, `2h` or `7d`, an ISO date (UTC by default), or ms
-   *   since 1970. `6M` is refused, because it may mean months;
-   * - `error`, a part of the error's text in any letter case, and `cause`, as `troubles.json` has it. Both look at each
-   *   failing step. They read every workflow that the other parameters match, so add a `status`.
-   *
-   * Tags, keys and error texts are never trimmed. An empty result has a `hint` if one of them begins or ends with a
-   * space, or if `since` is not before `until`.
-   *
-   * A stored value is returned as `{ id, value, omitted }`. If it was truncated, `omitted` has a `path` and a `from`:
-   * add `value=ID&path=PATH&offset=FROM` to the same route to read on, with the path as JSON. For each part that JSON
-   * cannot express, `types` has the `path` and the `type`. A `Date` comes as text, a `Map` as pairs, bytes as
-   * hexadecimal digits, and an object of a registered class as what its `encode` returns.
+   * full errors and stacks, and the types of an actor's events and messages.
    *
    * @default {the value of `admin`}
    */

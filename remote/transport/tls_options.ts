@@ -14,6 +14,10 @@ import { cleanPem } from "../typed_text.ts";
  * server listens only on loopback addresses, unless it has a shared secret (the `key` option of `bind`) or
  * `insecure: true`.
  *
+ * With both `key` and `tls`, a peer needs both. White space, a byte-order mark and Windows line ends in the texts do no
+ * harm. If the certificate "is not for this host", add the host to its `subjectAltName` or set `serverName`. If it
+ * cannot be verified, the two sides do not have the same `ca`. A server reports each refused peer in a `refused` event.
+ *
  * @example
  * ```ts
  * import type { TlsOptions } from "@cinema/cinema/remote";

@@ -29,21 +29,27 @@ import { type Upgrade, upgradeOnDeno } from "./upgrade.ts";
 export interface GatewayOptions<U, A> {
   /**
    * The origins of the pages that may use the gateway, such as `https://chat.example`, including its own. There is no
-   * wildcard. Programs other than browsers name no origin, and are not held back by this.
+   * wildcard. They get CORS headers, with credentials. A request without an `Origin`, as from a program other than a
+   * browser, passes this check.
    */
   readonly origins: readonly string[];
   /**
-   * The user of a token, or `undefined` to refuse it. It may also read the request's cookies. Any error but a
-   * `Rejection` counts as a failure of the server, and the client tries again; so catch what your library throws for a
-   * bad token.
+   * Returns the user of a token, or `undefined` to refuse it. It may also read the request's cookies. Write it above
+   * `kinds`, whose callbacks get the type of its user. A socket is closed if its user is not known within 5 s.
+   *
+   * Any error but a `Rejection` counts as a failure of the server, and the client retries. So catch what your JWT
+   * library throws for a bad token, and return `undefined`.
    */
   readonly authenticate: (
     token: string | undefined,
     request: Request,
   ) => U | null | undefined | Promise<U | null | undefined>;
-  /** Lists what clients may reach, under the names by which they ask for it. */
+  /**
+   * Lists what clients may reach, under the names that they use for it. To give some users fewer rights, expose a kind
+   * a second time under another name.
+   */
   readonly kinds: (tools: GatewayTools<NoInfer<U>>) => A;
-  /** Other limits than the defaults. */
+  /** Overrides the default limits. */
   readonly limits?: Partial<GatewayLimits> | undefined;
 }
 
@@ -53,7 +59,48 @@ export interface GatewayOptions<U, A> {
  * @typeParam A The exposed kinds.
  */
 export interface Gateway<out A> extends AsyncDisposable {
-  /** Answers a request, at any path. Never rejects. */
+  /**
+   * Answers a request, at any path. Never rejects.
+   *
+   * Besides the client's sockets, it serves plain HTTP at `.../KIND/KEY`: `POST` sends a message (with `?ask`, it waits
+   * for a workflow's reply), `PUT` starts a workflow, and `DELETE` cancels it. The body must be `application/json`, and
+   * a call may take 30 s. Reusing an `Idempotency-Key` for another message gives 409. In the detail of a `Rejection`, a
+   * `Date` becomes text.
+   *
+   * `GET` streams events, output or `?live=` replies as server-sent events. Each has one item as its data and the
+   * cursor as its id, and the first `id` line shows that the stream has begun. A reply of `undefined` comes as `null`.
+   * An `EventSource` resumes by itself, so close it after the item `"ended"` or an event named `failure`. It cannot
+   * send a token, so let `authenticate` read a cookie. Unlike the client, it does not confirm what it has received, so
+   * its `live` replies queue up on a slow link.
+   *
+   * A node that has lost both the store and the other nodes closes its sockets within 20 s and answers 503, so that its
+   * pages move to another node.
+   *
+   * @example
+   * ```ts
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { gateway } from "@cinema/cinema/web";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Post extends DurableMethodActor<{ likes: number }> {
+   *   like(): number {
+   *     return ++this.state.likes;
+   *   }
+   * }
+   * const Posts = entity<Post>("post");
+   * await using entities = await Entities.open();
+   * entities.host(Posts, () => new Post({ likes: 0 }));
+   * await using api = gateway(entities, {
+   *   origins: [],
+   *   authenticate: () => ({ id: "ada" }),
+   *   kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: () => true, send: { like: accept() } }) }),
+   * });
+   *
+   * const init = { method: "POST", headers: { "content-type": "application/json" }, body: '{"type":"like"}' };
+   * const response = await api.fetch(new Request("http://localhost/api/post/17", init));
+   * assertEquals(await response.json(), { reply: 1 });
+   * ```
+   */
   fetch(this: void, request: Request): Promise<Response>;
   /**
    * The same, with a way to accept a WebSocket on a runtime other than Deno. {@linkcode nodeHandlers} and
@@ -61,15 +108,35 @@ export interface Gateway<out A> extends AsyncDisposable {
    */
   fetch(this: void, request: Request, upgrade: Upgrade): Promise<Response>;
   /**
-   * Ends a user's sockets and event streams on this node. The clients come back, and pass `authenticate` and `allow`
-   * again, so call it when you have taken a right away.
+   * Ends a user's sockets and event streams on this node. The clients reconnect, and pass `authenticate` and `allow`
+   * again, so call it on each node when you revoke access.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   * import { gateway } from "@cinema/cinema/web";
+   *
+   * await using entities = await Entities.open();
+   * await using api = gateway(entities, { origins: [], authenticate: () => ({ id: "ada" }), kinds: () => ({}) });
+   * api.disconnect("ada");
+   * ```
    */
   disconnect(userId: string): void;
   /**
-   * Takes no more requests, answers the open calls, and closes the sockets. The clients resume on any node. Call it
-   * before the server shuts down and the entities close.
+   * Stops taking requests, answers the open calls, and closes the sockets. The clients resume on any node. Call it
+   * before you shut the server down, which would wait for event streams for ever, and before you close the entities.
    *
    * @param options `timeout` is how many ms it waits for open calls, by default 5,000.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   * import { gateway } from "@cinema/cinema/web";
+   *
+   * await using entities = await Entities.open();
+   * await using api = gateway(entities, { origins: [], authenticate: () => ({ id: "ada" }), kinds: () => ({}) });
+   * await api.close({ timeout: 1_000 });
+   * ```
    */
   close(options?: { readonly timeout?: number | undefined }): Promise<void>;
   /** The limits that apply. */
@@ -79,42 +146,35 @@ export interface Gateway<out A> extends AsyncDisposable {
 }
 
 /**
- * Makes a handler from `Request` to `Response` through which pages reach the listed kinds, and nothing else.
+ * Creates a handler from `Request` to `Response` through which pages reach the listed kinds, and nothing else.
  *
  * @throws {TypeError} If an origin or a list is not valid.
  * @throws {RangeError} If a limit is not a whole number > 0.
  *
  * @example
  * ```ts
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
  * import { gateway } from "@cinema/cinema/web";
  * import { assertEquals } from "@std/assert";
  *
- * interface Like extends Message<number> {
- *   type: "like";
- * }
- * const Posts = entity<Like>("post");
- * class Post extends DurableActor<Like, { likes: number }> {
+ * class Post extends DurableMethodActor<{ likes: number }> {
  *   like(): number {
  *     return ++this.state.likes;
  *   }
  * }
- *
- * await using system = new ActorSystem();
- * await using store = new MemoryStore();
- * await using entities = await Entities.open(system, { store });
+ * const Posts = entity<Post>("post");
+ * await using entities = await Entities.open();
  * entities.host(Posts, () => new Post({ likes: 0 }));
  * await using api = gateway(entities, {
- *   origins: ["https://blog.example"],
- *   authenticate: (token) => token === "secret" ? { id: "ada" } : undefined,
+ *   origins: [],
+ *   authenticate: () => ({ id: "ada" }),
  *   kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: () => true, send: { like: accept() } }) }),
  * });
  *
- * // Deno.serve((request) => api.fetch(request));
- * const headers = { "authorization": "Bearer secret", "content-type": "application/json" };
- * const request = new Request("https://blog.example/api/post/17", { method: "POST", headers, body: '{"type":"like"}' });
- * assertEquals(await (await api.fetch(request)).json(), { reply: 1 });
+ * // In a service: Deno.serve(api.fetch);
+ * const init = { method: "POST", headers: { "content-type": "application/json" }, body: '{"type":"like"}' };
+ * const response = await api.fetch(new Request("http://localhost/api/post/17", init));
+ * assertEquals(await response.json(), { reply: 1 });
  * ```
  */
 export function gateway<U extends GatewayUser, A extends Record<string, Exposed<U, unknown>>>(

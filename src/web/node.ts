@@ -61,7 +61,19 @@ export interface NodeSocketServer {
 export interface NodeHandlers {
   /**
    * For the event `"request"`, or as a middleware of Express. If a parser has read the body, the gateway takes it from
-   * `request.body`. Fastify and Koa keep it elsewhere, so pass it as `body`.
+   * `request.body`. Fastify and Koa keep it elsewhere, so pass it as `body`; without it, the call fails with 500.
+   *
+   * ```ts ignore
+   * app.use(express.json()).use("/api", request); // Express
+   *
+   * fastify.all("/api*", (req, reply) => request(req.raw, reply.hijack().raw, req.body)); // Fastify
+   *
+   * koa.use((ctx, next) => { // Koa
+   *   if (!/^\/api(\/|$)/.test(ctx.path)) return next();
+   *   ctx.respond = false;
+   *   request(ctx.req, ctx.res, ctx.request.body);
+   * });
+   * ```
    */
   request(
     this: void,
@@ -72,7 +84,10 @@ export interface NodeHandlers {
     },
     body?: unknown,
   ): void;
-  /** For the event `"upgrade"`. It leaves the sockets of other clients to the server's other listeners. */
+  /**
+   * For the event `"upgrade"`. It leaves other WebSockets, such as Vite's, to the server's other listeners. Create any
+   * second `WebSocketServer` with `noServer` too, because one with `server` answers every upgrade.
+   */
   upgrade(this: void, request: NodeRequest, socket: NodeWritable, head: Uint8Array): void;
 }
 

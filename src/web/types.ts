@@ -131,14 +131,87 @@ export interface Exposed<in U, out T> {
  * @typeParam U The user.
  */
 export interface GatewayTools<U> {
-  /** Accepts a message without fields, or the start of a workflow without an input. */
+  /**
+   * Accepts a message without fields, or the start of a workflow without an input.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { gateway } from "@cinema/cinema/web";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reminders = workflow("reminder", (_: void, { sleep }) => sleep(60_000));
+   * await using entities = await Entities.open();
+   * entities.host(Reminders);
+   * await using api = gateway(entities, {
+   *   origins: [],
+   *   authenticate: () => ({ id: "ada" }),
+   *   kinds: ({ expose, accept }) => ({ reminder: expose(Reminders, { allow: () => true, start: accept() }) }),
+   * });
+   *
+   * const init = { method: "PUT", headers: { "content-type": "application/json" }, body: "null" };
+   * const response = await api.fetch(new Request("http://localhost/reminder/17", init));
+   * assertEquals(await response.json(), { reply: true });
+   * ```
+   */
   accept(this: void): Accepted<U, void, Record<never, never> & void>;
-  /** Accepts what a schema gives. The schema of a message does not see its `type`. */
+  /**
+   * Accepts what passes a schema, and passes the schema's output on. The schema of a message does not see its `type`.
+   *
+   * The gateway also refuses what would exceed Cinema's limits: a key that is too long for the store or for a
+   * workflow's `output`, a value that is too large to store or is nested more than 64 levels deep, and an input for
+   * which `tags`, `queue.group` or `queue.priority` returns an invalid value. It cannot foresee what your code derives
+   * from them, such as a child's key or the argument of `show`, so limit lengths in `allow` and in the schema.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { gateway, type StandardSchema } from "@cinema/cinema/web";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Greetings = workflow("greeting", async (name: string) => `Hello, ${name}`);
+   * const text: StandardSchema<string> = { "~standard": { validate: (v) => ({ value: String(v) }) } }; // z.string()
+   * await using entities = await Entities.open();
+   * entities.host(Greetings);
+   * await using api = gateway(entities, {
+   *   origins: [],
+   *   authenticate: () => ({ id: "ada" }),
+   *   kinds: ({ expose, accept }) => ({ greeting: expose(Greetings, { allow: () => true, start: accept(text) }) }),
+   * });
+   *
+   * const init = { method: "PUT", headers: { "content-type": "application/json" }, body: '"Bob"' };
+   * await api.fetch(new Request("http://localhost/greeting/17", init));
+   * assertEquals(await entities.at(Greetings, "17").result(), "Hello, Bob");
+   * ```
+   */
   accept<I, O>(this: void, schema: StandardSchema<I, O>): Accepted<U, I, O>;
   /**
-   * Accepts what a schema lets through, and lets `make` build the fields of the message from that and the user. `make`
-   * may throw a `Rejection`. It runs again for each retry and must then give the same, so it must not read the clock or
-   * draw an id.
+   * Accepts what passes a schema, and lets `make` build the fields of the message from the schema's output and the
+   * user. `make` may be async, and may throw a `Rejection`. Both run again when the client retries, and may then
+   * produce another id or time; only one attempt is handled.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { gateway, type StandardSchema } from "@cinema/cinema/web";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Greetings = workflow("greeting", async (name: string) => `Hello, ${name}`);
+   * const text: StandardSchema<string> = { "~standard": { validate: (v) => ({ value: String(v) }) } }; // z.string()
+   * await using entities = await Entities.open();
+   * entities.host(Greetings);
+   * await using api = gateway(entities, {
+   *   origins: [],
+   *   authenticate: () => ({ id: "ada" }),
+   *   kinds: ({ expose, accept }) => ({
+   *     greeting: expose(Greetings, { allow: () => true, start: accept(text, (name, user) => `${name} and ${user.id}`) }),
+   *   }),
+   * });
+   *
+   * const init = { method: "PUT", headers: { "content-type": "application/json" }, body: '"Bob"' };
+   * await api.fetch(new Request("http://localhost/greeting/17", init));
+   * assertEquals(await entities.at(Greetings, "17").result(), "Hello, Bob and ada");
+   * ```
    */
   accept<I, O, const F extends Made>(
     this: void,
@@ -146,8 +219,39 @@ export interface GatewayTools<U> {
     make: (checked: O, user: U) => F | Promise<F>,
   ): Accepted<U, I, F>;
 
-  /** Lets clients reach a kind of actor or workflow, as far as is listed. */
   // One signature for both, because the compiler would report a mistake in an actor's list as one in a workflow's.
+  /**
+   * Lets clients reach a kind of actor or workflow. `allow` says which user may reach which key, and the other options
+   * list what they may do there:
+   *
+   * - with an actor: `send`, `live`, `follow`, `presence` and `setPresence`;
+   * - with a workflow: `start`, `send`, `ask`, `live`, `output` and `cancel`.
+   *
+   * @example
+   * ```ts
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { gateway } from "@cinema/cinema/web";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Post extends DurableMethodActor<{ likes: number }> {
+   *   like(): number {
+   *     return ++this.state.likes;
+   *   }
+   * }
+   * const Posts = entity<Post>("post");
+   * await using entities = await Entities.open();
+   * entities.host(Posts, () => new Post({ likes: 0 }));
+   * await using api = gateway(entities, {
+   *   origins: [],
+   *   authenticate: () => ({ id: "ada" }),
+   *   kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: () => true, send: { like: accept() } }) }),
+   * });
+   *
+   * const init = { method: "POST", headers: { "content-type": "application/json" }, body: '{"type":"like"}' };
+   * const response = await api.fetch(new Request("http://localhost/api/post/17", init));
+   * assertEquals(await response.json(), { reply: 1 });
+   * ```
+   */
   expose<
     M extends AnyMessage = never,
     I = never,
@@ -164,7 +268,10 @@ export interface GatewayTools<U> {
     C extends boolean = false,
     O extends boolean = false,
   >(this: void, kind: (Entity<M> | Workflow<I, R, M>) & { readonly "~workflow"?: W }, options: {
-    /** Whether a user may reach a key. It is asked for each call, and when a subscription begins or resumes. */
+    /**
+     * Whether a user may reach a key. It is called for each call, and when a subscription begins or resumes. It must
+     * return `true`, and may throw a `Rejection`. Any other error makes the client retry.
+     */
     readonly allow: (user: U, key: string) => boolean | Promise<boolean>;
     /** The messages that clients may send. */
     readonly send?: OnlyMessages<D, M>;

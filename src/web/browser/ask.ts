@@ -12,10 +12,30 @@ import type { CallOptions, Listing } from "./types.ts";
  *
  * @example
  * ```ts
- * import { ask, type ClientRef, type Listing } from "@cinema/cinema/client";
+ * import { ask, connect } from "@cinema/cinema/client";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+ * import { gateway } from "@cinema/cinema/web";
+ * import { assertEquals } from "@std/assert";
  *
- * type Room = Listing & { send: { say: [{ text: string }, number] } }; // `connect<typeof api>` infers this
- * export const greet = (room: ClientRef<Room>): Promise<number> => ask(room).say({ text: "Hello" });
+ * class Post extends DurableMethodActor<{ likes: number }> {
+ *   like(): number {
+ *     return ++this.state.likes;
+ *   }
+ * }
+ * const Posts = entity<Post>("post");
+ * await using entities = await Entities.open();
+ * entities.host(Posts, () => new Post({ likes: 0 }));
+ * await using api = gateway(entities, {
+ *   origins: [],
+ *   authenticate: () => ({ id: "ada" }),
+ *   kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: () => true, send: { like: accept() } }) }),
+ * });
+ * await using server = Deno.serve({ hostname: "127.0.0.1", port: 0 }, api.fetch);
+ *
+ * // In the page:
+ * const client = connect<typeof api>(`http://127.0.0.1:${server.addr.port}`);
+ * assertEquals(await ask(client.at("post", "17")).like(), 1);
+ * client.close();
  * ```
  */
 export function ask<S extends Listing["send"]>(ref: { readonly send: unknown; readonly "~send"?: S }): {

@@ -14,23 +14,48 @@ import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
 import type { ServerFrame } from "./wire.ts";
 
 /**
- * Makes a client for a gateway. It connects when it is first used, and then again whenever its socket is lost: calls
- * are repeated safely, and streams go on where they were. It gives up only when two tokens in a row are refused, or
- * the gateway's `authenticate` gives an invalid user; the next call or subscription then starts anew.
+ * Creates a client for a gateway. It opens one WebSocket when it is first used, and reconnects whenever that is lost:
+ * calls are retried safely, and streams resume where they were. It notices a silent server after 7.5 s, and pauses for
+ * up to 5 s between attempts. It gives up only when two tokens in a row are refused, or the gateway's `authenticate`
+ * returns an invalid user; the next call or subscription then connects again.
+ *
+ * Calls and streams belong to the user whose token they began with. If a later socket has another user, they fail as
+ * `"refused"`, or as `"unknown"` if the call may have been handled. A new token of the same user disturbs nothing. If
+ * the very first token is refused, calls fail as `"refused"`, and streams begin with the next token.
+ *
+ * The client cannot see a change of user behind an async `token` function or in a cookie, and a socket keeps its user.
+ * So when the user logs out or changes, call `client.close()` and connect again.
  *
  * @typeParam G The type of the gateway: `typeof api`, imported with `import type`.
  * @param url Where the gateway is served. On a page it may be relative. A function is called for each socket.
- * @param token What the gateway's `authenticate` gets. A function is called for each socket, and one that only looks
- * the token up, without a promise, also for each call and subscription. These fail rather than go on for another user.
+ * @param token What the gateway's `authenticate` gets. A function is called for each socket. A synchronous one is also
+ * called for each call and subscription, and a changed token opens a new socket first.
  *
  * @example
  * ```ts
  * import { connect } from "@cinema/cinema/client";
- * import type { Gateway } from "@cinema/cinema/web";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+ * import { gateway } from "@cinema/cinema/web";
+ * import { assertEquals } from "@std/assert";
  *
- * type Api = Gateway<unknown>; // in a program, the `typeof` of your gateway
- * const client = connect<Api>("https://chat.example/api", () => "a fresh token");
- * // await client.at("room", "lobby").send({ type: "say", text: "Hello" });
+ * class Post extends DurableMethodActor<{ likes: number }> {
+ *   like(): number {
+ *     return ++this.state.likes;
+ *   }
+ * }
+ * const Posts = entity<Post>("post");
+ * await using entities = await Entities.open();
+ * entities.host(Posts, () => new Post({ likes: 0 }));
+ * await using api = gateway(entities, {
+ *   origins: [],
+ *   authenticate: () => ({ id: "ada" }),
+ *   kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: () => true, send: { like: accept() } }) }),
+ * });
+ * await using server = Deno.serve({ hostname: "127.0.0.1", port: 0 }, api.fetch);
+ *
+ * // In the page:
+ * const client = connect<typeof api>(`http://127.0.0.1:${server.addr.port}`);
+ * assertEquals(await client.at("post", "17").send({ type: "like" }), 1);
  * client.close();
  * ```
  */

@@ -31,11 +31,45 @@ export interface StreamState<V> {
  * @typeParam V The value.
  */
 export interface StreamStore<V> {
-  /** Calls `listener` at once and after each change, until the returned function is called. */
+  /**
+   * Calls `listener` at once and after each change, until the returned function is called. Items that arrive together
+   * cause one call.
+   *
+   * @example
+   * ```ts
+   * import { streamStore } from "@cinema/cinema/client";
+   *
+   * const store = streamStore(() => ReadableStream.from([1, 2]));
+   * const unsubscribe = store.subscribe(({ status, value }) => console.log(status, value));
+   * unsubscribe();
+   * ```
+   */
   subscribe(this: void, listener: (state: StreamState<V>) => void): () => void;
-  /** The current state. It is the same object until the listeners are called again. */
+  /**
+   * Returns the current state. It is the same object until the listeners are called again.
+   *
+   * @example
+   * ```ts
+   * import { streamStore } from "@cinema/cinema/client";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const store = streamStore(() => ReadableStream.from([1, 2]));
+   * assertEquals(store.getSnapshot().status, "connecting");
+   * ```
+   */
   getSnapshot(this: void): StreamState<V>;
-  /** The initial state, for rendering on a server and for hydration. */
+  /**
+   * Returns the initial state, for rendering on a server and for hydration. It opens no stream.
+   *
+   * @example
+   * ```ts
+   * import { streamStore } from "@cinema/cinema/client";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const store = streamStore(() => ReadableStream.from([1, 2]));
+   * assertEquals(store.getServerSnapshot().value, undefined);
+   * ```
+   */
   getServerSnapshot(this: void): StreamState<V>;
 }
 
@@ -44,7 +78,8 @@ export interface StreamStore<V> {
  * first.
  *
  * `open` is called when the store gets its first subscriber. After the last one has left, the stream is cancelled and
- * the store returns to its initial state.
+ * the store returns to its initial state, which is also how a failed store starts again. React's StrictMode opens one
+ * stream, and rendering on a server opens none.
  *
  * @example
  * ```ts
@@ -63,6 +98,7 @@ export function streamStore<T>(
 /**
  * Makes a store whose value is built from all items of a stream, such as `follow()` or `output()`. `reduce` returns the
  * next value, and must not change the previous one. It never gets a reset: the value then returns to `initial`.
+ * If it throws, the store fails with that error.
  *
  * @example
  * ```ts

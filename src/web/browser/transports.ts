@@ -14,6 +14,18 @@ const webFetch: Fetch = (url, init) => fetch(url, init);
  * Reaches the gateway with HTTP requests and an event stream, for a route that cannot accept a WebSocket, as in
  * Next.js. All guarantees stay the same, and the requests may reach any replica.
  *
+ * - A connection lives on the node that opened it, and the other nodes of the cluster relay its requests. If that node
+ *   is lost, the client reconnects and resumes. A connection counts as one of the gateway's `sockets`.
+ * - Each request is a `POST` to the gateway's URL, with the query `?cinema-tunnel` and a plain-text body. A failed
+ *   request is repeated, but never handled twice. `authenticate` runs once per connection, with the cookies of its
+ *   first request.
+ * - If the event stream does not begin within 1 s, as behind a proxy that buffers, the client uses long polling.
+ * - Over HTTP/1.1, all tabs of a browser share six connections to a host. A client keeps one open. If one of its
+ *   requests has to wait for 1 s, it frees that one too, and polls twice a second for the next minute. HTTP/2 avoids
+ *   these delays.
+ * - A page closes its connection when the user leaves it. If it crashes, its presence remains for up to 30 s.
+ * - If the gateway is too old for this transport, the client keeps trying, and `onRetry` and its errors say why.
+ *
  * @example
  * ```ts
  * import { connect, httpTransport } from "@cinema/cinema/client";
@@ -28,6 +40,9 @@ export const httpTransport: Transport = (url: string | URL, platform: Platform):
 /**
  * Tries a WebSocket for each connection, and uses {@linkcode httpTransport} if that fails, or takes more than 2 s to
  * open or to answer. Choose it if some of your users are behind a proxy that drops WebSockets.
+ *
+ * Browsers hide why a handshake has failed, but the gateway can tell that a proxy has dropped the upgrade: it answers
+ * 426, and reports the first such request as `gateway-failed`.
  *
  * @example
  * ```ts
