@@ -183,7 +183,7 @@ export function nodeHandlers(
   };
 }
 
-/** Node.js never closes a socket that all listeners have left to the others. Whoever takes one answers its handshake. */
+/** Node.js never closes a socket that no listener takes. A listener that takes one writes the handshake to it. */
 function refuseIfUnclaimed(raw: UpgradeSocket): void {
   if (raw.bytesWritten !== 0) return;
   const timer = backgroundClock.schedule(WAIT_MS, () => raw.bytesWritten === 0 && refuse(raw, 400));

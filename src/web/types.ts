@@ -204,13 +204,13 @@ export interface GatewayTools<U> {
    *   origins: [],
    *   authenticate: () => ({ id: "ada" }),
    *   kinds: ({ expose, accept }) => ({
-   *     greeting: expose(Greetings, { allow: () => true, start: accept(text, (name, user) => `${name} and ${user.id}`) }),
+   *     greeting: expose(Greetings, { allow: () => true, start: accept(text, (name, user) => `${name}/${user.id}`) }),
    *   }),
    * });
    *
    * const init = { method: "PUT", headers: { "content-type": "application/json" }, body: '"Bob"' };
    * await api.fetch(new Request("http://localhost/greeting/17", init));
-   * assertEquals(await entities.at(Greetings, "17").result(), "Hello, Bob and ada");
+   * assertEquals(await entities.at(Greetings, "17").result(), "Hello, Bob/ada");
    * ```
    */
   accept<I, O, const F extends Made>(

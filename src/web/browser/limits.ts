@@ -7,8 +7,8 @@
 export const CALL_TIMEOUT_MS = 30_000;
 
 /**
- * In this last part of its timeout a call is not sent any more. Its answer would come too late, and its caller would not
- * know whether it was handled. Calls that were made together get there together.
+ * A call is no longer sent in this last fraction of its timeout. Its answer would come too late, and its caller would
+ * not know whether it was handled. Calls that were made together reach this point together.
  */
 export const LAST_SHARE = 0.01;
 
@@ -21,7 +21,7 @@ export const PING_AFTER_MS = 5_000;
 /** How long the answer to a ping may take. */
 export const PONG_MS = 2_500;
 
-/** The characters that may be on their way to the gateway. Further calls wait in the page, and can still be given up. */
+/** The characters that may be in flight to the gateway. Further calls wait in the page, and can still be aborted. */
 export const UNCONFIRMED_MAX = 65_536;
 
 /** The longest pause before the first retry. It doubles with each failure. */

@@ -162,7 +162,11 @@ export interface ClientRef<T extends Listing> {
    *   origins: [],
    *   authenticate: () => ({ id: "ada" }),
    *   kinds: ({ expose, accept }) => ({
-   *     post: expose(Posts, { allow: () => true, send: { like: accept() }, follow: { state: Likes, events: ["liked"] } }),
+   *     post: expose(Posts, {
+   *       allow: () => true,
+   *       send: { like: accept() },
+   *       follow: { state: Likes, events: ["liked"] },
+   *     }),
    *   }),
    * });
    * await using server = Deno.serve({ hostname: "127.0.0.1", port: 0 }, api.fetch);
