@@ -1,5 +1,5 @@
 /**
- * CRUD: a user store in memory that many may use at once without a lock, because an actor handles one message at a
+ * CRUD: an in-memory user store. It needs no lock for concurrent callers, because an actor handles one message at a
  * time.
  *
  * Run it, without any permission:
@@ -48,7 +48,7 @@ class UserStore extends Actor<CreateUser | GetUser | UpdateUser | DeleteUser> {
   readonly #users = new Map<number, string>();
 
   createUser({ id, name }: CreateUser): void {
-    // A Rejection is an answer, not a failure: whoever asked gets it, and the store lives on.
+    // A Rejection is a reply, not a failure: the caller gets it, and the actor keeps running.
     if (this.#users.has(id)) throw new Rejection(`There is a user ${id} already`);
     this.#users.set(id, name);
   }

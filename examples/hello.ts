@@ -1,5 +1,5 @@
 /**
- * Hello: an actor, a message, an answer.
+ * Hello: an actor, a message and a reply.
  *
  * Run it, without any permission:
  *
@@ -14,13 +14,13 @@
 
 import { Actor, ActorSystem, type Message } from "@cinema/cinema";
 
-/** A message says what its reply is: here a string. */
+/** A message declares the type of its reply, here a string. */
 interface Greet extends Message<string> {
   type: "greet";
   name: string;
 }
 
-/** An actor has one method per message, named by its `type`. Its state is its own: no locks. */
+/** An actor has one method for each message `type`. Only the actor uses its state, so it needs no locks. */
 class Greeter extends Actor<Greet> {
   #greeted = 0;
 

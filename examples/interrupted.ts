@@ -1,5 +1,5 @@
 /**
- * How the examples that serve come to their end.
+ * Lets the example servers wait for Ctrl-C.
  *
  * @module
  */

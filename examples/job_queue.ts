@@ -1,7 +1,7 @@
 /**
- * A job queue: producers are faster than the workers, so they wait for room in the bounded mailbox of the queue. A job
- * that throws is tried again after a while, the worker of a job that hangs is replaced, and a job that fails every time
- * becomes a dead letter. At the end the queue drains, and its children with it, and every job is accounted for once.
+ * A job queue. The producers are faster than the workers, so they wait for room in the queue's bounded mailbox. A job
+ * that throws is retried after a delay, a worker that hangs is replaced, and a job that always fails becomes a dead
+ * letter. At the end, the queue and its children drain, and every job is accounted for exactly once.
  *
  * Run it, without any permission:
  *
@@ -28,12 +28,12 @@ import { assert, assertEquals } from "@std/assert";
 const PRODUCERS = ["a", "b", "c"];
 const JOBS_EACH = 20;
 const QUEUE_CAPACITY = 4;
-const SLOTS = 3; // so many jobs run at the same time
+const SLOTS = 3; // how many jobs run at the same time
 const ATTEMPTS = 3;
-const ATTEMPT_MS = 300; // far more than a job needs that does not hang
+const ATTEMPT_MS = 300; // far more than a job needs unless it hangs
 const BACKOFF_MS = 10; // doubled with each further attempt
 
-/** For actors whose address others keep: it never closes, whatever they throw. */
+/** For actors whose address others keep: it stays valid, whatever the actor throws. */
 const always = SupervisorStrategy.restart(Infinity, Infinity);
 
 interface Job {
@@ -41,7 +41,7 @@ interface Job {
   readonly work: (attempt: number, ctx: Context<never>) => Promise<void>;
 }
 
-/** What became of a job, and what went wrong before: one error for each attempt that failed. */
+/** The outcome of a job, with one error for each failed attempt. */
 interface Outcome {
   readonly id: string;
   readonly state: "done" | "failed";
@@ -69,7 +69,7 @@ interface Outcomes extends Message<readonly Outcome[]> {
   state: Outcome["state"];
 }
 
-/** Gives each job to a slot that has room. While none has, it waits; its mailbox fills up, and then producers wait. */
+/** Gives each job to a slot that has room. If none has, it waits, so its mailbox fills and the producers wait too. */
 class JobQueue extends Actor<Submit> {
   readonly #ledger: ActorRef<Settled>;
   #slots: readonly Addr<Submit>[] = [];
@@ -91,7 +91,7 @@ class JobQueue extends Actor<Submit> {
   }
 }
 
-/** Brings one job after the other to its outcome, and supervises the worker that does them. */
+/** Runs one job at a time until it has an outcome, and supervises the worker. */
 class Slot extends Actor<Submit> {
   readonly #ledger: ActorRef<Settled>;
   #worker!: Addr<Attempt>;
@@ -105,7 +105,7 @@ class Slot extends Actor<Submit> {
     this.#hire(ctx);
   }
 
-  /** The job keeps its slot until it has an outcome: so what fails again and again cannot fill the memory either. */
+  /** A job keeps its slot until it has an outcome, so failing jobs cannot pile up in memory. */
   async submit({ job }: Submit, ctx: Context<Submit>): Promise<void> {
     const errors: string[] = [];
     let error = await this.#attempt({ type: "attempt", job, attempt: 1 }, ctx);
@@ -133,12 +133,12 @@ class Slot extends Actor<Submit> {
   }
 
   #hire(ctx: Context<Submit>): void {
-    // A worker is stopped only when it hangs or everything ends: there is nothing to wait for.
+    // A worker is stopped only if it hangs or the program ends, so there is no reason to wait for it.
     this.#worker = ctx.spawnChild(() => new Worker(), { strategy: always, stopTimeout: 0 });
   }
 }
 
-/** Does a job. One that throws restarts its worker; one that hangs should heed its signal, but need not. */
+/** Runs a job. A job that throws restarts the worker. One that hangs should obey its signal, but does not have to. */
 class Worker extends Actor<Attempt> {
   attempt({ job, attempt }: Attempt, ctx: Context<Attempt>): Promise<void> {
     return job.work(attempt, ctx);
@@ -199,7 +199,7 @@ const midway = await ledger.send({ type: "progress" });
 assert(midway.done > 0 && midway.done + midway.failed < submitted.length);
 console.log("on the way: some jobs have an outcome, some not yet");
 
-// The queue hands out what it has, then each slot brings what it has to its outcome. The ledger goes on.
+// The queue hands out its remaining jobs, and then each slot finishes its own. The ledger keeps running.
 await system.stop(queue, { drain: true, timeout: Infinity });
 const done = await ledger.send({ type: "outcomes", state: "done" });
 const failed = await ledger.send({ type: "outcomes", state: "failed" });

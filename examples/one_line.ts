@@ -1,16 +1,16 @@
 /**
- * Text from others on a terminal.
+ * Makes untrusted text safe to print on a terminal.
  *
  * @module
  */
 
-/** Control characters, which begin the escape codes of terminals, and marks that turn the direction of the text. */
+/** Control characters, which begin terminal escape sequences, and marks that change the text's direction. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
-/** Characters that are shown of a text. */
+/** The most characters that are shown. */
 const CHARS_MAX = 500;
 
-/** One line in which everything is visible; of a long text its start, and how long it is. */
+/** Returns one line without invisible characters. A long text is cut short, and its length is added. */
 export function oneLine(text: string): string {
   const start = text.length <= CHARS_MAX ? text : `${text.slice(0, CHARS_MAX)}… (${text.length} characters)`;
   return start.replaceAll(UNSAFE, (char) => JSON.stringify(char).slice(1, -1).replace(/^[^\\]$/u, escaped));

@@ -6,7 +6,7 @@
 
 import process from "node:process";
 
-/** The port in the arguments, `preset` where there is none; help and mistakes end the program with a word about it. */
+/** Returns the port argument, or `preset` if there is none. Prints the usage and exits if asked for help or misused. */
 export function readPort(args: readonly string[], program: string, preset: number): number {
   const usage = `Usage: deno run --allow-net examples/${program} [port]`;
   const [text = `${preset}`, ...rest] = args;

@@ -1,5 +1,5 @@
 /**
- * Streams: a download is decoded, cut into lines and fed to an actor, no faster than the actor handles them.
+ * Streams: a download is decoded, split into lines and fed to an actor, no faster than the actor handles them.
  *
  * Run it, without any permission:
  *
@@ -20,7 +20,7 @@
 import { Actor, ActorSystem, type Context, MailboxClosedError, type Message } from "@cinema/cinema";
 import { TextLineStream } from "@std/streams";
 
-/** What `(await fetch(url)).body` gives: bytes in chunks that know of no lines and may even split a character. */
+/** Like `(await fetch(url)).body`: chunks of bytes that may split a line, or even a character. */
 function download(): ReadableStream<Uint8Array<ArrayBuffer>> {
   const bytes = new TextEncoder().encode("3 apples\n4 pears\n5 plüms 🍑\n");
   const starts = Array.from({ length: Math.ceil(bytes.length / 5) }, (_, i) => i * 5);
@@ -31,7 +31,7 @@ function linesOf(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): ReadableStream
   return bytes.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
 }
 
-/** Attaches a stream itself: each item is a turn of the actor, and the stream ends with the actor. */
+/** Attaches a stream to itself. Each item is a turn of the actor, and the stream ends with the actor. */
 class Printer extends Actor {
   #lines = 0;
 
@@ -58,7 +58,7 @@ interface Total extends Message<number> {
   type: "total";
 }
 
-/** Knows nothing of streams: somebody else pipes one into its mailbox. */
+/** Knows nothing about streams. Other code pipes one into its mailbox. */
 class Adder extends Actor<Line | Total> {
   #total = 0;
 
@@ -71,7 +71,7 @@ class Adder extends Actor<Line | Total> {
   }
 }
 
-/** Makes messages of lines. */
+/** Turns lines into messages. */
 const toMessages = () =>
   new TransformStream<string, Line>({
     transform: (text, controller) => controller.enqueue({ type: "line", text }),
@@ -102,12 +102,12 @@ class Slow extends Actor<Line> {
 }
 
 let read = 0;
-// Endless, were there no back-pressure: nothing is read that there is no room for.
+// The source is endless, but back-pressure keeps it from being read faster than the actor makes room.
 const endless = new ReadableStream<Line>({
   pull: (controller) => controller.enqueue({ type: "line", text: `${++read} drops` }),
 });
 const slow = system.spawn(() => new Slow(), { capacity: 4 });
-// The pipe breaks with a MailboxClosedError when the actor ends, and cancels the source.
+// When the actor ends, the pipe fails with a MailboxClosedError and cancels the source.
 await endless.pipeTo(slow.writable()).catch((error) => {
   if (!(error instanceof MailboxClosedError)) throw error;
 });

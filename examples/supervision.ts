@@ -1,6 +1,6 @@
 /**
- * Supervision: a worker crashes and is restarted with fresh state, until it crashes too often; a ledger hands its
- * failure to its parent, which restarts with everything below it.
+ * Supervision: a worker crashes and is restarted with fresh state, until it crashes too often. A ledger escalates its
+ * failure to its parent, which restarts with all its children.
  *
  * Run it, without any permission:
  *
@@ -33,7 +33,7 @@ interface Work extends Message<number> {
   isHard: boolean;
 }
 
-/** Its state goes with each crash; its address and its mailbox stay. */
+/** A crash discards its state, but keeps its address and its mailbox. */
 class Worker extends Actor<Work> {
   #done = 0;
 
@@ -74,12 +74,12 @@ class Office extends Actor<GetStaff> {
     this.#staff = {
       // One restart within ten seconds; the second crash ends it.
       worker: ctx.spawnChild(() => new Worker(), { name: "worker", strategy: SupervisorStrategy.restart(1, 10_000) }),
-      // Without its ledger the office cannot go on: its failure is the office's own.
+      // The office cannot work without its ledger, so a failure of the ledger fails the office.
       ledger: ctx.spawnChild(() => new Ledger(), { name: "ledger", strategy: SupervisorStrategy.escalate }),
     };
   }
 
-  /** Tells of every child that has ended. */
+  /** Called for every child that has ended. */
   override terminated({ addr, reason }: Terminated): void {
     if (reason === "restart-limit") console.log(`office: ${addr.id} crashed too often`);
   }
@@ -89,7 +89,7 @@ class Office extends Actor<GetStaff> {
   }
 }
 
-/** The one who asks hears of the failure; the supervisor deals with it. */
+/** The caller gets the error, and the supervisor handles the failure. */
 function explain(who: string): (error: unknown) => void {
   return (error) => {
     if (!(error instanceof ActorFailedError)) throw error;
@@ -115,6 +115,6 @@ await worker.closed;
 await ledger.send({ type: "read" }).catch(explain("ledger"));
 await ledger.closed;
 
-// The office kept its address; the staff is new.
+// The office has kept its address, but its children are new.
 const { worker: newcomer } = await office.send({ type: "getStaff" });
 await give(newcomer, false);

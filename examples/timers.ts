@@ -1,5 +1,5 @@
 /**
- * Timers: messages that an actor sends to itself, later or again and again, until they are cancelled.
+ * Timers: messages that an actor sends to itself, once or repeatedly, until they are cancelled.
  *
  * Run it, without any permission:
  *
@@ -49,7 +49,7 @@ class Rocket extends Actor<RocketMessage> {
   }
 
   liftOff(_: LiftOff, ctx: Context<RocketMessage>): void {
-    // Timers end with their actor anyway: this is how to be rid of one earlier.
+    // Timers end with their actor. This cancels one earlier.
     this.#deadline.cancel();
     console.log("lift-off");
     ctx.stop();

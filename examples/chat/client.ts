@@ -1,5 +1,5 @@
 /**
- * A client for programs, as `nc` is one for people.
+ * A chat client for scripts. People can use `nc`.
  * @module
  */
 
@@ -7,7 +7,7 @@ import { deadline } from "@std/async";
 import { TextLineStream } from "@std/streams";
 import type { Address } from "./server.ts";
 
-/** Ms to wait for a line. */
+/** How long to wait for a line, in ms. */
 const PATIENCE_MS = 10_000;
 
 /** One client of a chat. */
@@ -28,18 +28,18 @@ export class Client implements Disposable {
     return new Client(await Deno.connect({ hostname, port }));
   }
 
-  /** Types a line. */
+  /** Sends a line. */
   async type(line: string): Promise<void> {
     let rest = new TextEncoder().encode(`${line}\n`);
     while (rest.length > 0) rest = rest.subarray(await this.#conn.write(rest));
   }
 
-  /** The next line from the server; `undefined` when it has closed. Rejects when none comes in time. */
+  /** The next line from the server, or `undefined` if it has closed. Rejects if none arrives in time. */
   async read(): Promise<string | undefined> {
     return (await deadline(this.#lines.read(), PATIENCE_MS)).value;
   }
 
-  /** Hangs up. */
+  /** Disconnects. */
   [Symbol.dispose](): void {
     this.#conn[Symbol.dispose]();
   }

@@ -3,14 +3,14 @@
  * @module
  */
 
-/** How to use it. */
+/** The help text. */
 export const USAGE = `Usage: deno run --allow-net examples/chat/main.ts [options]
 
   --hostname <name>  Where to listen (default: 127.0.0.1, which is reached from this computer only)
   --port <number>    The port, 0 for any that is free (default: 8080)
   --help             Shows this`;
 
-/** What was asked for. */
+/** The parsed arguments. */
 export type Command =
   | { readonly kind: "listen"; readonly hostname: string; readonly port: number }
   | { readonly kind: "help" }

@@ -9,12 +9,12 @@ import type { Print, RoomMessage } from "./messages.ts";
 import { Session } from "./session.ts";
 import type { Socket } from "./socket.ts";
 
-/** Lines that wait for a client that reads slowly, before it is dropped. */
+/** How many lines may wait for a slow client before it is disconnected. */
 export const OUTGOING_MAX = 256;
 
 /**
- * Lines of the client come in as a stream, lines for the client as messages, and its mailbox is the outgoing queue. It
- * does little, so it has little to fail with: what a client types is understood by its child, the session.
+ * The client's lines arrive as a stream. Lines for the client arrive as messages, so the mailbox is the outgoing queue.
+ * Commands are interpreted by a child, the session, so that a bug there does not close the socket.
  */
 export class Connection extends Actor<Print> {
   readonly #socket: Socket;
@@ -28,14 +28,14 @@ export class Connection extends Actor<Print> {
   }
 
   override started(ctx: Context<Print>): void {
-    // A write to a client that does not read would go on for ever.
+    // A write to a client that does not read would never finish.
     ctx.signal.addEventListener("abort", () => this.#socket.closeSoon(), { once: true });
     const session = ctx.spawnChild(() => new Session(ctx.address, this.#room), {
       name: "session",
       capacity: 16,
       strategy: SupervisorStrategy.restart(3, 60_000),
     });
-    // The next line is read when the session had room for this one: who types too fast is slowed by TCP itself.
+    // The next line is read once the session has room for this one, so TCP slows down a client that is too fast.
     ctx.addStream(this.#socket.lines(), {
       item: async (text) => {
         await session.doSend({ type: "line", text }, { signal: ctx.signal });
@@ -54,7 +54,7 @@ export class Connection extends Actor<Print> {
     if (!await this.#socket.write(text)) ctx.stop();
   }
 
-  /** The session has ended, and with it the connection. */
+  /** When the session ends, the connection ends too. */
   override terminated({ reason }: Terminated, ctx: Context<Print>): void {
     this.#lastWords = reason === "stopped" ? "* Goodbye!" : "* Your session failed too often. Goodbye!";
     ctx.stop();

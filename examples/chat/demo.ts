@@ -1,5 +1,5 @@
 /**
- * The chat, played by three scripted clients over TCP: they join, talk, one crashes its session, and the server closes.
+ * Three scripted clients use the chat over TCP: they join and talk, one crashes its session, and the server closes.
  *
  * Run it:
  *
@@ -65,13 +65,13 @@ function show(who: string, text: string): void {
   console.log(`${who.padEnd(6)} ${text}`);
 }
 
-/** Shows the next line that each of `names` sees: waiting for it is what keeps the play in order. */
+/** Prints the next line that each of `names` receives. Waiting for it keeps the script in order. */
 async function sees(...names: string[]): Promise<void> {
   for (const name of names) show(name, `  ${await clients.get(name)!.read() ?? "(the connection is closed)"}`);
 }
 
 async function types(name: string, line: string): Promise<void> {
-  // As in source code, so that no escape sequence reaches the terminal that shows this.
+  // Escaped as in source code, so that no escape sequence reaches your terminal.
   show(name, `> ${JSON.stringify(line).slice(1, -1)}`);
   await clients.get(name)!.type(line);
 }

@@ -1,5 +1,5 @@
 /**
- * A limit on the length of lines, for bytes that come from anybody.
+ * Limits the length of lines in untrusted input.
  * @module
  */
 
@@ -11,8 +11,8 @@ export class LineTooLongError extends Error {
 const LINE_FEED = 10;
 
 /**
- * Lets bytes through and breaks as soon as a line is too long. Belongs before a `TextLineStream`, which holds the whole
- * of an unfinished line.
+ * Passes bytes through, and fails as soon as a line is too long. Put it before a `TextLineStream`, which buffers an
+ * unfinished line without a limit.
  */
 export class LineLimit extends TransformStream<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>> {
   constructor(bytesMax: number) {

@@ -5,8 +5,8 @@
  *
  *     deno run --allow-net examples/chat/main.ts
  *
- * and join from other terminals with `nc localhost 8080`. It prints where it listens and what crashes, until Ctrl-C.
- * `README.md` beside this file says more; `demo.ts` shows it without a second terminal.
+ * Then join from other terminals with `nc localhost 8080`. The server prints its address and any crashes, until you
+ * press Ctrl-C. See `README.md` for more, or run `demo.ts`, which needs no second terminal.
  *
  * @module
  */
@@ -24,7 +24,7 @@ else await serve(command);
 async function serve(where: Command & { kind: "listen" }): Promise<void> {
   const chat = listen(where);
   if (chat === undefined) return;
-  // Once: a second Ctrl-C ends the process at once, as usual.
+  // Only the first Ctrl-C is handled. A second one ends the process at once, as usual.
   const signals: Deno.Signal[] = Deno.build.os === "windows" ? ["SIGINT"] : ["SIGINT", "SIGTERM"];
   const close = (): void => {
     for (const signal of signals) Deno.removeSignalListener(signal, close);

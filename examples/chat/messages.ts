@@ -1,5 +1,5 @@
 /**
- * What the actors of the chat say to each other.
+ * The messages of the chat's actors.
  * @module
  */
 
@@ -17,12 +17,12 @@ export interface Line extends Message {
   text: string;
 }
 
-/** To a session: the client will type no more. */
+/** To a session: the client's input has ended. */
 export interface HangUp extends Message {
   type: "hangUp";
 }
 
-/** To the room: a client joins under a name. The reply is who is there now; a `Rejection` says what is wrong. */
+/** To the room: a client joins under a name. The reply lists the members; a `Rejection` says what is wrong. */
 export interface Join extends Message<readonly string[]> {
   type: "join";
   name: string;
@@ -36,19 +36,19 @@ export interface Say extends Message {
   connection: Addr<Print>;
 }
 
-/** To the room: asks who is there. */
+/** To the room: lists the members. */
 export interface Who extends Message<readonly string[]> {
   type: "who";
 }
 
-/** To the room: asks for the name of a client, which is `undefined` before it joined. */
+/** To the room: asks for a client's name, which is `undefined` until it has joined. */
 export interface NameOf extends Message<string | undefined> {
   type: "nameOf";
   connection: Addr<Print>;
 }
 
-/** What a session understands. */
+/** The messages of a session. */
 export type SessionMessage = Line | HangUp;
 
-/** What the room understands. */
+/** The messages of the room. */
 export type RoomMessage = Join | Say | Who | NameOf;

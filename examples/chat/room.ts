@@ -1,5 +1,5 @@
 /**
- * The room: who is there, and what is said to all.
+ * The room keeps the list of members, and sends each line to all of them.
  * @module
  */
 
@@ -13,7 +13,7 @@ interface Member {
   readonly connection: Addr<Print>;
 }
 
-/** Never waits for a client: a message that finds the mailbox of a connection full costs that client its place. */
+/** The room never waits for a client. If a connection's mailbox is full, that client is disconnected. */
 export class Room extends Actor<RoomMessage> {
   readonly #members = new Map<ActorRef<never>, Member>();
 
@@ -21,7 +21,7 @@ export class Room extends Actor<RoomMessage> {
     if (!NAME.test(name)) throw new Rejection("A name is 1 to 20 letters, digits, - or _. What is your name?");
     if (this.#isTaken(name)) throw new Rejection(`The name ${name} is taken. What is your name?`);
     this.#members.set(connection, { name, connection });
-    // However the connection ends, `terminated` tells.
+    // `terminated` is called however the connection ends.
     ctx.watch(connection);
     this.#tell(`* ${name} joined`, ctx);
     return this.who();
@@ -42,7 +42,7 @@ export class Room extends Actor<RoomMessage> {
 
   override terminated({ addr }: Terminated, ctx: Context<RoomMessage>): void {
     const member = this.#members.get(addr);
-    // Who was too slow has left already.
+    // A client that was too slow has already been removed.
     if (member === undefined) return;
     this.#members.delete(addr);
     this.#tell(`* ${member.name} left`, ctx);
@@ -58,7 +58,7 @@ export class Room extends Actor<RoomMessage> {
     );
     for (const { connection } of slow) this.#members.delete(connection);
     for (const { name, connection } of slow) {
-      // Not awaited: the room goes on while the connection ends.
+      // Not awaited, so the room keeps working while the connection ends.
       ctx.system.stop(connection);
       this.#tell(`* ${name} was dropped: too slow`, ctx);
     }

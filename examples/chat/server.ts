@@ -18,25 +18,25 @@ import { Room } from "./room.ts";
 import { Socket } from "./socket.ts";
 
 /**
- * Clients at a time, unless told otherwise: well below the 1,024 files that a process may have open on many systems.
+ * The default limit on clients. It is well below the 1,024 open files that many systems allow a process.
  */
 const CLIENTS_MAX = 256;
 
 /** Where a chat listens. */
 export interface ChatOptions {
   readonly hostname: string;
-  /** `0` lets the system choose; `address` tells. */
+  /** With `0`, the operating system chooses a port, which you can read from `address`. */
   readonly port: number;
   readonly clientsMax?: number;
 }
 
-/** Where clients connect to. */
+/** The address that clients connect to. */
 export interface Address {
   readonly hostname: string;
   readonly port: number;
 }
 
-/** The parent of all: its children are the room and the connections, and they end with it. */
+/** The root actor. Its children are the room and the connections, which end with it. */
 class Server extends Actor {
   readonly #listener: Deno.TcpListener;
   readonly #clientsMax: number;
@@ -50,7 +50,7 @@ class Server extends Actor {
   }
 
   override started(ctx: Context<never>): void {
-    // Without its room, a chat has nothing to go on with.
+    // The chat cannot continue without its room.
     this.#room = ctx.spawnChild(() => new Room(), { name: "room", strategy: SupervisorStrategy.escalate });
     ctx.addStream(ReadableStream.from(this.#listener), {
       item: (conn) => this.#accept(new Socket(conn), ctx),
@@ -69,7 +69,7 @@ class Server extends Actor {
     }
   }
 
-  /** All clients at once, so that one that does not react holds up nobody's goodbye. */
+  /** Disconnects all clients at once, so that an unresponsive one does not delay the others. */
   #close(ctx: Context<never>): void {
     for (const child of ctx.children) if (child !== this.#room) ctx.stopChild(child);
     ctx.stop();
@@ -85,7 +85,7 @@ export class Chat implements AsyncDisposable {
   readonly #listener: Deno.TcpListener;
   readonly #system = new ActorSystem();
 
-  /** Starts to listen; throws when it cannot. */
+  /** Starts listening, or throws if it cannot. */
   constructor({ hostname, port, clientsMax = CLIENTS_MAX }: ChatOptions) {
     const listener = Deno.listen({ hostname, port });
     this.#listener = listener;
@@ -97,14 +97,14 @@ export class Chat implements AsyncDisposable {
     });
   }
 
-  /** What happens among its actors from now on. */
+  /** The events of its actors from now on. */
   get events(): ReadableStream<SystemEvent> {
     return this.#system.events;
   }
 
   /**
-   * Says goodbye to everybody and closes every socket. The listener closes first: that ends the stream of connections,
-   * and so the server stops when it has taken over every one that was accepted.
+   * Says goodbye to all clients and closes their sockets. The listener closes first, which ends the stream of
+   * connections. The server stops once it has handled every connection that was accepted.
    */
   async close(): Promise<void> {
     this.#listener[Symbol.dispose]();

@@ -1,5 +1,5 @@
 /**
- * A session: understands what one client types.
+ * A session interprets what one client types.
  * @module
  */
 
@@ -10,8 +10,8 @@ import type { HangUp, Line, Print, RoomMessage, SessionMessage } from "./message
 const HELP = "* Type to talk. /who lists who is here, /quit leaves, /help shows this.";
 
 /**
- * It may crash: its supervisor restarts it, and it learns from the room who its client is. Neither the connection nor
- * anybody else is troubled.
+ * If it crashes, its supervisor restarts it, and it asks the room for its client's name. The connection and the other
+ * clients are not affected.
  */
 export class Session extends Actor<SessionMessage> {
   readonly #connection: Addr<Print>;
@@ -69,7 +69,7 @@ export class Session extends Actor<SessionMessage> {
     }
   }
 
-  /** Never waits for the connection, which may be waiting for this session: they would wait for each other. */
+  /** Never waits for the connection, which may be waiting for this session. That would be a deadlock. */
   #print(text: string, ctx: Context<SessionMessage>): void {
     if (this.#connection.trySend({ type: "print", text }) !== "sent") ctx.stop();
   }

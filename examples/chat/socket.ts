@@ -1,15 +1,15 @@
 /**
- * A socket as the chat sees it: lines in, lines out, and an end that leaves nothing open.
+ * Wraps a socket to read and write lines, and to close it cleanly.
  * @module
  */
 
 import { TextLineStream } from "@std/streams";
 import { LineLimit } from "./line_limit.ts";
 
-/** The longest line, in bytes: as much as a terminal lets one type. */
+/** The longest line, in bytes. Terminals have the same limit. */
 export const LINE_BYTES_MAX = 4_096;
 
-/** Ms that a socket may take to end. */
+/** How long a socket may take to close, in ms. */
 const LINGER_MS = 500;
 
 const encoder = new TextEncoder();
@@ -25,9 +25,9 @@ export class Socket {
     this.#conn = conn;
   }
 
-  /** The lines of the client; the stream breaks with a `LineTooLongError` before too much is held of one. */
+  /** The client's lines. The stream fails with a `LineTooLongError` before it buffers too much of one. */
   lines(): ReadableStream<string> {
-    // Somebody waits for each line: it must not wait for the next one to fill a packet.
+    // Send each line at once, instead of waiting for more lines to fill a packet.
     this.#conn.setNoDelay(true);
     return this.#bytes()
       .pipeThrough(new LineLimit(LINE_BYTES_MAX))
@@ -35,7 +35,7 @@ export class Socket {
       .pipeThrough(new TextLineStream());
   }
 
-  /** Writes a line; resolves when the system has taken it, with `false` when the client is gone. */
+  /** Writes a line. Resolves once the operating system has it, or with `false` if the client is gone. */
   async write(text: string): Promise<boolean> {
     try {
       let rest = encoder.encode(`${text}\n`);
@@ -46,19 +46,19 @@ export class Socket {
     }
   }
 
-  /** Writes the last words and closes, as soon as the client has closed too. */
+  /** Writes the final text, and closes once the client has closed too. */
   async end(lastWords: string): Promise<void> {
     this.closeSoon();
     if (await this.write(lastWords)) await this.#drain();
     this.close();
   }
 
-  /** Closes after a while, whatever is still going on then. */
+  /** Closes after a timeout, even if reads or writes are still pending. */
   closeSoon(): void {
     if (!this.#isClosed) this.#timer ??= setTimeout(() => this.close(), LINGER_MS);
   }
 
-  /** Closes at once: what is going on fails. */
+  /** Closes at once. Pending reads and writes fail. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -66,8 +66,7 @@ export class Socket {
     this.#conn.close();
   }
 
-  // Not `conn.readable`: that closes the whole socket when the client closes its half, and then nothing can be
-  // answered.
+  // `conn.readable` would close the whole socket when the client closes its half, so no reply could be sent.
   #bytes(): ReadableStream<Uint8Array<ArrayBuffer>> {
     return new ReadableStream({
       pull: async (controller) => {
@@ -78,13 +77,13 @@ export class Socket {
     }, { highWaterMark: 0 });
   }
 
-  /** Reads to the end: TCP resets a socket that is closed with unread bytes, and last words may be lost with it. */
+  /** Reads to the end. TCP resets a socket that is closed with unread bytes, which can lose the final text. */
   async #drain(): Promise<void> {
     try {
       await this.#conn.closeWrite();
       while (await this.#conn.read(this.#buffer) !== null);
     } catch {
-      // Reset by the client, or closed because it took too long: there is nothing more to read either way.
+      // The client has reset the socket, or it has timed out. Either way there is nothing more to read.
     }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A node that calls an actor by its name, without knowing where it lives: that of `server.ts`, in another process.
+ * A node that calls an actor by name, without knowing where it is. The actor runs in `server.ts`, in another process.
  *
- * Run it while that runs:
+ * Run it while the server is running:
  *
  *     deno run --allow-net examples/cluster_pingpong/client.ts
  *
@@ -21,21 +21,21 @@ import { oneLine } from "../one_line.ts";
 import { readPort } from "../read_port.ts";
 
 const port = readPort(process.argv.slice(2), "cluster_pingpong/client.ts", 9_002);
-await using node = new ClusterNode("node-1", "127.0.0.1:0"); // any port that is free
+await using node = new ClusterNode("node-1", "127.0.0.1:0"); // any free port
 try {
-  // Without a signal it would go on trying: the seed may come up later.
+  // Without a signal it would keep retrying, because the seed may start later.
   await node.join([`127.0.0.1:${port}`], { signal: AbortSignal.timeout(5_000) });
 
   const { node: where } = await node.waitForActor("pingpong");
   console.log(`pingpong is on ${where}`);
 
   const client = new ClusterClient(node);
-  const pingpong = client.remoteAddr("pingpong", PingPongProtocol); // no address: only a name
+  const pingpong = client.remoteAddr("pingpong", PingPongProtocol); // only a name, no network address
 
   const { reply } = await pingpong.call({ type: "ping", msg: "hello" });
   console.log(oneLine(reply)); // it comes from another process
 
-  // Many at once, over one connection: each answer finds its question.
+  // Concurrent asks share one connection, and each gets its own reply.
   const replies = await Promise.all(["1", "2", "3"].map((msg) => pingpong.call({ type: "ping", msg })));
   console.log(oneLine(replies.map((pong) => pong.reply).join(", ")));
 } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * The message that both nodes know, and how it travels.
+ * The message that both nodes know, and its wire format.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Message } from "@cinema/cinema";
 import { type Protocol, protocol } from "@cinema/cinema/remote";
 import protobuf from "protobufjs";
 
-/** What is answered. */
+/** The reply. */
 export interface Pong {
   readonly reply: string;
 }
@@ -25,7 +25,7 @@ const { root } = protobuf.parse(`
   message Pong { string reply = 1; }
 `);
 
-/** How it travels. */
+/** The wire format. */
 export const PingPongProtocol: Protocol<Ping> = protocol<Ping>({
   ping: { name: "Ping", request: root.lookupType("Ping"), reply: root.lookupType("Pong") },
 });

@@ -1,16 +1,16 @@
 /**
- * A node with an actor that others find by its name, step by step: a router, a server, gossip, an announcement.
- * (`node.register()` and `node.join()` do all of it at once, as `tracing/` shows.)
+ * A node with an actor that other nodes find by name. It shows each part: a router, a server, gossip and the
+ * registration. `node.register()` and `node.join()` do all of this for you, as in `tracing/`.
  *
- * Run it, and then `client.ts` beside it:
+ * Run it, and then `client.ts` in another terminal:
  *
  *     deno run --allow-net examples/cluster_pingpong/server.ts
  *
- * It prints, on port 9002 unless another is given behind the file, and 0 is any that is free:
+ * It listens on port 9002, unless you pass another as an argument (0 means any free port). It prints:
  *
  *     node-2 is listening on 127.0.0.1:9002
  *
- * and who comes and goes, until Ctrl-C.
+ * Then it prints which nodes join and leave, until you press Ctrl-C.
  *
  * @module
  */
@@ -34,7 +34,7 @@ const port = readPort(process.argv.slice(2), "cluster_pingpong/server.ts", 9_002
 await using system = new ActorSystem();
 const actor = system.spawn(() => new PingPong());
 
-// What others may call, and under which name.
+// The actors that other nodes may call, by name.
 const local = new LocalNode("node-2");
 const router = new MessageRouter().route(PingPongProtocol, local.handler(actor, { name: "pingpong" }));
 
@@ -43,7 +43,7 @@ report();
 try {
   await node.startServer(port, router); // one port for gossip and for messages to actors
   node.startPeriodicGossip({ interval: 100, suspectTimeout: 10_000 }); // ms
-  node.registerActor("pingpong", "PingPong"); // the others hear of it by gossip
+  node.registerActor("pingpong", "PingPong"); // other nodes learn of it by gossip
   console.log(`node-2 is listening on ${node.addr}`);
   await interrupted();
 } catch (error) {

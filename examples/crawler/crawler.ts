@@ -1,8 +1,8 @@
 /**
- * The crawl: what is to be visited, what is being visited, and what was found.
+ * The crawler tracks which pages are waiting, which are being visited, and what was found.
  *
- * The addresses that are still to be visited are no messages: they are state of the crawler, so no mailbox fills up
- * with them. Visits may have to wait for the crawler, but it waits for nobody: it starts a visit when there is a place.
+ * Waiting URLs are kept in its state and not as messages, so they fill no mailbox. A visit may have to wait for the
+ * crawler, but the crawler never waits: it starts a visit whenever a slot is free.
  * @module
  */
 
@@ -19,15 +19,15 @@ import { Visit, type Visited } from "./visit.ts";
 
 export interface CrawlOptions {
   readonly start: string;
-  /** Paths that begin so are left alone. */
+  /** Paths with these prefixes are skipped. */
   readonly disallowed: readonly string[];
   readonly requestsPerSecond: number;
-  /** Visits at one time. */
+  /** The most concurrent visits. */
   readonly concurrency: number;
   readonly timeoutMs: number;
-  /** How often a page that failed is tried again. */
+  /** How many times a failed page is retried. */
   readonly retries: number;
-  /** Links that lead to more pages than that are left alone: a site may have no end. */
+  /** Links beyond this many pages are skipped, because a site may be endless. */
   readonly pagesMax: number;
 }
 
@@ -43,7 +43,7 @@ export class Report {
   retries = 0;
 }
 
-/** Crawls a site, and gives the report when there is nothing left to visit or the system shuts down. */
+/** Crawls a site. Returns the report when nothing is left to visit, or when the system shuts down. */
 export async function crawl(system: ActorSystem, options: CrawlOptions): Promise<Report> {
   const report = new Report();
   const { error } = await system.spawn(() => new Crawler(options, report)).closed;
@@ -84,7 +84,7 @@ class Crawler extends Actor<Visited> {
     }
   }
 
-  /** A visit has ended; what it found has come before. */
+  /** A visit has ended. Its result has already arrived. */
   override terminated({ addr, reason, error }: Terminated, ctx: Context<Visited>): void {
     const url = this.#visits.get(addr);
     if (url === undefined) return;

@@ -1,10 +1,10 @@
 /**
- * A polite crawler: so many requests per second and so many at a time, each page once, with time-outs and retries, and
- * everything that is in flight is cancelled when it has to end.
+ * A polite crawler. It limits its rate and its concurrency, visits each page once, has timeouts and retries, and
+ * cancels its requests when it is stopped.
  *
- * A timer in one actor is the rate limit (`throttle.ts`). Each page is an actor that throws when something goes wrong
- * and is restarted after a rest (`visit.ts`). One actor knows what is left to do (`crawler.ts`). The site is a small
- * server in this process (`site.ts`).
+ * A timer in one actor is the rate limit (`throttle.ts`). Each page is visited by an actor that throws when something
+ * goes wrong, and is restarted after a delay (`visit.ts`). One actor tracks the remaining work (`crawler.ts`). The site
+ * is a small server in this process (`site.ts`).
  *
  * Run it:
  *
@@ -42,7 +42,7 @@ const options: CrawlOptions = {
 await crawlAll();
 await crawlUntilStopped();
 
-/** A page that fails is tried again, and stands in the report where that does not help. */
+/** A page that fails is retried. If it keeps failing, it appears in the report. */
 function isReported(): void {}
 
 async function crawlAll(): Promise<void> {
@@ -58,7 +58,7 @@ async function crawlAll(): Promise<void> {
 }
 
 /**
- * The pages of the trap never answer, and these visits would wait for a minute: the shutdown cancels their requests.
+ * The pages of the trap never answer, so these visits would wait for a minute. The shutdown cancels their requests.
  */
 async function crawlUntilStopped(): Promise<void> {
   await using system = new ActorSystem();

@@ -1,8 +1,8 @@
 /**
- * A site to crawl: pages that link to each other in circles, and what goes wrong on the web.
+ * A site to crawl, with circular links and the usual faults of the web.
  *
  * - 37 pages in a tree, each with links back;
- * - `/calendar/1` and so on, of which each links to the next, without end;
+ * - `/calendar/1` and so on, an endless chain of pages;
  * - `/missing`, which does not exist, and `/down`, which always fails;
  * - `/flaky`, which fails twice, and `/slow`, which does not answer the first time;
  * - `/trap/`, which `robots.txt` disallows, with four links to pages that never answer.
@@ -78,7 +78,7 @@ export class Site implements AsyncDisposable {
     });
   }
 
-  /** A response whose body never ends: the client has to cancel it. */
+  /** A response whose body never ends, so the client has to cancel it. */
   #neverAnswer(cancelled?: () => void): Response {
     const cancel = (): void => {
       this.#open--;

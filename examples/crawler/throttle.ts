@@ -1,11 +1,11 @@
 /**
- * The rate limit: who wants to send a request queues here, and a timer lets in one at a time.
+ * The rate limit. Visits queue here before each request, and a timer admits one at a time.
  * @module
  */
 
 import { Actor, type Context, LateReply, type Message } from "@cinema/cinema";
 
-/** From a visitor: it wants to send a request. Answered when it may. */
+/** A visit asks to send a request. The reply comes when it may. */
 export interface Turn extends Message {
   type: "turn";
 }
@@ -13,10 +13,10 @@ interface Tick extends Message {
   type: "tick";
 }
 
-/** Lets in so many requests per second, evenly: what was not used is not saved up. */
+/** Admits requests at an even rate. Unused turns are not saved up. */
 export class Throttle extends Actor<Turn | Tick> {
   readonly #requestsPerSecond: number;
-  #queue: LateReply[] = []; // each visitor waits for one turn, so it is never longer than there are visitors
+  #queue: LateReply[] = []; // at most one entry for each visit
 
   constructor(requestsPerSecond: number) {
     super();
@@ -28,13 +28,13 @@ export class Throttle extends Actor<Turn | Tick> {
   }
 
   turn(): LateReply {
-    const reply = new LateReply(); // a later message answers it: this handler must not wait for a tick
+    const reply = new LateReply(); // resolved by a later tick, so that this handler does not block
     this.#queue.push(reply);
     return reply;
   }
 
   tick(): void {
-    this.#queue = this.#queue.filter(({ isWanted }) => isWanted); // without those who have ended
+    this.#queue = this.#queue.filter(({ isWanted }) => isWanted); // drops the visits that have ended
     this.#queue.shift()?.resolve();
   }
 }

@@ -1,15 +1,15 @@
 /**
- * The visit to one page: an actor that sends the request, tells what it found, and ends.
+ * The visit to one page: an actor that sends the request, reports what it found, and ends.
  *
- * It just throws what goes wrong. Its supervisor strategy restarts it after a rest, and a restarted visit queues at the
- * throttle anew, so retries are counted by the rate limit as all other requests are.
+ * If something goes wrong, it throws, and its strategy restarts it after a delay. A restarted visit queues at the
+ * throttle again, so retries count towards the rate limit.
  * @module
  */
 
 import { Actor, type ActorRef, type Context, type Message } from "@cinema/cinema";
 import type { Turn } from "./throttle.ts";
 
-/** From a visit, once: the page answered, be it with an error that is no use trying again. */
+/** Sent once by a visit: the page has answered, possibly with an error that is not worth a retry. */
 export interface Visited extends Message {
   type: "visited";
   url: URL;
@@ -36,12 +36,12 @@ export class Visit extends Actor {
   override async started(ctx: Context<never>): Promise<void> {
     const { url, timeoutMs, throttle, crawler } = this.#options;
     await throttle.send({ type: "turn" }, { signal: ctx.signal, timeout: Infinity });
-    // The request ends when the page is too slow, and at once when this actor is to stop.
+    // The request is aborted if the page is too slow, or when this actor is stopped.
     const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ctx.signal]);
     const response = await fetch(url, { signal });
     const html = await response.text();
     if (response.status >= 500) throw new Error(`answered ${response.status}`);
-    // Waits while the mailbox of the crawler is full. The crawler never waits for a visit, so this is no deadlock.
+    // Waits while the crawler's mailbox is full. The crawler never waits for a visit, so this cannot deadlock.
     const { status } = response;
     await crawler.doSend({ type: "visited", url, status, links: linksIn(html, url), retries: ctx.restarts });
     ctx.stop();

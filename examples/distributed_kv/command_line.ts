@@ -4,7 +4,7 @@
  * @module
  */
 
-/** How to use it. */
+/** The help text. */
 export const USAGE = `Usage: deno run --allow-net examples/distributed_kv/main.ts <id> [<seed> ...] [options]
 
   <id>               The name of this node, such as node-1
@@ -16,7 +16,7 @@ export const USAGE = `Usage: deno run --allow-net examples/distributed_kv/main.t
   --key <secret>     The secret that all nodes share, at least 32 characters; required for other hosts
   --help             Shows this`;
 
-/** What was asked for. */
+/** The parsed arguments. */
 export type CommandLine =
   | {
     readonly kind: "run";

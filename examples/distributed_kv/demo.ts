@@ -1,10 +1,11 @@
 /**
- * Plays a session with a process for each node: what one sets another gets, and a node is killed and comes back.
+ * A scripted session with one process for each node. One node reads what another has set, and a node is killed and
+ * restarted.
  *
  *     deno run --allow-run examples/distributed_kv/demo.ts
  *
- * With the URL of a PostgreSQL as its argument, two of four nodes are killed at once, and no value is lost.
- * `deno task demo:kv` starts a PostgreSQL for that.
+ * If you pass a PostgreSQL URL as its argument, two of four nodes are killed at once, and no value is lost.
+ * `deno task demo:kv` starts a PostgreSQL server for that.
  *
  * @module
  */
@@ -18,7 +19,7 @@ const remaining = database === undefined ? await killOne() : await killTwo();
 for (const terminal of [...remaining, first]) await terminal.leave();
 console.log(`\nThat took ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
 
-/** Without a database the values are on the first node, so any other may die. */
+/** Without a database the values are on the first node, so only the other nodes may die. */
 async function killOne(): Promise<Terminal[]> {
   const second = await start("node-2", first);
   const third = await start("node-3", first);

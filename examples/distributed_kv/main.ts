@@ -1,5 +1,5 @@
 /**
- * A node of a key-value store. Any node sets and gets, and the nodes see each other join, fail and leave.
+ * A node of a key-value store. Every node can set and get values, and sees the others join, fail and leave.
  *
  * Start each in its own terminal, and type `help`:
  *
@@ -7,7 +7,7 @@
  *     deno run --allow-net examples/distributed_kv/main.ts node-2 127.0.0.1:7001
  *     deno run --allow-net examples/distributed_kv/main.ts node-3 127.0.0.1:7001
  *
- * With `--database` the values are durable. `README.md` beside this file has a session.
+ * With `--database` the values are durable. `README.md` shows a session.
  *
  * @module
  */
@@ -55,7 +55,7 @@ async function run({ id, seeds, hostname, port, key, database }: CommandLine & {
   if (seeds.length === 0) keeper?.start();
   else say(id, `joining through ${seeds.join(", ")}; Ctrl-C gives up`);
   await node.join(seeds);
-  // Nodes with and without a database would each see other values.
+  // Nodes with and without a database would see different values.
   const isInMemory = node.lookupActor(STORE) !== undefined;
   if (store !== undefined && isInMemory) {
     return giveUp("This cluster keeps its values in memory: start all nodes with --database, or none", 1);
@@ -70,7 +70,7 @@ async function run({ id, seeds, hostname, port, key, database }: CommandLine & {
   if (await Promise.race([ending, read(id, new Shell(node, values))]) === "quit") Deno.exit(0);
 }
 
-/** Opens the store, and leaves it and its client to `connection` to close. */
+/** Opens the store. Disposing of `connection` closes it and its client. */
 async function openStore(url: string, connection: AsyncDisposableStack): Promise<PostgresStore> {
   // The client looks for PG* variables, which --allow-net alone forbids. The URL has all that it needs.
   if ((await Deno.permissions.query({ name: "env" })).state === "prompt") process.env = {};
@@ -87,7 +87,7 @@ async function follow(node: ClusterNode, keeper: Keeper | undefined): Promise<vo
   }
 }
 
-/** Carries out what is typed, one line after the other. */
+/** Runs the typed commands, one line at a time. */
 async function read(id: string, shell: Shell): Promise<"leave" | "quit"> {
   prompt(id);
   for await (const line of toLines(Deno.stdin.readable)) {
@@ -99,7 +99,7 @@ async function read(id: string, shell: Shell): Promise<"leave" | "quit"> {
   return "leave";
 }
 
-/** Shows a line of news above the prompt. */
+/** Prints a line above the prompt. */
 function say(id: string, text: string): void {
   const isTerminal = Deno.stdin.isTerminal();
   console.log(`${isTerminal ? "\r" : ""}[${id}] ${oneLine(text)}`);

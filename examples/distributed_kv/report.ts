@@ -1,12 +1,12 @@
 /**
- * What happens in the cluster, as lines for people.
+ * Formats the events of the cluster for the terminal.
  *
  * @module
  */
 
 import type { ClusterEvent } from "@cinema/cinema/cluster";
 
-/** The line for an event; undefined where it need not be shown. */
+/** The line for an event, or `undefined` if the event is not shown. */
 export function lineOf(event: ClusterEvent): string | undefined {
   switch (event.kind) {
     case "up":

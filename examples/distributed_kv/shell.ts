@@ -10,7 +10,7 @@ import { StoreError } from "@cinema/cinema/durable";
 import { oneLine } from "../one_line.ts";
 import type { KeyValues } from "./key_values.ts";
 
-/** What can be typed. */
+/** The help text. */
 export const HELP = `  get <key>          Shows a value
   set <key> <value>  Sets it; the value may have spaces
   delete <key>       Deletes it
@@ -21,13 +21,13 @@ export const HELP = `  get <key>          Shows a value
   quit               Ends this node without a word: the others find out
   help               Shows this`;
 
-/** What came of a command: what to show, and whether that was the last one. */
+/** The result of a command: the text to show, and whether the session ends. */
 export interface Outcome {
   readonly text: string;
   readonly ends?: "leave" | "quit";
 }
 
-/** Carries out commands. */
+/** Runs commands. */
 export class Shell {
   readonly #node: ClusterNode;
   readonly #values: KeyValues;
@@ -38,9 +38,9 @@ export class Shell {
     this.#values = values;
   }
 
-  /** Carries out one line; what goes wrong is an answer, too. */
+  /** Runs one line. Errors are returned as text. */
   async run(line: string): Promise<Outcome> {
-    // What comes behind the key is the value as it was typed.
+    // Everything after the key is the value, exactly as it was typed.
     const [, verb = "", key, value = ""] = /^\s*(\S*)\s*(\S+)?\s*(.*?)\s*$/.exec(line) ?? [];
     try {
       return await this.#perform(verb, key, value);

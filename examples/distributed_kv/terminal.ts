@@ -1,5 +1,5 @@
 /**
- * A node in a process of its own, as the demo drives it.
+ * Runs a node in its own process for the demo.
  *
  * @module
  */
@@ -8,10 +8,10 @@ import { toLines } from "../to_lines.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 
-/** Longer than anything here takes. */
+/** A timeout that no step of the demo should reach. */
 const PATIENCE_MS = 20_000;
 
-/** Shows what a node prints, and waits for lines of it. */
+/** Shows what a node prints, and waits for certain lines. */
 export class Terminal {
   readonly id: string;
   readonly #child: Deno.ChildProcess;
@@ -42,7 +42,7 @@ export class Terminal {
     this.#shown = this.#show();
   }
 
-  /** The port that the node has said it listens on. */
+  /** The port that the node has printed. */
   get port(): number {
     return Number(/listening on \S+:(\d+)/.exec(this.#lines.join("\n"))?.[1]);
   }
@@ -55,7 +55,7 @@ export class Terminal {
     await this.until(expected);
   }
 
-  /** Waits for a line with a text in it, and returns that line. */
+  /** Waits for a line that contains the text, and returns that line. */
   async until(text: string): Promise<string> {
     const deadline = setTimeout(() => {
       console.error(`Gave up: ${this.id} never said "${text}"`);
@@ -71,7 +71,7 @@ export class Terminal {
     }
   }
 
-  /** Ends the process as `kill -9` does: it cannot say goodbye. */
+  /** Ends the process with `kill -9`, so the node cannot tell the others. */
   async kill(): Promise<void> {
     console.log(`\n$ kill -9 ${this.id}`);
     this.#child.kill("SIGKILL");
@@ -86,7 +86,7 @@ export class Terminal {
     await this.#shown;
   }
 
-  /** From now on only what comes next counts. */
+  /** Ignores the output so far. */
   mark(): void {
     this.#seen = this.#lines.length;
   }

@@ -18,7 +18,7 @@ import { hostImports, Imports } from "./products.ts";
 
 const [path = "data/products.csv", storePath = "data/import.db"] = Deno.args;
 
-/** A file of 50,000 products, so that there is something to wait for. */
+/** Creates a sample with 50,000 products, which takes long enough to watch. */
 async function makeFile(): Promise<void> {
   const lines = Array.from({ length: 50_000 }, (_, n) => `category ${n % 20},product ${n},${100 + n % 900}\n`);
   try {

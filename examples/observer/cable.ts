@@ -1,22 +1,22 @@
 /**
- * The cable of one node, which can be pulled out and put in again.
+ * Simulates the network cable of one node, which can be unplugged and plugged in again.
  * @module
  */
 
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "@cinema/cinema/remote";
 
-/** A way into a network that can be cut. */
+/** A transport that can be cut off. */
 export class Cable implements Transport {
   readonly #network: Transport;
   readonly #open: Set<Connection> = new Set();
   #isCut = false;
 
-  /** Leads into `network`. */
+  /** Wraps `network`. */
   constructor(network: Transport) {
     this.#network = network;
   }
 
-  /** Breaks what is connected, and lets nothing new through. */
+  /** Breaks the open connections, and refuses new ones. */
   cut(): void {
     this.#isCut = true;
     for (const connection of this.#open) connection.close();
@@ -34,7 +34,7 @@ export class Cable implements Transport {
     return this.#keep(await this.#network.connect(address, options));
   }
 
-  /** Listens; whoever comes while it is cut is sent away. */
+  /** Listens, and refuses connections while it is cut. */
   async listen(address: Address): Promise<Listener> {
     const listener = await this.#network.listen(address);
     return {

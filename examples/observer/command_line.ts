@@ -3,7 +3,7 @@
  * @module
  */
 
-/** How to use it. */
+/** The help text. */
 export const USAGE = `Usage: deno run --allow-net examples/observer/main.ts [options]
 
   --port <number>  The port of the page, 0 for any that is free (default: 8000)
@@ -11,7 +11,7 @@ export const USAGE = `Usage: deno run --allow-net examples/observer/main.ts [opt
   --empty          A system without actors, in no cluster
   --help           Shows this`;
 
-/** What was asked for. */
+/** The parsed arguments. */
 export type Command =
   | { readonly kind: "run"; readonly port: number; readonly cutAfterMs: number | undefined; readonly isEmpty: boolean }
   | { readonly kind: "help" }

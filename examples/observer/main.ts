@@ -1,11 +1,11 @@
 /**
- * A page that shows what the actors of a process and its cluster are doing, and a lively system to look at.
+ * The observer's page, which shows what the actors of a process and its cluster are doing, with a busy system to watch.
  *
  * Run it:
  *
  *     deno run --allow-net examples/observer/main.ts
  *
- * and open the page in a browser. It prints where that is, until Ctrl-C:
+ * Then open the URL that it prints in a browser. It runs until you press Ctrl-C:
  *
  *     Look at http://127.0.0.1:8000/
  *
@@ -34,14 +34,14 @@ async function runEmpty({ port }: Command & { kind: "run" }): Promise<void> {
 }
 
 async function runShop({ port, cutAfterMs }: Command & { kind: "run" }): Promise<void> {
-  // A failure is on the page: it need not be on the console as well.
+  // The page shows the failures, so the console does not have to.
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   await using cluster = new ThreeNodes();
   await cluster.join();
   openShop(system);
   if (cutAfterMs !== undefined) cluster.cutAfter(cutAfterMs);
   using page = observer(system, { cluster: cluster.first, name: "Shop" });
-  // A click on a node shows its actors. For that it needs an observer, but no server.
+  // Clicking a node shows its actors. For that, the node needs an observer, but no HTTP server.
   await using others = new AsyncDisposableStack();
   for (const node of cluster.nodes.slice(1)) {
     const branch = others.use(new ActorSystem({ onUnobservedFailure: () => {} }));

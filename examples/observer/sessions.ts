@@ -1,5 +1,5 @@
 /**
- * Actors that come and go, and messages that come too late.
+ * Short-lived actors, and messages that arrive after their actor has ended.
  * @module
  */
 
@@ -17,11 +17,11 @@ interface Visit extends Message {
   readonly type: "visit";
 }
 
-/** How often something happens, in ms. */
+/** The interval between actions, in ms. */
 const VISIT_MS = 250;
 /** How many sessions there are. */
 const SESSIONS = 12;
-/** A session ends after so many visits, and another one begins. */
+/** After this many visits a session ends, and another one begins. */
 const TURNOVER = 8;
 
 class Sessions extends Actor<Visit> {
@@ -40,7 +40,7 @@ class Sessions extends Actor<Visit> {
     const oldest = this.#sessions.shift()!;
     ctx.stopChild(oldest);
     this.#begin(ctx);
-    // Somebody has not heard that it ends: this is a dead letter.
+    // This message is sent to a session that is ending, so it becomes a dead letter.
     oldest.doSend({ type: "touch" });
   }
 
@@ -49,7 +49,7 @@ class Sessions extends Actor<Visit> {
   }
 }
 
-/** Starts them. */
+/** Starts the sessions. */
 export function startSessions(system: ActorSystem): void {
   system.spawn(() => new Sessions(), { name: "sessions" });
 }

@@ -1,5 +1,5 @@
 /**
- * A lively system: customers order, gateways charge and fail now and then, a ledger cannot always keep up.
+ * A busy system: customers order, payment gateways charge and sometimes fail, and a ledger cannot always keep up.
  * @module
  */
 
@@ -19,7 +19,7 @@ interface Charge extends Message {
 
 /** How long a gateway takes, in ms. */
 const CHARGE_MS = 8;
-/** How many charges a gateway stands. */
+/** How many charges a gateway handles before it fails. */
 const CHARGES_MAX = 240;
 
 class Gateway extends Actor<Charge> {
@@ -36,7 +36,7 @@ class Gateway extends Actor<Charge> {
   }
 }
 
-/** The first gateway has charged already, so that they do not all fail at once; those that come after it are new. */
+/** The first instance starts with some charges, so that the gateways do not all fail at once. */
 function wornOnce(worn: number): () => Gateway {
   let charges = worn;
   return () => {
@@ -51,7 +51,7 @@ interface Book extends Message {
   readonly cents: number;
 }
 
-/** How long an entry takes, in ms: slower than orders come when there are many. */
+/** How long an entry takes, in ms. In a rush, orders arrive faster than that. */
 const BOOK_MS = 22;
 
 class Ledger extends Actor<Book> {
@@ -84,9 +84,9 @@ interface Shopping extends Message {
   readonly type: "shopping";
 }
 
-/** How often they order, in ms. */
+/** The interval between orders, in ms. */
 const SHOPPING_MS = 100;
-/** How many times they order until the next rush begins: half a minute. */
+/** The number of intervals between two rushes, which is half a minute. */
 const RUSH_TICKS = 300;
 
 class Customers extends Actor<Shopping> {
@@ -109,7 +109,7 @@ class Customers extends Actor<Shopping> {
   }
 }
 
-/** Starts everything; it lives as long as the system. Returns who takes orders. */
+/** Starts the shop, which runs until the system ends. Returns the address that takes orders. */
 export function openShop(system: ActorSystem): Addr<Order> {
   const checkout = system.spawn(() => new Checkout(), { name: "checkout" });
   system.spawn(() => new Customers(checkout), { name: "customers" });

@@ -1,5 +1,5 @@
 /**
- * Many small jobs: an artist hands pictures to a few workers, which are quick.
+ * Many small jobs: an artist hands pictures to a few fast workers.
  * @module
  */
 
@@ -20,9 +20,9 @@ interface Paint extends Message {
   readonly type: "paint";
 }
 
-/** How often pictures come, in ms. */
+/** The interval between pictures, in ms. */
 const PAINT_MS = 50;
-/** One picture in so many has no width. */
+/** One in this many pictures has no width. */
 const BROKEN_EVERY = 20_000;
 
 class Studio extends Actor<Paint> {
@@ -45,7 +45,7 @@ class Studio extends Actor<Paint> {
   }
 }
 
-/** Starts it. */
+/** Starts the studio. */
 export function startStudio(system: ActorSystem): void {
   system.spawn(() => new Studio(), { name: "studio" });
 }

@@ -1,5 +1,5 @@
 /**
- * A cluster of three nodes in this process, on a network within it; the third one can be cut off.
+ * A cluster of three nodes in this process, on an in-memory network. The third node can be cut off.
  * @module
  */
 
@@ -7,17 +7,17 @@ import { ClusterNode } from "@cinema/cinema/cluster";
 import { MemoryNetwork } from "@cinema/cinema/remote";
 import { Cable } from "./cable.ts";
 
-/** How long the third node stays away, in ms: longer than the others take to give it up. */
+/** How long the third node is cut off, in ms. That is long enough for the others to declare it down. */
 const AWAY_MS = 20_000;
 
 /** Three nodes that know each other. */
 export class ThreeNodes implements AsyncDisposable {
-  /** All of them; the first is the one that is looked at. */
+  /** All nodes. The page shows the first one. */
   readonly nodes: readonly ClusterNode[];
   readonly #cable: Cable;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** Makes them; they know nobody yet. */
+  /** Creates the nodes, without joining them. */
   constructor() {
     const network = new MemoryNetwork({ faults: { delayMs: [0.2, 1.5] } });
     const cable = this.#cable = new Cable(network);
@@ -31,12 +31,12 @@ export class ThreeNodes implements AsyncDisposable {
     );
   }
 
-  /** The node whose page it is. */
+  /** The node that the page shows. */
   get first(): ClusterNode {
     return this.nodes[0]!;
   }
 
-  /** Brings them together. */
+  /** Joins the nodes into a cluster. */
   async join(): Promise<void> {
     const [first, second, third] = this.nodes as [ClusterNode, ClusterNode, ClusterNode];
     await first.join([]);
@@ -59,7 +59,7 @@ export class ThreeNodes implements AsyncDisposable {
     }, ms);
   }
 
-  /** Takes leave, one after the other. */
+  /** The nodes leave, one after the other. */
   async [Symbol.asyncDispose](): Promise<void> {
     clearTimeout(this.#timer);
     for (const node of this.nodes.toReversed()) await node.leave();

@@ -1,5 +1,6 @@
 /**
- * N queens on one core and on all of them, with the speed-up. The size of the board can be given; it is 13 otherwise.
+ * Solves N queens on one core and then on all cores, and prints the speed-up. Its argument is the size of the board, 13
+ * by default.
  *
  *     deno run --allow-read examples/queens/main.ts
  *

@@ -1,5 +1,5 @@
 /**
- * An actor that calculates. It does not know whether who asks is in this process.
+ * A calculator actor. It does not know whether its callers are in the same process.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
  * Uses the calculator of `server.ts`, which runs in another process.
  *
- * Run it while that runs:
+ * Run it while the server is running:
  *
  *     deno run --allow-net examples/remote_calculator/client.ts
  *
@@ -27,12 +27,12 @@ try {
   await using client = await RemoteClient.connect({ hostname: "127.0.0.1", port });
   const calculator = client.remoteAddr("calculator", CalculatorProtocol);
 
-  await calculator.doSend({ type: "clear" }); // tell: no answer, but it waits while the calculator is overrun
-  const { value } = await calculator.send({ type: "add", n: 5 }); // ask: a decoded, typed reply
+  await calculator.doSend({ type: "clear" }); // a tell: no reply, but it waits while the calculator is overloaded
+  const { value } = await calculator.send({ type: "add", n: 5 }); // an ask: the reply is decoded and typed
   console.log(`0 + 5 = ${value}`);
   console.log(`5 - 3 = ${(await calculator.send({ type: "subtract", n: 3 })).value}`);
 
-  // Many at once: each answer finds its question.
+  // Each of several concurrent asks gets its own reply.
   const sums = await Promise.all([1, 2, 3].map((n) => calculator.send({ type: "add", n })));
   console.log(`2 + 1 + 2 + 3 = ${sums.at(-1)?.value}`);
 

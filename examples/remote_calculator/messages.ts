@@ -1,8 +1,8 @@
 /**
- * What the calculator and its clients share: the messages, and how they travel.
+ * The messages that the calculator and its clients share, and their wire format.
  *
- * The schema stands here as text, so the example needs no tool and no file at run time. A larger program generates code
- * from its `.proto` files with `protobufjs-cli`; the generated classes go into the same table.
+ * The schema is inline, so the example needs no tool and reads no file. A larger program would generate classes from
+ * its `.proto` files with `protobufjs-cli`, and list those in the same table.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type { Message } from "@cinema/cinema";
 import { type Protocol, protocol } from "@cinema/cinema/remote";
 import protobuf from "protobufjs";
 
-/** What every operation answers. */
+/** The reply to every operation. */
 export interface Result {
   readonly value: number;
 }
@@ -22,13 +22,13 @@ export interface Add extends Message<Result> {
   readonly n: number;
 }
 
-/** Takes `n` away. */
+/** Subtracts `n`. */
 export interface Subtract extends Message<Result> {
   readonly type: "subtract";
   readonly n: number;
 }
 
-/** Divides by `n`; by zero it is rejected. */
+/** Divides by `n`. Division by zero is rejected. */
 export interface Divide extends Message<Result> {
   readonly type: "divide";
   readonly n: number;
@@ -39,12 +39,12 @@ export interface GetValue extends Message<Result> {
   readonly type: "getValue";
 }
 
-/** Starts again at zero. Nothing is answered. */
+/** Resets the value to zero. It has no reply. */
 export interface Clear extends Message {
   readonly type: "clear";
 }
 
-/** Everything that the calculator understands. */
+/** All messages of the calculator. */
 export type CalculatorMessage = Add | Subtract | Divide | GetValue | Clear;
 
 const { root } = protobuf.parse(`
@@ -58,7 +58,7 @@ const operand = root.lookupType("calc.Operand");
 const nothing = root.lookupType("calc.Nothing");
 const result = root.lookupType("calc.Result");
 
-/** How they travel: each under its name on the wire. */
+/** The wire name and the codecs of each message. */
 export const CalculatorProtocol: Protocol<CalculatorMessage> = protocol<CalculatorMessage>({
   add: { name: "calc.Add", request: operand, reply: result },
   subtract: { name: "calc.Subtract", request: operand, reply: result },

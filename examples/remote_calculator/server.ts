@@ -1,15 +1,15 @@
 /**
  * A calculator that other processes can use.
  *
- * Run it, and then `client.ts` beside it:
+ * Run it, and then `client.ts` in another terminal:
  *
  *     deno run --allow-net examples/remote_calculator/server.ts
  *
- * It prints, on port 8080 unless another is given behind the file, and 0 is any that is free:
+ * It listens on port 8080, unless you pass another as an argument (0 means any free port). It prints:
  *
  *     Listening on 127.0.0.1:8080
  *
- * It serves until Ctrl-C, and then lets what is in hand come to its end.
+ * When you press Ctrl-C, it finishes the requests in progress and exits.
  *
  * @module
  */

@@ -18,7 +18,7 @@ const STATUS: Record<string, number> = { "invalid": 400, "not-found": 404, "conf
 interface Route {
   method: string;
   pattern: URLPattern;
-  /** `id` gives a part of the path by its name. */
+  /** `id` returns a parameter of the path by its name. */
   handle(id: (name: string) => string, request: Request): Promise<Response>;
 }
 
@@ -74,7 +74,7 @@ function route(method: string, pathname: string, handle: Route["handle"]): Route
 
 function failure(error: unknown): Response {
   if (error instanceof Rejection) return problem(STATUS[error.detail?.code] ?? 409, error.message);
-  // A node or the database is away. The change may have been stored, and a repeat does not make it twice.
+  // A node or the database is unavailable. The change may have been stored, but a retry does not apply it twice.
   if (error instanceof MessageError && error.outcome !== "handled") {
     return problem(503, "There is no answer now: send the same request again", { "retry-after": "1" });
   }

@@ -18,7 +18,7 @@ export async function readBody(request: Request, names: string[]): Promise<Recor
     }
   }
   const body = parse(text);
-  // A misspelt field must not pass for one that was left out.
+  // A misspelt field must not be mistaken for an omitted one.
   const unknown = Object.keys(body).find((name) => !names.includes(name));
   if (unknown !== undefined) throw invalid(`The field "${unknown}" is unknown: the fields are ${names.join(", ")}`);
   return body;

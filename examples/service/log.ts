@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Events that come all the time while everything is well. */
+/** Routine events, which are not logged. */
 const ROUTINE = new Set("started stopped committed registered unregistered shard-taken shard-given-up".split(" "));
 
 /** Writes a line. The contents of messages are left out, because they belong to your users. */

@@ -1,5 +1,5 @@
 /**
- * Starts the service, and stops it in good order on SIGTERM or Ctrl-C. README.md lists the settings.
+ * Starts the service, and shuts it down gracefully on SIGTERM or Ctrl-C. README.md lists the settings.
  *
  * @module
  */

@@ -41,7 +41,9 @@ class Wallet extends DurableMethodActor<{ isOpen: boolean; cents: number }> {
   }
 }
 
-/** A workflow ignores a second start, whatever its input. This actor tells a repeat from a different transfer. */
+/**
+ * A workflow ignores a second start, whatever its input. This actor detects an id that is reused for another transfer.
+ */
 class TransferId extends DurableMethodActor<{ transfer: Transfer | null }> {
   reserve({ transfer }: { transfer: Transfer }): void {
     this.state.transfer ??= transfer;

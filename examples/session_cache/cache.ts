@@ -14,7 +14,7 @@ export interface Cache {
   /** Keeps a session for `ttlMs`. Resolves with the key of a session that was evicted for it, if any. */
   put(key: string, session: Session, ttlMs: number): Promise<string | null>;
   get(key: string): Promise<Session | null>;
-  /** Lets a session live for `ttlMs` from now on. Resolves with whether it exists. */
+  /** Extends a session to `ttlMs` from now. Resolves with whether it exists. */
   touch(key: string, ttlMs: number): Promise<boolean>;
   /** Resolves with whether the session existed. */
   delete(key: string): Promise<boolean>;

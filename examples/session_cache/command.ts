@@ -10,7 +10,7 @@ import type { Cache } from "./cache.ts";
 const HELP = "put KEY ITEM [TTL_MS], get KEY, touch KEY [TTL_MS], delete KEY or end KEY";
 const TTL_MS = 3_600_000;
 
-/** Carries out one line, and answers with one line, also when it fails. */
+/** Runs one command. The result is one line, even if the command fails. */
 export async function command(cache: Cache, line: string): Promise<string> {
   try {
     return oneLine(await perform(cache, line.trim().split(/\s+/)));

@@ -36,8 +36,9 @@
  *       node-3> get ada: tea from node-3
  *       node-3> get bob: rum from node-1
  *
- * With `--allow-run` as well, each node is a process (`node.ts`), and at the end one is killed and its sessions are
- * lost. With the URL of a PostgreSQL as the argument none are: see `durable/story.ts`, or `deno task demo:sessions`.
+ * If you add `--allow-run`, each node is a process (`node.ts`). At the end one is killed, and its sessions are lost. If
+ * you pass a PostgreSQL URL as the argument, no session is lost: see `durable/story.ts`, or run
+ * `deno task demo:sessions`.
  *
  * @module
  */

@@ -1,12 +1,12 @@
 /**
- * One node of the session cache. It answers each line of its input, a command, with a line. When the input ends
- * (Ctrl-D), it hands its sessions over and leaves. The first node needs no address, and prints the one that the others
- * take after their name:
+ * One node of the session cache. It reads one command from each line of its input, and prints the result. When the
+ * input ends (Ctrl-D), it hands its sessions over and leaves. The first node needs only a name. It prints its address,
+ * which you pass to the other nodes after their names:
  *
  *     deno run --allow-net examples/session_cache/node.ts node-1
  *
  * With `--allow-env` it reads two variables. `SESSION_SECRET` is a key of 32 characters or more that all nodes share.
- * `DATABASE_URL` names a PostgreSQL, which makes the sessions durable.
+ * `DATABASE_URL` is the URL of a PostgreSQL database, which makes the sessions durable.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import { MemoryCache } from "./memory/cache.ts";
 
 const [id = "node-1", ...seeds] = Deno.args;
 const [secret, database] = ["SESSION_SECRET", "DATABASE_URL"].map(readIfAllowed);
-const joining = { signal: AbortSignal.timeout(30_000) }; // Without it, a node waits for its seed for ever.
+const joining = { signal: AbortSignal.timeout(30_000) }; // Without it, a node waits for its seed forever.
 await (database === undefined ? runInMemory() : runOnDatabase(database));
 
 async function runInMemory(): Promise<void> {

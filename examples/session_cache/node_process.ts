@@ -1,16 +1,16 @@
 /**
- * A node of the session cache, in a process of its own, that takes commands.
+ * Runs a node of the session cache in its own process, and sends it commands.
  * @module
  */
 
 import { toLines } from "../to_lines.ts";
 
-/** What a node needs to know. */
+/** The settings of a node. */
 export interface NodeOptions {
-  /** The URL of a PostgreSQL; without one the sessions are in memory. */
+  /** A PostgreSQL URL. Without one, the sessions are in memory. */
   readonly database?: string;
   readonly secret: string;
-  /** The address of a node that runs; undefined for the first one. */
+  /** The address of a running node, or `undefined` for the first node. */
   readonly seed?: string;
 }
 
@@ -29,7 +29,7 @@ export class NodeProcess {
     this.#output = toLines(process.stdout).getReader();
   }
 
-  /** Resolves when the node has joined. Secrets travel in the environment: arguments can be seen by others. */
+  /** Resolves when the node has joined. Secrets go into the environment, because other users can see arguments. */
   static async start(id: string, { database, secret, seed }: NodeOptions): Promise<NodeProcess> {
     const file = new URL("node.ts", import.meta.url).href;
     const mayRead = database === undefined ? "--allow-env=SESSION_SECRET" : "--allow-env";
@@ -44,13 +44,13 @@ export class NodeProcess {
     return node;
   }
 
-  /** Carries out a command, and shows the answer. */
+  /** Runs a command, and prints the result. */
   async command(line: string): Promise<void> {
     await this.#input.write(new TextEncoder().encode(`${line}\n`));
     console.log(`  ${this.id}> ${line}: ${await this.#answer()}`);
   }
 
-  /** Ends its input: it hands over, leaves and ends. */
+  /** Closes its input, so that it hands its sessions over and exits. */
   async leave(): Promise<void> {
     await this.#input.close();
     const { value } = await this.#output.read();
@@ -63,7 +63,7 @@ export class NodeProcess {
     this.#process.kill("SIGSTOP");
   }
 
-  /** As `kill -9` does. */
+  /** Ends it with `kill -9`. */
   kill(): void {
     this.#process.kill("SIGKILL");
   }

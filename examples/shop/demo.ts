@@ -24,7 +24,7 @@ const folder = await Deno.makeTempDir();
 let port = 0;
 let shop!: Deno.ChildProcess;
 
-// ---------------------------------------------------------------------------- the parcel service, which knows its keys
+// ----------------------------------------------------------- the parcel service, which deduplicates by idempotency key
 
 const parcels = new Map<string, Order>();
 let calls = 0;
@@ -36,7 +36,7 @@ await using service = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () 
     console.log("kill -9, between charging and shipping");
     shop.kill("SIGKILL");
   }
-  // Nobody brings kettles: those orders are taken back.
+  // The service rejects kettles, so those orders are undone.
   if (order.items["kettle"] !== undefined) return new Response(null, { status: 409 });
   parcels.set(request.headers.get("idempotency-key")!, order);
   return new Response(null, { status: 204 });
@@ -60,7 +60,7 @@ async function open(): Promise<void> {
 
 // ------------------------------------------------------------------------------------------------------- customers
 
-/** Asks the shop until it answers: with one key, however often. */
+/** Retries a request until the shop answers, always with the same idempotency key. */
 async function ask(path: string, body: object): Promise<void> {
   const headers = { "idempotency-key": crypto.randomUUID() };
   for (;;) {
@@ -70,7 +70,7 @@ async function ask(path: string, body: object): Promise<void> {
       await response.body?.cancel();
       if (response.status !== 503) return;
     } catch {
-      // Nobody is there: it may have been done all the same, and the key finds that out.
+      // The shop is down. It may have handled the request, but the key makes a retry safe.
     }
     await delay(50);
   }
@@ -97,7 +97,7 @@ await Promise.all(CUSTOMERS.map(buy));
 
 // ------------------------------------------------------------------------------------------------------- the books
 
-/** The shop is opening again. */
+/** Ignores the error of a request while the shop restarts. */
 function isShut(): undefined {}
 
 let books: Books | undefined;

@@ -1,6 +1,6 @@
 /**
- * The shop as a server. Customers send an `Idempotency-Key` with what they want, so that they can send it again when
- * the answer does not come.
+ * The shop as an HTTP server. Customers send an `Idempotency-Key` header, so they can safely retry a request that got
+ * no response.
  *
  * Run it, and buy a cup of tea:
  *
@@ -20,7 +20,7 @@ import { Accounts, Carts, countBooks, hostShop, type Order, PRICES, Shelves } fr
 
 const [port = "8000", path = "data/shop.db", parcels] = Deno.args;
 
-/** Asks the parcel service, where there is one: the third argument is its address. */
+/** Calls the parcel service, if its URL was given as the third argument. */
 async function ship(order: Order, idempotencyKey: string): Promise<void> {
   if (parcels === undefined) return console.log(`A parcel for ${order.customer}:`, order.items);
   const headers = { "idempotency-key": idempotencyKey };
@@ -33,7 +33,7 @@ async function ship(order: Order, idempotencyKey: string): Promise<void> {
 await using entities = await Entities.open(path);
 hostShop(entities, ship);
 for (const sku of Object.keys(PRICES)) {
-  // However often the shop starts, the shelf is filled once.
+  // The key keeps a restart of the shop from filling the shelf again.
   await ask(entities.at(Shelves, sku, { idempotencyKey: "opening" })).fill({ count: 50 });
 }
 
@@ -59,7 +59,7 @@ async function serve(request: Request): Promise<Response> {
     }
   } catch (error) {
     if (error instanceof Rejection) return Response.json({ error: error.message }, { status: 409 });
-    // With its key the customer may send it again, whatever became of it.
+    // The outcome may be unknown, but the customer can safely retry with the same key.
     if (error instanceof MessageError) return Response.json({ error: error.message }, { status: 503 });
     return Response.json({ error: "That is no order" }, { status: 400 });
   }

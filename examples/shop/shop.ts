@@ -1,5 +1,5 @@
 /**
- * A shop whose carts, accounts and shelves survive, and whose orders end: shipped, or taken back.
+ * A shop whose carts, accounts and shelves survive a crash. Every order ends either shipped or refunded.
  *
  * @module
  */
@@ -20,7 +20,7 @@ import {
 /** What the shop sells, and for how many cents. */
 export const PRICES: Readonly<Record<string, number>> = { tea: 450, cup: 900, kettle: 4_900 };
 
-/** So many of each thing. */
+/** The quantity of each product. */
 export type Items = Record<string, number>;
 
 // ------------------------------------------------------------------------------------------------------ carts
@@ -34,7 +34,7 @@ class Cart extends DurableMethodActor<{ items: Items; orders: number }> {
     if (!Number.isInteger(count) || count < 1 || count > 100) throw new Rejection("A cart takes 1 to 100 of a kind");
     this.state.items[sku] = (this.state.items[sku] ?? 0) + count;
   }
-  /** Empties the cart and begins the order: both, or neither. Returns the key of the order. */
+  /** Empties the cart and starts the order in one commit. Returns the key of the order. */
   checkout(_: object, ctx: DurableContextOf<Cart>): string {
     const { items } = this.state;
     if (Object.keys(items).length === 0) throw new Rejection("The cart is empty");
@@ -79,7 +79,7 @@ class Account extends DurableMethodActor<Balance> {
 
 // ---------------------------------------------------------------------------------------------------- shelves
 
-/** The shelf of each thing that is sold. */
+/** The stock of each product. */
 export const Shelves: Entity<MessagesOf<Shelf>> = entity<Shelf>("shelf");
 
 class Shelf extends DurableMethodActor<{ left: number }> {
@@ -100,20 +100,20 @@ export interface Order {
   readonly items: Items;
 }
 
-/** Sends things to a customer, once for each key. What it rejects with a `Rejection` it has not done. */
+/** Ships an order, once for each key. If it throws a `Rejection`, nothing was shipped. */
 export type Ship = (order: Order, idempotencyKey: string) => Promise<void>;
 
-/** The parcel of each order. Its code needs a parcel service, so `hostShop` has it. */
+/** The parcel of each order. Its code needs a parcel service, so it is defined in `hostShop`. */
 export const Parcels: Workflow<Order, void> = workflow<Order>("parcel");
 
-/** The orders; the result is what was paid. If the parcel is refused, that undoes the steps before it. */
+/** The orders. The result is the amount paid. If the parcel is rejected, the earlier steps are undone. */
 export const Orders: WorkflowWithCode<Order, number> = workflow("order", async (order: Order, ctx) => {
   const cents = await takeAndCharge(order, ctx);
   await ctx.call(Parcels, ctx.key, order);
   return cents;
 });
 
-/** Takes the things from the shelves, charges for them, and returns their price. */
+/** Takes the products from the shelves, charges for them, and returns their price. */
 async function takeAndCharge({ customer, items }: Order, { step }: StrictContext<Order>): Promise<number> {
   const cents = Object.entries(items).reduce((sum, [sku, count]) => sum + count * PRICES[sku]!, 0);
   for (const [sku, count] of Object.entries(items)) {
@@ -136,7 +136,7 @@ export function hostShop(entities: Entities, ship: Ship): void {
     step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
   // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.
   entities.host(workflow(Parcels.name, shipping), { queue: { limit: 10, group: ({ customer }) => customer } });
-  // Orders that began before there were parcels ship by themselves.
+  // Orders that were started by the earlier version of this code ship without a child workflow.
   const shipsItself = async (order: Order, ctx: StrictContext<Order>) => {
     const cents = await takeAndCharge(order, ctx);
     await shipping(order, ctx);
@@ -147,9 +147,9 @@ export function hostShop(entities: Entities, ship: Ship): void {
 
 /** What the shop and its customers have, and how its orders have ended. */
 export interface Books {
-  /** On the accounts of customers. */
+  /** The money in the customers' accounts. */
   readonly cents: number;
-  /** On the shelves. */
+  /** The products on the shelves. */
   readonly things: number;
   /** How many orders are done, undone, and neither yet. */
   readonly orders: { done: number; undone: number; open: number };
@@ -158,7 +158,7 @@ export interface Books {
 /** Counts everything. */
 export async function countBooks(entities: Entities): Promise<Books> {
   const orders = { done: 0, undone: 0, open: 0 };
-  // First, since what an order takes back arrives before it has ended.
+  // Count the orders first: once an order has ended, its refund has arrived.
   for await (const key of entities.keys(Orders)) {
     const { kind } = await entities.at(Orders, key).status();
     orders[kind === "done" || kind === "undone" ? kind : "open"]++;

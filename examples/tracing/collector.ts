@@ -1,5 +1,5 @@
 /**
- * As much of a collector of OpenTelemetry as one trace needs: it takes OTLP over HTTP, as JSON, and keeps it.
+ * A minimal OpenTelemetry collector, which receives OTLP as JSON over HTTP.
  *
  * @module
  */
@@ -10,13 +10,13 @@ export interface Span {
   readonly spanId: string;
   readonly parentSpanId?: string;
   readonly name: string;
-  /** 1 is internal, 2 a server's, 3 a client's. */
+  /** 1 for internal, 2 for server, 3 for client. */
   readonly kind: number;
   /** In ns. */
   readonly startTimeUnixNano: string;
   /** In ns. */
   readonly endTimeUnixNano: string;
-  /** The process that it is of. */
+  /** The process that exported it. */
   readonly service: string;
 }
 
@@ -68,7 +68,7 @@ export class Collector implements AsyncDisposable {
     });
   }
 
-  /** What a process is told, so that Deno exports what it does to this collector, at the latest when it ends. */
+  /** The environment that makes Deno export to this collector, at the latest when the process ends. */
   environment(service: string): Record<string, string> {
     return {
       OTEL_DENO: "true",

@@ -1,12 +1,13 @@
 /**
- * A trace that crosses two nodes of a cluster, and a few metrics: two processes export them by what Deno has built in,
- * and a small collector in this one prints them. A real one would be Jaeger, Grafana Tempo or whatever takes OTLP.
+ * A trace across two nodes of a cluster, and a few metrics. Two processes export them with Deno's built-in
+ * OpenTelemetry, and a small collector in this process prints them. In production you would use Jaeger, Grafana Tempo
+ * or any other OTLP backend.
  *
  * Run it:
  *
  *     deno run --allow-net --allow-run examples/tracing/main.ts
  *
- * It prints, with other times:
+ * It prints the following, with different times:
  *
  *     sold for 8
  *
@@ -42,7 +43,7 @@
 import { Collector, type Span } from "./collector.ts";
 import { toLines } from "../to_lines.ts";
 
-/** A node in a process of its own, which tells the collector what it does. */
+/** Starts a node in its own process, which exports to the collector. */
 function start(service: string, ...args: string[]): Deno.ChildProcess {
   const program = new URL(`./${service}.ts`, import.meta.url).href;
   return new Deno.Command(Deno.execPath(), {
@@ -52,13 +53,13 @@ function start(service: string, ...args: string[]): Deno.ChildProcess {
   }).spawn();
 }
 
-/** The first line that a process prints; no more is expected of it. */
+/** The first line that a process prints. */
 async function firstLine({ stdout }: Deno.ChildProcess): Promise<string> {
   for await (const line of toLines(stdout)) return line;
   throw new Error("A node has ended before it was ready");
 }
 
-/** A trace as lines: a span, then what is below it, in the order in which it began. */
+/** Formats a trace as lines: each span, followed by its children in the order in which they began. */
 function* draw(spans: readonly Span[], parent: string, indent: string): Generator<[string, Span]> {
   const below = spans.filter(({ parentSpanId = "" }) => parentSpanId === parent);
   below.sort((a, b) => Number(BigInt(a.startTimeUnixNano) - BigInt(b.startTimeUnixNano)));
@@ -73,7 +74,7 @@ await using collector = new Collector();
 const warehouse = start("warehouse");
 const shop = start("shop", await firstLine(warehouse));
 console.log(`${await firstLine(shop)}\n`);
-await Promise.all([shop.status, warehouse.status]); // what they had not exported yet, they have by now
+await Promise.all([shop.status, warehouse.status]); // they export their remaining data when they exit
 
 for (const [label, { service, startTimeUnixNano, endTimeUnixNano }] of draw(collector.spans, "", "")) {
   const ms = Number(BigInt(endTimeUnixNano) - BigInt(startTimeUnixNano)) / 1e6;

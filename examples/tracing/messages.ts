@@ -1,5 +1,5 @@
 /**
- * What the shop says to the warehouse, and how it travels.
+ * The message from the shop to the warehouse, and its wire format.
  *
  * @module
  */
@@ -7,13 +7,13 @@
 import type { Message } from "@cinema/cinema";
 import { json, type Protocol, protocol } from "@cinema/cinema/remote";
 
-/** Takes something out of the stock; the reply is what it costs, in cents. */
+/** Takes an item out of the stock. The reply is its price in cents. */
 export interface Reserve extends Message<number> {
   readonly type: "reserve";
   readonly item: string;
 }
 
-/** How it travels. */
+/** The wire format. */
 export const StockProtocol: Protocol<Reserve> = protocol({
   reserve: { name: "Reserve", request: json(), reply: json() },
 });

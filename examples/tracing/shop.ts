@@ -1,5 +1,5 @@
 /**
- * The node that sells. `main.ts` starts it, with the address of the warehouse; it takes one order and ends.
+ * The shop's node. `main.ts` starts it with the address of the warehouse. It takes one order and exits.
  *
  * @module
  */
@@ -21,7 +21,7 @@ interface Charge extends Message {
 
 class Cashier extends Actor<Charge> {
   charge(_: Charge, ctx: Context<Charge>): Promise<void> {
-    return ctx.sleep(2); // a word with the bank
+    return ctx.sleep(2); // stands in for a call to the bank
   }
 }
 
@@ -41,7 +41,7 @@ class Counter extends Actor<Order> {
   }
 }
 
-startTelemetry({ legacyAttributes: false }); // before anything that it is to hear of
+startTelemetry({ legacyAttributes: false }); // before anything that it should trace
 await using system = new ActorSystem();
 await using node = new ClusterNode("shop", "127.0.0.1:0");
 await node.join([Deno.args[0] ?? ""]);

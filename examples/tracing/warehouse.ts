@@ -1,5 +1,5 @@
 /**
- * The node that has the stock. `main.ts` starts it, and says where traces and metrics go; it ends when the shop has
+ * The warehouse's node. `main.ts` starts it, and tells it where to send traces and metrics. It exits when the shop has
  * left.
  *
  * @module
@@ -29,15 +29,15 @@ class Stock extends Actor<Reserve> {
   }
 
   async reserve({ item }: Reserve, ctx: Context<Reserve>): Promise<number> {
-    await ctx.sleep(5); // a look at the shelf
+    await ctx.sleep(5); // stands in for checking the shelf
     return await this.#prices.send({ type: "price", item });
   }
 }
 
-/** Nobody waits longer than this for a shop that never comes. */
+/** How long to wait for the shop before giving up. */
 const PATIENCE_MS = 20_000;
 
-startTelemetry({ legacyAttributes: false }); // before anything that it is to hear of
+startTelemetry({ legacyAttributes: false }); // before anything that it should trace
 await using system = new ActorSystem();
 await using node = new ClusterNode("warehouse", "127.0.0.1:0");
 const events = node.events;

@@ -1,5 +1,5 @@
 /**
- * All that pages can reach. The page imports only the type of this.
+ * Everything that pages can reach. The page imports only its type.
  *
  * @module
  */
@@ -17,7 +17,7 @@ export function openApi(entities: Entities, origins: readonly string[]) {
   const text = z.string().trim().min(1).max(2_000);
   return gateway(entities, {
     origins,
-    // Here anybody is who they say. A real program looks the token up, or checks its signature.
+    // This demo trusts any name. A real program looks the token up, or checks its signature.
     authenticate: (token) => token !== undefined && /^[\w ]{1,20}$/.test(token) ? { id: token } : undefined,
     kinds: ({ expose, accept }) => ({
       room: expose(Rooms, {

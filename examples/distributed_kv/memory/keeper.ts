@@ -1,5 +1,5 @@
 /**
- * Which node has the store: the first of the cluster, and when that one is gone, the first of those that are left.
+ * Decides which node has the store: the first node of the cluster, or the next one when that is gone.
  *
  * @module
  */
@@ -20,7 +20,7 @@ export class Keeper {
     this.#node = node;
   }
 
-  /** Starts the store on this node, empty, and offers it to all. */
+  /** Starts an empty store on this node, and registers it in the cluster. */
   start(): void {
     if (this.#store !== undefined) return;
     const store = this.#system.spawn(() => new Store(), { name: STORE });
@@ -44,7 +44,7 @@ export class Keeper {
     return undefined;
   }
 
-  /** Whether nobody has the store, and this node comes first among those that are up. */
+  /** Whether no node has the store, and this node is the first of those that are up. */
   #isNext(): boolean {
     if (this.#node.lookupActor(STORE) !== undefined) return false;
     const first = this.#node.members.find(({ status }) => status === "up");

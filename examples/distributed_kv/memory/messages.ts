@@ -1,5 +1,5 @@
 /**
- * What the store understands, and its wire format, which is that of the store of Cinema for Rust.
+ * The messages of the store. Their wire format is that of the same example in Cinema for Rust.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Message } from "@cinema/cinema";
 import { type Protocol, protocol } from "@cinema/cinema/remote";
 import protobuf from "protobufjs";
 
-/** Asks for a value; `null` where there is none. */
+/** Gets a value, or `null` if there is none. */
 export interface Get extends Message<{ readonly value?: string | null }> {
   readonly type: "get";
   readonly key: string;
@@ -21,7 +21,7 @@ export interface Set extends Message<{ readonly success: boolean }> {
   readonly value: string;
 }
 
-/** Deletes a value; tells whether there was one. */
+/** Deletes a value. The reply says whether there was one. */
 export interface Delete extends Message<{ readonly deleted: boolean }> {
   readonly type: "delete";
   readonly key: string;
@@ -33,7 +33,7 @@ export interface Keys extends Message<{ readonly keys: readonly string[] }> {
   readonly prefix: string;
 }
 
-/** Everything that the store can be sent. */
+/** All messages of the store. */
 export type StoreMessage = Get | Set | Delete | Keys;
 
 /** The name that the store is registered under, in the whole cluster. */

@@ -1,5 +1,5 @@
 /**
- * Four processes keep sessions in PostgreSQL, so a deployment loses none, and neither does the death of two at once.
+ * Four processes keep sessions in PostgreSQL. No session is lost in a deployment, or when two processes die at once.
  *
  * It prints:
  *

@@ -12,7 +12,7 @@ import { Shard, type ShardMessage } from "./shard.ts";
 const GROUP = "sessions";
 
 export interface CacheOptions {
-  /** The key of the cluster. Nodes on loopback may do without. */
+  /** The key of the cluster. It is optional on loopback. */
   readonly secret: string | undefined;
   /** The most sessions that this node keeps. */
   readonly sessionsMax: number;
@@ -28,7 +28,7 @@ export class MemoryCache implements Cache, AsyncDisposable {
   #moving: Promise<number> = Promise.resolve(0);
 
   constructor(id: string, addr: string, { secret, sessionsMax }: CacheOptions) {
-    // The name keeps out nodes with a database, which would see other sessions.
+    // The name keeps out nodes with a database, which would see different sessions.
     const options = { clusterName: "sessions in memory", preset: "local" } as const;
     this.#node = new ClusterNode(id, addr, secret === undefined ? options : { ...options, key: secret });
     this.#client = new ClusterClient(this.#node);
@@ -46,10 +46,10 @@ export class MemoryCache implements Cache, AsyncDisposable {
     await this.#node.join(seeds, options);
   }
 
-  /** Resolves when so many nodes keep sessions, and what belongs to others has moved to them. */
+  /** Resolves when this many nodes keep sessions, and the other nodes' sessions have moved to them. */
   async settled(nodes: number): Promise<void> {
     await this.#node.waitForActor(GROUP, { count: nodes });
-    if (this.#shards > nodes) await this.#shrunk(nodes); // one that has left is still known
+    if (this.#shards > nodes) await this.#shrunk(nodes); // a node that has left is still listed
     await this.#moveToOthers();
   }
 
@@ -71,7 +71,7 @@ export class MemoryCache implements Cache, AsyncDisposable {
     return this.#ask(key, (shard) => shard.send({ type: "delete", key }));
   }
 
-  /** Hands the sessions over to the nodes that stay, and goes; resolves with how many those have taken. */
+  /** Hands the sessions over to the remaining nodes, and leaves. Resolves with how many they have taken. */
   async leave(): Promise<number> {
     this.#node.unregisterActor(GROUP); // from now on every key belongs to another node
     const taken = await this.#moveToOthers();
@@ -96,12 +96,12 @@ export class MemoryCache implements Cache, AsyncDisposable {
     }
   }
 
-  /** A node that comes takes over its keys, and with them their sessions. */
+  /** A node that joins takes over its keys and their sessions. */
   async #follow(): Promise<void> {
     for await (const event of this.#node.events) if (event.kind === "registered") await this.#moveToOthers();
   }
 
-  /** Moves what belongs to others. A get meanwhile finds nothing, and what cannot be moved is lost: this is a cache. */
+  /** Moves the sessions that belong to other nodes. They are missing meanwhile, and lost if the move fails. */
   #moveToOthers(): Promise<number> {
     return this.#moving = this.#moving.then(async () => {
       const leaves = (key: string) => this.homeOf(key) !== this.#node.id;

@@ -7,14 +7,14 @@ import type { Message } from "@cinema/cinema";
 import { json, type Protocol, protocol } from "@cinema/cinema/remote";
 import type { Session } from "../cache.ts";
 
-/** A session that moves to another shard, with the time that it has left: the clocks of two machines may differ. */
+/** A session that moves to another shard. It carries its remaining time, because clocks may differ. */
 export interface MovingSession {
   readonly key: string;
   readonly session: Session;
   readonly ttlMs: number;
 }
 
-/** Keeps a session for so long. The reply is the key of one that had to make room. */
+/** Keeps a session for `ttlMs`. The reply is the key of a session that was evicted for it. */
 export interface Put extends Message<string | null>, MovingSession {
   type: "put";
 }
@@ -22,7 +22,7 @@ export interface Get extends Message<Session | null> {
   type: "get";
   key: string;
 }
-/** Gives a session so long to live from now on; false where there is none. */
+/** Extends a session to `ttlMs` from now. The reply is `false` if there is none. */
 export interface Touch extends Message<boolean> {
   type: "touch";
   key: string;
@@ -32,7 +32,7 @@ export interface Delete extends Message<boolean> {
   type: "delete";
   key: string;
 }
-/** Takes a session over from another shard; false where a newer one has its key. */
+/** Takes over a session from another shard. The reply is `false` if a newer session has its key. */
 export interface Adopt extends Message<boolean>, MovingSession {
   type: "adopt";
 }

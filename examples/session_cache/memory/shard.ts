@@ -1,5 +1,5 @@
 /**
- * The sessions of one node: each with a timer that ends it, and only so many of them.
+ * The sessions of one node. Their number is limited, and each has a timer that ends it.
  * @module
  */
 
@@ -12,7 +12,7 @@ interface Expire extends Message {
   type: "expire";
   key: string;
 }
-/** Gives away the sessions that `leaves` picks. */
+/** Removes and returns the sessions that `leaves` selects. */
 interface Release extends Message<MovingSession[]> {
   type: "release";
   leaves: (key: string) => boolean;
@@ -27,7 +27,7 @@ interface Entry {
 
 export class Shard extends Actor<ShardMessage> {
   readonly #sessionsMax: number;
-  /** By key; the one that was used last comes last. */
+  /** The sessions by key, from the least to the most recently used. */
   readonly #entries = new Map<string, Entry>();
 
   constructor(sessionsMax: number) {
@@ -43,7 +43,7 @@ export class Shard extends Actor<ShardMessage> {
   get({ key }: Get): Session | null {
     const entry = this.#entries.get(key);
     if (entry === undefined) return null;
-    this.#entries.delete(key); // and in again, as the last one
+    this.#entries.delete(key); // inserted again below, as the most recently used
     this.#entries.set(key, entry);
     return entry.session;
   }
@@ -59,7 +59,7 @@ export class Shard extends Actor<ShardMessage> {
   }
 
   adopt({ key, session, ttlMs }: Adopt, ctx: Context<ShardMessage>): boolean {
-    if (this.#entries.has(key)) return false; // the user has come back here before the old session did
+    if (this.#entries.has(key)) return false; // a new session was created here before the old one arrived
     this.#keep({ key, session, ttlMs }, ctx);
     this.#makeRoom();
     return true;
@@ -83,11 +83,11 @@ export class Shard extends Actor<ShardMessage> {
   }
 
   #drop(key: string): boolean {
-    this.#entries.get(key)?.timer.cancel(); // takes back an `expire` that waits in the mailbox, too
+    this.#entries.get(key)?.timer.cancel(); // also removes an `expire` that is waiting in the mailbox
     return this.#entries.delete(key);
   }
 
-  /** Where there is one too many, the one that was used longest ago goes. */
+  /** If there are too many sessions, evicts the least recently used one. */
   #makeRoom(): string | null {
     if (this.#entries.size <= this.#sessionsMax) return null;
     const [oldest = null] = this.#entries.keys();

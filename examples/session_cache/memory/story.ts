@@ -8,7 +8,7 @@ import { command } from "../command.ts";
 import { NodeProcess } from "../node_process.ts";
 import { MemoryCache } from "./cache.ts";
 
-/** A node in this process that is driven as a {@linkcode NodeProcess} is. */
+/** A node in this process, with the same methods as a {@linkcode NodeProcess}. */
 class LocalNode {
   readonly cache: MemoryCache;
   readonly #id: string;
@@ -83,7 +83,7 @@ export async function playInMemory(secret: string): Promise<void> {
   console.log("node-3 dies by kill -9, with a get on its way");
   three.freeze();
   const asking = one.command("get sid");
-  await delay(50); // the get has left by then
+  await delay(50); // long enough for the get to be sent
   three.kill();
   await asking;
   await one.command("get sid");

@@ -18,7 +18,7 @@ import { Machine } from "./machine.ts";
 const CUSTOMERS = Array.from({ length: 20 }, (_, n) => `customer-${n}`);
 const SKUS = Object.keys(PRICES);
 
-/** What each customer and each shelf begin with. The money runs out, so some orders are taken back. */
+/** The initial money of each customer, and stock of each shelf. The money runs out, so some orders are undone. */
 const CENTS = 60_000;
 const THINGS = 1_000;
 
@@ -35,7 +35,7 @@ class Customers {
   readonly orders: Map<string, string> = new Map();
   isOver = false;
 
-  /** Orders one thing after the other. The idempotency keys let Cinema repeat what a dead node has not answered. */
+  /** Places one order at a time. Idempotency keys let Cinema retry what a dead node has not answered. */
   async buy(entities: Entities, customer: string): Promise<void> {
     for (let n = 0; !this.isOver; n++) {
       const sku = SKUS[n % SKUS.length]!;
@@ -54,7 +54,7 @@ class Customers {
   }
 }
 
-/** Waits for all orders, and compares what they were for with what accounts and shelves have left. */
+/** Waits for all orders, and compares their totals with what is left in the accounts and on the shelves. */
 async function audit(entities: Entities, orders: ReadonlyMap<string, string>): Promise<boolean> {
   const shipped: string[] = [];
   const deadline = performance.now() + PATIENT.timeout;

@@ -1,5 +1,5 @@
 /**
- * A machine that can fail: a process of `node.ts`, with one proxy before its port and one before its database.
+ * A machine that can fail: a `node.ts` process, with proxies for its port and for its database connection.
  *
  * @module
  */
@@ -22,7 +22,7 @@ export class Machine implements AsyncDisposable {
   #process: Deno.ChildProcess | undefined;
   #ended: Promise<void> = Promise.resolve();
 
-  /** Starts no process yet. */
+  /** Does not start the process yet. */
   constructor(id: string, database: string) {
     this.id = id;
     this.#database = new URL(database);

@@ -18,7 +18,7 @@ async function printTakenShards(entities: Entities): Promise<void> {
 }
 
 {
-  // The demo causes failures on purpose, and says itself what came of them.
+  // The demo causes failures on purpose, and prints their outcome itself.
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   await using store = await PostgresStore.open(postgres(database, { backoff: () => 0.5, onnotice: () => {} }));
   await using node = new ClusterNode(id, addr, { advertise, preset: "local" });

@@ -47,7 +47,7 @@ async function showAnswer(key: string): Promise<void> {
   for await (const item of client.at("answer", key).output()) {
     if (key !== sessionStorage["answer"]) return; // another question was asked
     if (item.type === "reset") texts.clear();
-    else if (item.type === "begun") texts.set(item.step, ""); // a new try replaces the text of its step
+    else if (item.type === "begun") texts.set(item.step, ""); // a new attempt replaces the text of its step
     else if (item.type === "wrote") texts.set(item.step, texts.get(item.step) + item.chunks.join(""));
     else answer.ariaBusy = "false";
     answer.textContent = [...texts.values()].join("");
