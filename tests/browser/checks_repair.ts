@@ -9,7 +9,7 @@ import { Collection, DurableActor, Entities, entity, MemoryStore, workflow } fro
 import type { Locator, Page } from "playwright-core";
 import type { Check } from "./check.ts";
 import { contrastProblems } from "./contrast.ts";
-import { CARD, TroubledShop } from "./troubled_shop.ts";
+import { CARD, TroubledShop } from "../../examples/drill/troubled_shop.ts";
 import type { World } from "./world.ts";
 
 const TOKEN = "a token for the tests".replaceAll(" ", "-");

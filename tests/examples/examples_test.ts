@@ -50,6 +50,8 @@ const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
 const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
 /** The files that `deno task test:slow browser` runs. */
 const IN_A_BROWSER = ["web/main.ts", "web/page/main.ts"];
+/** Too slow for the gate. `deno task test:slow browser` repairs the same shop with fewer orders. */
+const TOO_SLOW = ["drill/main.ts"];
 
 async function ask(program: Program, line: string, answer: string): Promise<void> {
   await program.type(line);
@@ -113,7 +115,7 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
       cover(new URL(specifier ?? "", new URL(path, EXAMPLES)).pathname.slice(EXAMPLES.pathname.length));
     }
   };
-  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_A_BROWSER]) cover(path);
+  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_A_BROWSER, ...TOO_SLOW]) cover(path);
   assertEquals([...texts.keys()].filter((path) => path.endsWith(".ts") && !covered.has(path)), []);
   assertEquals([...covered].filter((path) => !texts.has(path)), []);
 });
