@@ -1,7 +1,7 @@
 // The commands and programs of the manual, so that the tests follow it word for word.
 
 import { assert } from "@std/assert";
-import { ROOT } from "../tidy/source_tree.ts";
+import { readSources, ROOT } from "../tidy/source_tree.ts";
 
 /** Reads a file of the repository. */
 export function read(path: string): Promise<string> {
@@ -35,11 +35,12 @@ export function registryCommand(runtime: string): string {
   return new RegExp(`^\\| ${runtime} +\\| \`(.*)\``, "m").exec(install)![1]!;
 }
 
-/** The whole programs of the README and the guide that do not call Deno itself, by a name for their file. */
+/** The programs of the README and of all folders of the guide that do not call Deno itself, by a file name. */
 export async function programs(): Promise<Record<string, string>> {
   const pages: Record<string, string> = { "quick_start": readme };
-  for await (const { name } of Deno.readDir(new URL("examples/guide/", ROOT))) {
-    if (name.endsWith(".md")) pages[name.slice(0, -".md".length)] = await read(`examples/guide/${name}`);
+  for (const { path, text } of await readSources(".md")) {
+    const name = /^examples\/guide\/(.+)\.md$/.exec(path)?.[1];
+    if (name !== undefined) pages[name.replaceAll("/", "-")] = text;
   }
   return Object.fromEntries(
     Object.entries(pages)
