@@ -10,8 +10,8 @@
  */
 
 import { delay } from "@std/async/delay";
-import { ActorSystem, Rejection } from "@cinema/cinema";
-import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { Rejection } from "@cinema/cinema";
+import { Entities } from "@cinema/cinema/durable";
 import { oneLine } from "../one_line.ts";
 import { versionOf } from "./price_list.ts";
 import { hostImports, Imports } from "./products.ts";
@@ -29,9 +29,7 @@ async function makeFile(): Promise<void> {
   }
 }
 
-await using system = new ActorSystem();
-await using store = await SqliteStore.open(storePath);
-await using entities = await Entities.open(system, { store });
+await using entities = await Entities.open(storePath);
 await makeFile();
 const file = await Deno.stat(path);
 if (!file.isFile) throw new Error(`Cannot import ${path}: it is not a file`);

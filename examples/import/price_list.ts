@@ -6,10 +6,10 @@
 
 import { Rejection } from "@cinema/cinema";
 
-/** Bytes of a page: large enough that a step is worth its commit. */
+/** The size of a page. Each page is a step, and so costs a commit. */
 const PAGE_BYTES = 16_384;
 const NAME_LENGTH_MAX = 200;
-/** Spreadsheets choose one of these by the user's language. */
+/** Spreadsheets choose one of these according to the user's language. */
 const SEPARATORS = [",", ";", "\t"];
 const [LF, CR] = [10, 13];
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
@@ -41,7 +41,7 @@ export function versionOf({ size, mtime, ctime }: Deno.FileInfo): string {
   return `${size} ${mtime?.getTime()} ${ctime?.getTime()}`;
 }
 
-/** Reads the page at an offset. Throws a `Rejection` where reading it again would not help. */
+/** Reads the page at an offset. Throws a `Rejection` if a retry would not help. */
 export async function readPage(path: string, from: number, known?: Source): Promise<Page> {
   using file = await Deno.open(path).catch((error) => {
     throw error instanceof Deno.errors.NotFound ? new Rejection(`${path} does not exist`) : error;

@@ -1,7 +1,7 @@
 /**
- * People sign up, and confirm their address by a link in a mail. The server may be stopped for days meanwhile.
+ * People sign up, and confirm their address with a link in an email. The server may be down for days in between.
  *
- * Run it, sign up, and open the link that it writes:
+ * Run it, sign up, and open the link that it prints:
  *
  *     deno run --allow-net --allow-read=data --allow-write=data examples/signup/main.ts
  *     curl -X POST localhost:8000/sign-ups -d ada@example.com
@@ -9,20 +9,19 @@
  * @module
  */
 
-import { ActorSystem, Rejection } from "@cinema/cinema";
-import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { Rejection } from "@cinema/cinema";
+import { Entities } from "@cinema/cinema/durable";
 import { interrupted } from "../interrupted.ts";
-import { hostSignUps, SignUps } from "./sign_up.ts";
+import { signUpWorkflow } from "./sign_up.ts";
 
 const [port = "8000", path = "data/sign_ups.db"] = Deno.args;
 
-await using system = new ActorSystem();
-await using store = await SqliteStore.open(path);
-await using entities = await Entities.open(system, { store });
-hostSignUps(entities, (address, text) => {
+await using entities = await Entities.open(path);
+const SignUps = signUpWorkflow((address, text) => {
   console.log(`A mail to ${address}: ${text}`);
   return Promise.resolve();
 });
+entities.host(SignUps);
 
 async function serve(request: Request): Promise<Response> {
   const { pathname } = new URL(request.url);
@@ -40,7 +39,7 @@ async function serve(request: Request): Promise<Response> {
   try {
     await signUp.send({ type: "click" });
   } catch (error) {
-    // It has ended, perhaps by an earlier click; or there is none.
+    // The workflow does not exist, or has ended, perhaps because of an earlier click.
     if (!(error instanceof Rejection)) throw error;
     if ((await signUp.status()).kind !== "done") {
       return new Response("This link is not valid any more\n", { status: 410 });

@@ -1,11 +1,11 @@
 /**
- * A sign-up that waits for the click on a link: it asks three times, a day apart, and then gives up.
+ * A sign-up that waits for a click on a link. It sends up to three emails, a day apart, and then gives up.
  *
  * @module
  */
 
 import { type Message, Rejection } from "@cinema/cinema";
-import { type Entities, type Workflow, workflow } from "@cinema/cinema/durable";
+import { type StrictContext, workflow, type WorkflowWithCode } from "@cinema/cinema/durable";
 
 const DAY_MS = 86_400_000;
 
@@ -14,18 +14,15 @@ export interface Click extends Message {
   readonly type: "click";
 }
 
-/** What is written each day. */
+/** The text of each day's email. */
 const TEXTS = ["Please confirm your address", "Your address is not confirmed yet", "This is the last reminder"];
 
-/** Sends a mail, once for each key. */
+/** Sends an email, once for each key. */
 export type SendMail = (address: string, text: string, idempotencyKey: string) => Promise<void>;
 
-/** Takes the address. The key of each is a secret, which only the mail contains. */
-export const SignUps: Workflow<string, string, Click> = workflow<string, string, Click>("sign-up");
-
-/** Lets this process run the sign-ups. */
-export function hostSignUps(entities: Entities, sendMail: SendMail): void {
-  entities.host(SignUps, async (address, { key, step, receive }) => {
+/** Declares the workflow. Its input is the address, and its key is a secret that only the emails contain. */
+export function signUpWorkflow(sendMail: SendMail): WorkflowWithCode<string, string, Click> {
+  return workflow("sign-up", async (address: string, { key, step, receive }: StrictContext<string, Click>) => {
     for (const [day, text] of TEXTS.entries()) {
       await step(
         `mail ${day + 1}`,
@@ -34,5 +31,5 @@ export function hostSignUps(entities: Entities, sendMail: SendMail): void {
       if (await receive("click", { timeout: DAY_MS }) !== undefined) return `${address} is confirmed`;
     }
     throw new Rejection(`Nobody has confirmed ${address}`);
-  }, { strict: true });
+  });
 }

@@ -4,14 +4,12 @@
  * @module
  */
 
-import { type Workflow, workflow, type WorkflowContext } from "@cinema/cinema/durable";
+import { workflow, type WorkflowWithCode } from "@cinema/cinema/durable";
 
-export const Answers: Workflow<string, void> = workflow<string>("answer");
-
-/** After a crash the step runs again, and readers are told to drop what the first try wrote. */
-export function answer(question: string, { step }: WorkflowContext<string>): Promise<void> {
+/** After a crash the step runs again, and readers are told to drop what the first attempt wrote. */
+export const Answers: WorkflowWithCode<string, void> = workflow("answer", (question: string, { step }) => {
   return step("ask", ({ output, signal }) => model(question).pipeTo(output, { signal }));
-}
+});
 
 const OPENINGS = ["A good question.", "Let me think.", "Here is what I know."];
 const BODY = "These words come from a step of a workflow, and each is stored before you see it. So you can reload " +
@@ -19,7 +17,7 @@ const BODY = "These words come from a step of a workflow, and each is stored bef
   "The step then runs a second time. A model would word its second answer differently, so the page drops the first " +
   "half and shows the new one. Nothing is doubled, and nothing is lost. That is all.";
 
-/** Like a real model, it does not answer twice in the same words. */
+/** Like a real model, it words its answer differently each time. */
 function model(question: string): ReadableStream<string> {
   const opening = OPENINGS[Math.floor(Math.random() * OPENINGS.length)];
   const words = `You asked: "${question}" ${opening} ${BODY}`.split(" ");

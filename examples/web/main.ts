@@ -7,10 +7,9 @@
  * @module
  */
 
-import { ActorSystem } from "@cinema/cinema";
-import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { Entities } from "@cinema/cinema/durable";
 import { interrupted } from "../interrupted.ts";
-import { answer, Answers } from "./answers.ts";
+import { Answers } from "./answers.ts";
 import { openApi } from "./api.ts";
 import { serveFile } from "./files.ts";
 import { Log, Room, Rooms } from "./rooms.ts";
@@ -21,11 +20,9 @@ if (!/^[1-9]\d{0,4}$/.test(port)) {
   Deno.exit(2);
 }
 
-await using system = new ActorSystem();
-await using store = await SqliteStore.open(file);
-await using entities = await Entities.open(system, { store });
+await using entities = await Entities.open(file);
 entities.host(Rooms, () => new Room(new Log()));
-entities.host(Answers, answer, { strict: true });
+entities.host(Answers);
 
 const api = openApi(entities, ["localhost", "127.0.0.1"].map((host) => new URL(`http://${host}:${port}`).origin));
 const server = Deno.serve(

@@ -4,18 +4,10 @@
  * @module
  */
 
-import type { Message } from "@cinema/cinema";
-import { DurableActor, type Entity, entity } from "@cinema/cinema/durable";
+import type { MessagesOf } from "@cinema/cinema";
+import { DurableMethodActor, type Entity, entity } from "@cinema/cinema/durable";
 
-export interface Say extends Message {
-  type: "say";
-  user: string;
-  text: string;
-}
-export interface Count extends Message<number> {
-  type: "count";
-}
-export const Rooms: Entity<Say | Count> = entity<Say | Count>("room");
+export const Rooms: Entity<MessagesOf<Room>> = entity<Room>("room");
 
 /** The state of a room. The lines themselves stay in its events, where pages read them. */
 export class Log {
@@ -25,8 +17,8 @@ export class Log {
   }
 }
 
-export class Room extends DurableActor<Say | Count, Log> {
-  say({ user, text }: Say): void {
+export class Room extends DurableMethodActor<Log> {
+  say({ user, text }: { user: string; text: string }): void {
     this.persist({ type: "said", user, text });
   }
   count(): number {

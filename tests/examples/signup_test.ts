@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { ManualClock } from "@cinema/cinema/testing";
-import { hostSignUps, SignUps } from "../../examples/signup/sign_up.ts";
+import { signUpWorkflow } from "../../examples/signup/sign_up.ts";
 import { needs } from "../support/permissions.ts";
 import { Program } from "../support/program.ts";
 
@@ -14,10 +14,11 @@ const DAY = 86_400_000;
 async function live(store: MemoryStore, clock: ManualClock, mails: string[], days: number): Promise<void> {
   await using system = new ActorSystem({ clock });
   await using entities = await Entities.open(system, { store });
-  hostSignUps(entities, (address, text) => {
+  const SignUps = signUpWorkflow((address, text) => {
     mails.push(`day ${Math.floor(clock.now() / DAY)}: ${text} to ${address}`);
     return Promise.resolve();
   });
+  entities.host(SignUps);
   const signUp = entities.at(SignUps, "secret");
   if (await signUp.start("ada@example.com")) await clock.advance(1_000);
   if (days === 0) await signUp.send({ type: "click" });

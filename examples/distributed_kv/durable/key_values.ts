@@ -4,9 +4,10 @@
  * @module
  */
 
+import { ask, type MessagesOf } from "@cinema/cinema";
 import type { Entities, EntityRef } from "@cinema/cinema/durable";
 import { KEYS_MAX, type KeyValues } from "../key_values.ts";
-import { Value, type ValueMessage, Values } from "./values.ts";
+import { Value, Values } from "./values.ts";
 
 /** Hosts this node's share of the keys, and reaches all of them. */
 export class DurableKeyValues implements KeyValues {
@@ -18,15 +19,15 @@ export class DurableKeyValues implements KeyValues {
   }
 
   get(key: string): Promise<string | null> {
-    return this.#at(key).send({ type: "get" });
+    return ask(this.#at(key)).get();
   }
 
   set(key: string, value: string): Promise<void> {
-    return this.#at(key).send({ type: "set", value });
+    return ask(this.#at(key)).set({ value });
   }
 
   delete(key: string): Promise<boolean> {
-    return this.#at(key).send({ type: "delete" });
+    return ask(this.#at(key)).delete();
   }
 
   keys(prefix: string): Promise<readonly string[]> {
@@ -38,7 +39,7 @@ export class DurableKeyValues implements KeyValues {
   }
 
   /** With an idempotency key, a message is retried when its node dies, and still takes effect once. */
-  #at(key: string): EntityRef<ValueMessage> {
+  #at(key: string): EntityRef<MessagesOf<Value>> {
     return this.#entities.at(Values, key, { idempotencyKey: crypto.randomUUID() });
   }
 }

@@ -4,42 +4,24 @@
  * @module
  */
 
-import type { Message } from "@cinema/cinema";
-import { DurableActor, type DurableContext, type Entity, entity } from "@cinema/cinema/durable";
-
-/** Asks for the value; `null` where there is none. */
-export interface Get extends Message<string | null> {
-  readonly type: "get";
-}
-
-/** Sets the value. */
-export interface Set extends Message {
-  readonly type: "set";
-  readonly value: string;
-}
-
-/** Deletes the value; tells whether there was one. */
-export interface Delete extends Message<boolean> {
-  readonly type: "delete";
-}
-
-/** Everything that a value can be sent. */
-export type ValueMessage = Get | Set | Delete;
+import type { MessagesOf } from "@cinema/cinema";
+import { type DurableContextOf, DurableMethodActor, type Entity, entity } from "@cinema/cinema/durable";
 
 /** The values, by their keys. */
-export const Values: Entity<ValueMessage> = entity<ValueMessage>("value");
+export const Values: Entity<MessagesOf<Value>> = entity<Value>("value");
 
 /** Keeps one value. */
-export class Value extends DurableActor<ValueMessage, { value: string | null }> {
+export class Value extends DurableMethodActor<{ value: string | null }> {
   get(): string | null {
     return this.state.value;
   }
 
-  set({ value }: Set): void {
+  set({ value }: { value: string }): void {
     this.state.value = value;
   }
 
-  delete(_: Delete, ctx: DurableContext<ValueMessage>): boolean {
+  /** Deletes the actor, and returns whether it had a value. */
+  delete(_: object, ctx: DurableContextOf<Value>): boolean {
     ctx.delete();
     return this.state.value !== null;
   }

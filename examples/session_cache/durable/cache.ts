@@ -3,9 +3,10 @@
  * @module
  */
 
+import { ask, type MessagesOf } from "@cinema/cinema";
 import type { Entities, EntityRef } from "@cinema/cinema/durable";
 import type { Cache, Session } from "../cache.ts";
-import { type SessionMessage, Sessions, UserSession } from "./sessions.ts";
+import { Sessions, UserSession } from "./sessions.ts";
 
 /** Hosts this node's share of the sessions, and reaches all of them. */
 export class DurableCache implements Cache {
@@ -17,21 +18,21 @@ export class DurableCache implements Cache {
   }
 
   async put(key: string, session: Session, ttlMs: number): Promise<null> {
-    await this.#at(key).send({ type: "put", session, ttlMs });
+    await ask(this.#at(key)).put({ session, ttlMs });
     return null;
   }
   get(key: string): Promise<Session | null> {
-    return this.#at(key).send({ type: "get" });
+    return ask(this.#at(key)).get();
   }
   touch(key: string, ttlMs: number): Promise<boolean> {
-    return this.#at(key).send({ type: "touch", ttlMs });
+    return ask(this.#at(key)).touch({ ttlMs });
   }
   delete(key: string): Promise<boolean> {
-    return this.#at(key).send({ type: "end" });
+    return ask(this.#at(key)).end();
   }
 
   /** With an idempotency key, a message is retried when its node dies, and still takes effect once. */
-  #at(key: string): EntityRef<SessionMessage> {
+  #at(key: string): EntityRef<MessagesOf<UserSession>> {
     return this.#entities.at(Sessions, key, { idempotencyKey: crypto.randomUUID() });
   }
 }

@@ -9,7 +9,7 @@ import postgres from "postgres";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { answer, Answers } from "../../../examples/web/answers.ts";
+import { Answers } from "../../../examples/web/answers.ts";
 import { openApi } from "../../../examples/web/api.ts";
 import { serveFile } from "../../../examples/web/files.ts";
 import { Log, Room, Rooms } from "../../../examples/web/rooms.ts";
@@ -22,7 +22,7 @@ const [database = "", origin = "", id = "", ...seeds] = Deno.args;
   await node.join(seeds);
   await using entities = await Entities.open(system, { store, node });
   entities.host(Rooms, () => new Room(new Log()));
-  entities.host(Answers, answer);
+  entities.host(Answers);
   const api = openApi(entities, [origin]);
   Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: ({ port }) => console.log(port, node.addr) },
