@@ -50,8 +50,8 @@ const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
 const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
 /** The files that `deno task test:slow browser` runs. */
 const IN_A_BROWSER = ["web/main.ts", "web/page/main.ts"];
-/** Too slow for the gate. `deno task test:slow browser` repairs the same shop with fewer orders. */
-const TOO_SLOW = ["drill/main.ts"];
+/** The demos that take too long for the gate: `deno task drill` and `deno task demo:cluster`. */
+const TOO_SLOW = ["drill/main.ts", "shop/cluster/demo.ts", "shop/cluster/node.ts"];
 
 async function ask(program: Program, line: string, answer: string): Promise<void> {
   await program.type(line);
@@ -96,7 +96,7 @@ for (const { programs, ports = [], play } of SCENES) {
 }
 
 for (const path of commands.keys()) {
-  if (inScenes.includes(path) || RUN_ELSEWHERE.includes(path)) continue;
+  if (inScenes.includes(path) || RUN_ELSEWHERE.includes(path) || TOO_SLOW.includes(path)) continue;
   Deno.test(`examples/${path} prints what its header promises, with --allow-net at most`, async () => {
     // The first indented block of the header is the command, the second its output.
     const [, block = ""] = texts.get(path)!.match(/(?:^ \* {5}.*\n)+/gm) ?? [];
@@ -112,7 +112,8 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
     if (covered.has(path)) return;
     covered.add(path);
     for (const [, specifier] of texts.get(path)?.matchAll(/from "(\.[^"]+)"/g) ?? []) {
-      cover(new URL(specifier ?? "", new URL(path, EXAMPLES)).pathname.slice(EXAMPLES.pathname.length));
+      const { pathname } = new URL(specifier ?? "", new URL(path, EXAMPLES));
+      if (pathname.startsWith(EXAMPLES.pathname)) cover(pathname.slice(EXAMPLES.pathname.length));
     }
   };
   for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_A_BROWSER, ...TOO_SLOW]) cover(path);
