@@ -55,3 +55,32 @@ Deno.test("exampleProblems() notices a class or function without an example that
     ["src/a.ts:5", "bare"],
   ]);
 });
+
+Deno.test("exampleProblems() notices a method, or a member that is a function, without an example that runs", () => {
+  const location = { filename: "src/a.ts", line: 4 };
+  const member = (name: string, doc = "", more = {}) => ({ name, location, jsDoc: { doc }, ...more });
+  const type = (name: string, def: object) => ({ name, declarations: [{ kind: "interface", location, def }] });
+  const methods = [
+    member("bare"),
+    member("overloaded"),
+    member("overloaded", "```ts\nref.overloaded();\n```"),
+    member("ignored", "```ts ignore\nref.ignored();\n```"),
+    member("onPostgres", "```ts ignore\nref.onPostgres(process.env.DATABASE_URL);\n```"),
+    member("size", "", { kind: "getter" }),
+    member("~internal"),
+  ];
+  const properties = [
+    member("step", "", { tsType: { kind: "fnOrConstructor" } }),
+    member("ask", "", { tsType: { kind: "typeRef", repr: "Ask" } }),
+    member("key", "", { tsType: { kind: "keyword", repr: "string" } }),
+  ];
+  const symbols = [
+    type("Ref", { methods, properties }),
+    type("Ask", { callSignatures: [{}] }),
+    type("RefOptions", { properties }),
+  ];
+  const missingIn = (entry: string) =>
+    exampleProblems(JSON.stringify({ nodes: { [entry]: { symbols } } })).map((problem) => problem.split(" ")[1]);
+  assertEquals(missingIn("file:///src/durable/mod.ts"), ["Ref.bare", "Ref.ignored", "Ref.step", "Ref.ask"]);
+  assertEquals(missingIn("file:///remote/mod.ts"), []);
+});

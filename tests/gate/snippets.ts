@@ -18,9 +18,20 @@ export interface Snippet {
 /** A block that is not marked `ignore`. The first group is its indentation, with the star of a doc comment. */
 const BLOCK = /^([ *]*)```(?:ts|typescript|js|javascript)\n(.*?)^\1```$/gms;
 
+const IGNORED_BLOCK = /^([ *]*)```ts ignore\n(.*?)^\1```$/gms;
+
 /** Finds the snippets of a Markdown or TypeScript file. */
-export function snippetsOf({ path, text }: SourceFile): Snippet[] {
-  return [...text.matchAll(BLOCK)].map(({ 1: indentation = "", 2: block = "", index }) => ({
+export function snippetsOf(file: SourceFile): Snippet[] {
+  return blocksOf(file, BLOCK);
+}
+
+/** Finds the snippets that need a PostgreSQL. `tests/postgres/manual_test.ts` runs them. */
+export function databaseSnippetsOf(file: SourceFile): Snippet[] {
+  return blocksOf(file, IGNORED_BLOCK).filter(({ code }) => code.includes("DATABASE_URL"));
+}
+
+function blocksOf({ path, text }: SourceFile, pattern: RegExp): Snippet[] {
+  return [...text.matchAll(pattern)].map(({ 1: indentation = "", 2: block = "", index }) => ({
     path,
     line: text.slice(0, index).split("\n").length + 1,
     code: block.split("\n").map((line) => line.slice(indentation.length)).join("\n"),

@@ -1,0 +1,37 @@
+// The examples that the gate's step for snippets leaves out, because they need a PostgreSQL in `DATABASE_URL`.
+
+import { assert, assertEquals } from "@std/assert";
+import { Entities, workflow } from "@cinema/cinema/durable";
+import { databaseSnippetsOf } from "../gate/snippets.ts";
+import { readSources } from "../tidy/source_tree.ts";
+import { newDatabase } from "./clients.ts";
+
+const PAGES = ["examples/guide/caller.md", "examples/guide/transactions.md"];
+
+/** Runs a snippet on this database, with the client of these tests. Returns the first value of each `console.log`. */
+async function run(code: string, url: string): Promise<unknown[]> {
+  const program = code
+    .replaceAll(/process\.env(\.DATABASE_URL|\["DATABASE_URL"\])!/g, JSON.stringify(url))
+    .replace(/"npm:postgres[^"]*"/, '"postgres"');
+  const output = "export const logged = []; const console = { log: (value) => logged.push(value), table() {} };";
+  return (await import(`data:application/typescript,${encodeURIComponent(`${output} ${program}`)}`)).logged;
+}
+
+Deno.test("the programs of the manual and the examples of doc comments run on PostgreSQL", async (t) => {
+  await using database = await newDatabase();
+  const pages = (await readSources(".md")).filter(({ path }) => PAGES.includes(path)).flatMap(databaseSnippetsOf);
+  const logged: Record<string, unknown> = {};
+  for (const { path, code } of pages) logged[path] = await run(code, database.url);
+  assertEquals(logged, { [PAGES[0]!]: [{ kind: "none", done: 0, isPending: true }, "900 paid"], [PAGES[1]!]: [1] });
+
+  // The examples of `Caller` expect a worker, and an order that was started.
+  const Orders = workflow("order", ({ cents }: { cents: number }) => Promise.resolve(`${cents} paid`));
+  await using entities = await Entities.open(database.url);
+  entities.host(Orders);
+  await entities.at(Orders, "17").start({ cents: 900 });
+  const examples = (await readSources(".ts")).filter(({ path }) => path.startsWith("src/")).flatMap(databaseSnippetsOf);
+  assert(examples.length > 0);
+  for (const { path, line, code } of examples) {
+    await t.step(`${path}:${line}`, async () => void await run(code, database.url));
+  }
+});
