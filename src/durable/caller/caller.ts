@@ -1,5 +1,5 @@
 /**
- * Starts, tells, cancels and reads through nothing but the database.
+ * Starts, tells, cancels and reads workflows through the database alone.
  * @module
  */
 
@@ -171,7 +171,7 @@ export class Caller implements AsyncDisposable {
    *
    * const Orders = workflow<{ cents: number }, string, { type: "paid" }>("order");
    * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
-   * await caller.tell(Orders, "17", { type: "paid" }, { idempotencyKey: "evt_1" });
+   * await caller.tell(Orders, "18", { type: "paid" }, { idempotencyKey: "evt_1" });
    * ```
    */
   async tell<M extends AnyMessage, I = never, R = never>(
@@ -345,7 +345,7 @@ export class Caller implements AsyncDisposable {
     return this.#closing ??= this.#parts.disposeAsync();
   }
 
-  /** Closes. */
+  /** Closes the caller. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -370,7 +370,7 @@ export class Caller implements AsyncDisposable {
   }
 }
 
-/** A client that is made from a URL ends with the parts. */
+/** A client that is created from a URL is added to `parts`, which closes it. */
 async function clientOf(
   database: unknown,
   parts: AsyncDisposableStack,

@@ -18,7 +18,7 @@ export interface Forwarded {
   readonly tell?: Pick<TellRow, "target" | "text" | "version">;
 }
 
-/** Offers the oldest rows. The reply is how many were taken, or `false` if others were taken since they were read. */
+/** Offers the oldest rows. The reply is how many were taken, or `false` if another node has forwarded rows since. */
 export interface Forward extends Message<number | false> {
   readonly type: "forward";
   readonly round: number;
@@ -40,7 +40,9 @@ export function forwardersOf(shards: () => readonly Shard[]): BuiltIn {
   return { name: INBOX_KIND, host: () => new HostedKind(INBOX_KIND, make, { isBuiltIn: true }) };
 }
 
-/** It takes only what its shard can deliver at once. A backlog so stays in the inbox, where it delays no other kind. */
+/**
+ * Takes only as many rows as its shard can deliver at once. So a backlog stays in the inbox, and delays no other kind.
+ */
 class Forwarder extends DurableActor<Forward, State> {
   /** The class name shown by the observer. */
   static override readonly name: string = "Inbox";

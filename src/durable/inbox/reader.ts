@@ -35,7 +35,7 @@ export interface InboxReaderOptions {
   readonly isHostedElsewhere: (kind: string) => boolean;
 }
 
-/** The oldest row of a kind, and since when this node has seen it. */
+/** The oldest row of a kind, and when this node first saw it. */
 interface Waiting {
   readonly head: InboxHead;
   readonly since: number;
@@ -43,21 +43,21 @@ interface Waiting {
 }
 
 /**
- * Any number of nodes may read the rows of one kind, because the round of its forwarder decides between them. One does
- * so at once. The other hosts step in when the rows do not move, as when that one runs a release without the inbox.
+ * Any number of nodes may read the rows of one kind, because the forwarder accepts only one offer per round. One node
+ * reads them at once. The other hosts step in if the rows stay, as when that node runs a release without the inbox.
  */
 export class InboxReader {
   readonly #options: InboxReaderOptions;
   readonly #reading: Set<string> = new Set();
   readonly #pauses: Set<Delay> = new Set();
   #waiting: ReadonlyMap<string, Waiting> = new Map();
-  /** What has failed and was reported: a kind, or `""` for the look. */
+  /** The failures that were reported: by kind, or `""` for the query that looks for rows. */
   readonly #failing: Set<string> = new Set();
   #forwardedAt = -Infinity;
   #timer: ClockTimer | undefined;
   #isClosed = false;
 
-  /** Begins to look, after the program has had a moment to host its kinds. */
+  /** Starts polling after a short delay, so that the program can host its kinds first. */
   constructor(options: InboxReaderOptions) {
     this.#options = options;
     this.#lookIn(INBOX_PACE.busyLookMs);
@@ -149,7 +149,7 @@ export class InboxReader {
     }
   }
 
-  /** A refusal is reported before its row is taken, so that a crash cannot drop the row in silence. */
+  /** A refused row is reported before it is removed, so that a crash cannot drop it silently. */
   #forwarded(row: InboxRow, hosting: Hosting | KeyedKind, reported: ReadonlySet<string>): Forwarded {
     const { context: { emit, messageVersion }, now } = this.#options;
     const { mark, kind, key } = row;

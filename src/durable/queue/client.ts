@@ -22,8 +22,9 @@ export function configureQueue(home: EntitiesHome, kind: string, limits: Limits)
 }
 
 /**
- * Waits until the queue of a kind has what a shard has told it so far, but for `ms` at most. The tells of different
- * shards keep no order, so a later start could otherwise overtake an earlier one. Returns whether it has.
+ * Waits for at most `ms` until the queue of a kind has handled the tells that a shard has sent it so far. Tells from
+ * different shards are not ordered, so a later start could otherwise overtake an earlier one. Returns `false` if the
+ * time runs out.
  */
 export async function awaitJoins(shard: Shard, kind: string, ms: number, signal?: AbortSignal): Promise<boolean> {
   const { tells, clock } = shard;
@@ -59,8 +60,8 @@ export async function queueStatus(
 export type QueueView = QueueStatus & { readonly kind: string };
 
 /**
- * The queues whose actors are on this node, so that one node reports each. Those that do not answer soon are left out,
- * because the other metrics are needed most when the store is in trouble.
+ * The queues whose actors are on this node, so that only one node reports each. Those that do not answer quickly are
+ * left out, because the other metrics are needed most when the store is in trouble.
  */
 export async function localQueues(home: EntitiesHome): Promise<readonly QueueView[]> {
   const shards = home.shards.filter(({ kinds }) => kinds.has(QUEUE_KIND));

@@ -10,7 +10,7 @@ import type { Limits, QueueStatus } from "./options.ts";
 /** The built-in kind of all queues. The key of a queue is the name of its kind of workflow. */
 export const QUEUE_KIND = "cinema.queue";
 
-/** Names a workflow. Its key alone would not: once the workflow is deleted, that can be started again. */
+/** Identifies a workflow. Its key alone does not, because the key of a deleted workflow can be started again. */
 export interface Applicant {
   readonly key: string;
   readonly startedAt: number;
@@ -22,7 +22,7 @@ export interface Ticket extends Applicant {
   readonly priority: number;
 }
 
-/** The limits of a node, and when it had them. A delayed message must not restore older limits. */
+/** A node's limits, with a timestamp, so that a delayed message cannot restore older limits. */
 export interface Terms {
   readonly limits: Limits;
   readonly at: number;
@@ -35,7 +35,7 @@ export interface Join extends Message {
   readonly lender: string | undefined;
   readonly terms: Terms;
 }
-/** A workflow that was waiting already has been called. */
+/** A workflow that was already waiting has been called by another, whose slot it may borrow. */
 export interface Borrow extends Message, Applicant {
   readonly type: "borrow";
   readonly lender: string;
@@ -44,7 +44,7 @@ export interface Borrow extends Message, Applicant {
 export interface Rebook extends Message, Applicant {
   readonly type: "rebook";
 }
-/** A step has failed, and asks when the rate allows its next try. The reply is that time, in ms since 1970. */
+/** A step has failed, and asks when the rate allows its next attempt. The reply is that time, in ms since 1970. */
 export interface BookRetry extends Message<number> {
   readonly type: "bookRetry";
 }
@@ -58,11 +58,11 @@ export interface Configure extends Message {
   readonly type: "configure";
   readonly limits: Limits;
 }
-/** From itself: there was more to do than fits into one turn. */
+/** From the queue to itself: there was more to do than fits into one turn. */
 export interface Proceed extends Message {
   readonly type: "proceed";
 }
-/** From itself: the rate allows another admission. */
+/** From the queue to itself: the rate allows another admission. */
 export interface Wake extends Message {
   readonly type: "wake";
 }

@@ -29,7 +29,7 @@ export const QUEUES: BuiltIn = {
 
 /** Field names are stored. */
 interface State extends Tally {
-  /** When a node last had these limits; undefined until the kind has a queue. */
+  /** The timestamp of the current limits; undefined until the kind has a queue. */
   limitsAt?: number;
   /** How many admissions and retries have counted for a rate. */
   rated: number;

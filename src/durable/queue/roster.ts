@@ -11,8 +11,8 @@ import type { Applicant, Ticket } from "./messages.ts";
 import type { Limits, QueueStatus } from "./options.ts";
 
 /**
- * A workflow needs a slot of the queue and one of its group. It may borrow each from a workflow that has called it, and
- * then does so in this order, so that no two siblings can each hold what the other needs.
+ * A workflow needs two slots: one of the queue and one of its group. It may borrow each from a caller. It borrows them
+ * in this order, so that two siblings cannot each hold what the other needs.
  */
 const SLOTS = ["slot", "groupSlot"] as const;
 type SlotName = typeof SLOTS[number];
@@ -22,7 +22,7 @@ interface Slot {
   readonly isHeld?: boolean;
   /** The member that may lend it. */
   readonly lender?: string | undefined;
-  /** From whom it is borrowed, and to whom it is lent. */
+  /** The members from which it is borrowed, and to which it is lent. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
 }
@@ -47,13 +47,13 @@ export interface Group {
   readonly waiting: number;
   /** How many members make it busy; see {@linkcode isActive}. */
   readonly active: number;
-  /** When the newest of those started. */
+  /** When the newest of those members started. */
   readonly newestAt: number;
   /** Lower numbers have their turn first. */
   readonly turn: number;
   /** The rank of the first member in its line. */
   readonly rank?: Rank | undefined;
-  /** Its key in `turns`, while it has a line and room. */
+  /** Its key in `turns`, while it has waiting members and a free slot. */
   readonly place?: number[] | undefined;
 }
 
@@ -68,7 +68,7 @@ export interface Tally {
   /** The last number that a member or a turn was given. */
   serial: number;
   /**
-   * After a change of `groupLimit`: the last group that was looked at, and whether the earlier ones need that again.
+   * After a change of `groupLimit`: the last group that was updated, and whether the earlier ones need another pass.
    */
   sweep?: { after?: string | undefined; isStale?: boolean | undefined } | undefined;
 }
@@ -122,7 +122,7 @@ export class Roster {
     this.#lend("slot", member.slot.lender);
   }
 
-  /** Lets a member that waits without a lender borrow from this one. */
+  /** Lets a waiting member that has no lender borrow from this one. */
   link(member: Member, lender: string): void {
     if (member.slot.isHeld || member.slot.lender !== undefined) return;
     const linked = { ...member, ...this.#loans(member, lender) };
@@ -162,7 +162,7 @@ export class Roster {
     if (first === undefined) return undefined;
     const [[needsSlot], name] = first;
     if (running >= limit && needsSlot === 1) return undefined;
-    // A group may be above a limit that was just lowered. The sweep will take its place away.
+    // A group may exceed a limit that was just lowered. The sweep will remove it from `turns`.
     return this.#groups.get(name)!.running < groupLimit ? this.#first(["group", name]) : undefined;
   }
 
@@ -173,7 +173,7 @@ export class Roster {
     return this.#membersIn(["group", group], QUEUE_LOOK_AHEAD).find(isActive);
   }
 
-  /** Puts other limits into force. */
+  /** Changes the limits. */
   limitTo(limits: Limits): void {
     const tally = this.#tally();
     if (limits.groupLimit !== tally.limits.groupLimit && tally.waiting > 0) {
@@ -253,7 +253,7 @@ export class Roster {
     tally.running += change(({ slot }) => isOwn(slot));
     tally.waiting += waiting;
     tally.holding += change(({ isRunning, slot }) => !isRunning && slot.isHeld);
-    // A group goes to the back also when a member ends, so that the others share what a large group has taken.
+    // A group also moves to the back when one of its members ends, so that other groups get the slots of a large one.
     const goesBack = group.members === 0 || change(({ isRunning }) => isRunning) !== 0;
     this.#place(name, {
       ...group,
@@ -304,7 +304,7 @@ export function idOf(text: string): string {
   return keepDistinct(text, QUEUE_ID_LENGTH_MAX);
 }
 
-/** Whether a member counts for `busy`. One that works for a caller of its own group is a part of that caller. */
+/** Whether a member counts for `busy`. One that was called from its own group counts as a part of its caller. */
 export function isActive({ isReplaced, groupSlot }: Member): boolean {
   return !isReplaced && groupSlot.lender === undefined;
 }

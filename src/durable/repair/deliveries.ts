@@ -91,7 +91,7 @@ export async function repair(shard: Shard, target: string, id: DeliveryId, isDro
   }
 }
 
-/** What keeps failing in a shard, as far as it has that in memory. */
+/** The deliveries that keep failing in a shard, as far as the shard has them in memory. */
 export function* troublesOf(shard: Shard): IterableIterator<Trouble> {
   const about = (stream: string) => ({ entity: kindOf(stream), key: keyOf(stream) });
   for (const [stream, { tries, error }] of shard.heldActors) {
@@ -147,7 +147,9 @@ function stuckAt({ name, stuckAt: event, status: { failing } }: RunningProjectio
   }];
 }
 
-/** A loaded actor knows its timers, so it drops one itself. One that cannot be loaded has nothing in memory. */
+/**
+ * A loaded actor has its timers in memory, so it must drop the timer itself. One that cannot be loaded has none there.
+ */
 async function dropTimer(shard: Shard, stream: string, timer: TimerRow): Promise<void> {
   const kind = shard.kinds.get(kindOf(stream));
   if (kind?.isBuiltIn) throw new TypeError(`Cannot drop a timer of /${stream}, which would then never go on`);
@@ -158,7 +160,7 @@ async function dropTimer(shard: Shard, stream: string, timer: TimerRow): Promise
     if (!(error instanceof ActorHeldError)) throw error;
   }
   await commit(shard, Object.assign(new Turn(stream), { timers: new Map([[timer.name, undefined]]) }), stream);
-  // The timer may have been what held it.
+  // The timer may have been the reason why the actor was held.
   if (kind !== undefined && (await readActor(kind, stream, shard.store)).error === undefined) shard.loaded(stream);
 }
 

@@ -11,13 +11,15 @@ import type { InspectedState } from "./inspector.ts";
 /** A part of a value as JSON has it, where it is cut short, and the types that JSON lacks. */
 export type Excerpt = Pick<InspectedState, "value" | "omitted" | "types">;
 
-/** Characters that an item gets while there is room, so that a long list shows a few whole items, not many stumps. */
+/**
+ * The characters that each item may use, so that a long list shows a few whole items instead of many truncated ones.
+ */
 const SHARE = 1_000;
 
 /** An item of this many characters is not worth cutting. */
 const SHORT = 100;
 
-/** No stored value is deeper. Events can build a circle, though. */
+/** No stored value is deeper, but events can build a cycle in the state. */
 const DEPTH_MAX = 1_000;
 
 /** About `maxLength` characters of the part of a value at `path`, without its first `from` items. */
@@ -85,7 +87,7 @@ class Copier {
   }
 }
 
-/** What stands for a value in JSON, and the name of its type if JSON lacks that. Events can make any value. */
+/** The JSON form of a value, and the name of its type if JSON lacks that type. Events can create any value. */
 function shownAs(value: unknown): { readonly data: unknown; readonly type?: string } {
   if (typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))) {
     return { data: `${value}`, type: typeof value };

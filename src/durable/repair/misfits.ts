@@ -1,5 +1,5 @@
 /**
- * Judges whether some code can go on with a stored workflow or actor, without running a step or a handler.
+ * Checks whether some code can continue a stored workflow or actor, without running a step or a handler.
  * @module
  */
 
@@ -28,7 +28,7 @@ import { readActor } from "./read_actor.ts";
 /** Says what is wrong with a stream, if anything. Rejects only if the store fails. */
 export type Judge = (stream: string, store: ShardStore) => Promise<string | undefined>;
 
-/** Judges the workflows of a kind. */
+/** Checks the workflows of a kind. */
 export function workflowMisfit(name: string, versions: Versions): Judge {
   // Only the handlers of a journal use its host.
   const journals = new HostedKind(name, () => new Journal({} as JournalHost), { isBuiltIn: true });
@@ -44,7 +44,7 @@ export function workflowMisfit(name: string, versions: Versions): Judge {
   };
 }
 
-/** Judges the actors of a kind. */
+/** Checks the actors of a kind. */
 export function actorMisfit(kind: HostedKind): Judge {
   const sample = kind.make();
   return async (stream, store) => {
@@ -104,7 +104,7 @@ async function unreadableRow(
   }
 }
 
-/** Does what a `Run` does when it wakes, up to where that would store the reaction of the code. */
+/** Does what a `Run` does when it wakes, but stops before storing the code's reaction. */
 async function holdOf(key: string, history: HistoryView, versions: Versions): Promise<HeldError | undefined> {
   const { entries, heard, arrivals = [] } = history;
   let stray: HeldError | undefined;

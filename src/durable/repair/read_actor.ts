@@ -9,10 +9,10 @@ import { HeldBy } from "../common/errors.ts";
 import type { Loaded, ShardStore } from "../store/store.ts";
 import { describe } from "../workflow/api/errors.ts";
 
-/** What the code of a kind makes of the rows of an actor. */
+/** An actor as the code of its kind reads it from the stored rows. */
 export interface ReadActor {
   readonly loaded: Loaded;
-  /** Undefined if it has none, or that cannot be read. */
+  /** Undefined if it has no state, or the state cannot be read. */
   readonly state: object | undefined;
   /** The number of its last event; if the state cannot be read, that of the last one on the first page. */
   readonly seq: number;

@@ -37,7 +37,7 @@ export async function readState(
   };
 }
 
-/** The events after one. Those from before a deletion wait only for projections, and are left out. */
+/** The events after a given one. Those from before a deletion are kept only for projections, and are left out. */
 export async function readEvents(
   { store }: Shard,
   stream: string,
@@ -87,7 +87,7 @@ export function parsed(row: Pick<StateRow, "text"> | undefined): unknown {
     try {
       return row && read(row.text);
     } catch {
-      // Whoever repairs an actor must see what holds it.
+      // An operator must be able to see the data that holds the actor.
     }
   }
   return row!.text;

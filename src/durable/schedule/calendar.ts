@@ -1,6 +1,7 @@
 /**
- * The instants of a cron expression in a time zone. `croner` finds the wall times that match, and this module decides
- * what they mean when the clocks change: left to itself, `croner` drops some daily runs there and doubles others.
+ * The scheduled times of a cron expression in a time zone. `croner` finds the wall times that match, and this module
+ * decides what they mean when the clocks change: left to itself, `croner` drops some daily runs there and doubles
+ * others.
  * @module
  */
 
@@ -13,13 +14,13 @@ const calendars = new Map<string, Calendar>();
 const zones = new Map<string, TimeZone>();
 
 /**
- * An expression that names every hour follows real time: it has instants in both passes of a repeated hour, and none in
- * a skipped one. Any other expression has one instant for each of its wall times. That is the first pass of a repeated
- * time, and the end of the gap for a skipped time.
+ * An expression that names every hour follows real time: it has scheduled times in both passes of a repeated hour, and
+ * none in a skipped one. Any other expression has one scheduled time for each of its wall times. That is the first pass
+ * of a repeated time, and the end of the gap for a skipped time.
  */
 export class Calendar {
   readonly #cron: Cron;
-  /** How long before a match of `#cron` the wall time is. */
+  /** How many ms before a match of `#cron` the scheduled wall time is, for expressions such as `L-3`. */
   readonly #earlierMs: number;
   readonly #zone: TimeZone;
   readonly #hasEveryHour: boolean;
@@ -41,7 +42,7 @@ export class Calendar {
     return cached(calendars, `${timeZone}\0${cron}`, () => new Calendar(cron, cached(zones, timeZone, zoneOf)));
   }
 
-  /** The first instant after a time, in ms since 1970; undefined if there is none. */
+  /** The first scheduled time after a time, in ms since 1970; undefined if there is none. */
   next(after: number): number | undefined {
     after = Math.floor(after);
     const offset = this.#zone.offsetAt(after);
@@ -52,7 +53,7 @@ export class Calendar {
     return this.#nextRepetition(after, offset);
   }
 
-  /** The instants from `first` to `last`, but no more than `count`. */
+  /** The scheduled times from `first` to `last`, but no more than `count`. */
   between(first: number, last: number, count: number): number[] {
     const instants: number[] = [];
     let at = this.next(Math.ceil(first) - 1);

@@ -139,7 +139,7 @@ function translateItem(item: string, field: Field): string {
   if (field === WEEKDAY && to === undefined && reachesSeven) {
     throw new RangeError(`Spring, Quartz and Kubernetes disagree on whether "${item}" includes Sunday: list the days`);
   }
-  // Only a range that ends on Sunday may end "before" it starts in the standard form.
+  // In the standard form, only a range that ends on Sunday may have an end that is lower than its start.
   const isStandardRange = start <= end ? from !== "7" || field !== WEEKDAY : field === WEEKDAY && /^(SUN|7)$/.test(to!);
   if (to !== undefined && (isStandardRange || field === YEAR)) return short;
   const isNamed = !/^\d/.test(from) && !/^\d/.test(to ?? "");
@@ -151,7 +151,7 @@ function translateItem(item: string, field: Field): string {
   return `${plus}${ranges.join(",")}`;
 }
 
-/** A range that passes the end of its field, such as the hours 22-2, becomes two. A step keeps its pace across. */
+/** Splits a range that wraps around, such as the hours 22-2, into two. A step keeps its interval across the split. */
 function rangesOf(start: number, end: number, { field, step }: { field: Field; step: number }): [number, number][] {
   if (start <= end) return [[start, end]];
   const stepsToPassEnd = Math.floor((field.max - start) / step) + 1;

@@ -1,6 +1,6 @@
 /**
- * The durable actor that is one schedule. It has one timer, for its next instant, and starts and watches its runs by
- * tells, which are stored in the same turn as the next timer.
+ * The durable actor that is one schedule. It has one timer, for its next scheduled time, and starts and watches its
+ * runs by tells, which are stored in the same turn as the next timer.
  * @module
  */
 
@@ -45,7 +45,7 @@ export type Plan = Pick<ScheduleStatus, "cron" | "timeZone" | "busy" | "missed">
 /** A status whose input is still encoded. */
 export type EncodedStatus = Omit<ScheduleStatus, "input"> & Plan;
 
-/** What a schedule is sent. The reply to `set` is `false` if the plan has no instant in the future. */
+/** What a schedule is sent. The reply to `set` is `false` if the plan has no scheduled time in the future. */
 export type SchedulerMessage =
   | (Message<boolean> & { readonly type: "set"; readonly plan: Plan })
   | (Message<boolean> & { readonly type: "pause" })
@@ -71,9 +71,9 @@ interface Run {
 interface State {
   plan?: Plan;
   isPaused: boolean;
-  /** The first instant that was neither run nor skipped yet. */
+  /** The first scheduled time that was neither run nor skipped yet. */
   next?: number | undefined;
-  /** The last instant that was run or skipped. `next` is always later, even if the clock is set back. */
+  /** The last scheduled time that was run or skipped. `next` is always later, even if the clock is set back. */
   previous?: number;
   waiting: Run[];
   running: Run[];
@@ -83,7 +83,7 @@ interface State {
 
 type Skip = Extract<DurableEvent, { kind: "schedule-skipped" }>;
 
-/** Turns the instants of its plan into runs, and reports each one that it does not run. */
+/** Turns the scheduled times of its plan into runs, and reports each one that it does not run. */
 class Scheduler extends DurableActor<SchedulerMessage, State> {
   /** The class name shown by the observer. */
   static override readonly name: string = "Schedule";
@@ -168,7 +168,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
 
   tick(_: unknown, ctx: TurnContext): void {
     const { plan } = this.state;
-    // A schedule that was stored long ago may never be set again.
+    // Reported here too, because `set` may never be called again for a schedule that was stored long ago.
     if (plan !== undefined && !this.#reported.has(plan.cron)) this.#reportAmbiguity(plan, ctx);
     this.#handleDue(ctx);
     this.#setTimer(ctx);
@@ -219,18 +219,23 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
     else ctx.runLater(next - ctx.now, { type: "tick" });
   }
 
-  /** Handles all instants up to now, before a change would drop them. Usually the timer has done that already. */
+  /**
+   * Handles all scheduled times up to now, before a change would drop them. Usually the timer has done that already.
+   */
   #catchUp(ctx: TurnContext): void {
     while ((this.state.next ?? Infinity) <= ctx.now) this.#handleDue(ctx);
   }
 
-  /** Runs or skips the instants that are due. If there are very many, it only skips the oldest, to keep turns short. */
+  /**
+   * Runs or skips the scheduled times that are due. If there are very many, it only skips the oldest, to keep turns
+   * short.
+   */
   #handleDue(ctx: TurnContext): void {
     const { plan, next } = this.state;
     if (next === undefined || next > ctx.now) return;
     const { missed } = plan!;
     const kept = missed === "all" ? SCHEDULED_RUNS_MAX : 1;
-    // The first is due even if the rules of its zone have changed since it was planned.
+    // The first time is due even if the rules of its time zone have changed since it was planned.
     const due = [next, ...this.#calendar.between(next + 1, ctx.now, SKIPS_PER_TURN_MAX + kept)];
     const areMoreDue = due.length > SKIPS_PER_TURN_MAX + kept;
     if (areMoreDue) due.length = SKIPS_PER_TURN_MAX;

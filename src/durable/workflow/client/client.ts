@@ -34,7 +34,7 @@ export class WorkflowClient {
   readonly emit: (event: DurableEvent) => void;
   readonly outputs: OutputsHost;
   readonly #home: () => OperationRoutes;
-  /** Limits the requests to journals, by kind. */
+  /** Limits the concurrent requests to journals, by kind. */
   readonly #calls: Map<string, Semaphore> = new Map();
   /** Limits the waits that take a place on a connection; undefined without a cluster. */
   readonly #waits: Semaphore | undefined;
@@ -81,8 +81,8 @@ export class WorkflowClient {
   }
 
   /**
-   * Performs an operation that waits for the workflow. Beyond a limit, such waits would fill the connections between
-   * nodes, so the others ask now and then whether the operation `isReady`, until they get their turn.
+   * Performs an operation that waits for the workflow. Too many such waits would fill the connections between nodes, so
+   * those beyond a limit poll `isReady` until they get their turn.
    */
   async wait<R>(stream: string, operation: WorkflowOperation, poll: Poll, signal: AbortSignal | undefined): Promise<R> {
     const queued = this.#waits?.acquire();
@@ -112,7 +112,7 @@ export class WorkflowClient {
       // A poll that fails is repeated, and the wait itself reports a failure that lasts.
       for (let polls = 1; !await this.#polls.run(ask).then(isReady, () => false) && !hasTurn; polls++) {
         signal?.throwIfAborted();
-        // With many waits, each is polled less often, so that their sum stays the same.
+        // With many waits, each is polled less often, so that the total rate stays the same.
         const pauseMs = backoffMs(polls, { ...POLL, maxMs: Math.max(POLL.maxMs, this.#waits!.size / 2) });
         await new Promise<void>((resolve) => timer = this.clock.schedule(pauseMs, wake = resolve));
         if (hasTurn) return;
@@ -123,7 +123,10 @@ export class WorkflowClient {
     }
   }
 
-  /** Makes a call when it has its turn. The default timeout starts then, so that a burst is slowed down, not failed. */
+  /**
+   * Makes a call when it gets its turn. The default timeout starts only then, so that a burst slows down but does not
+   * fail.
+   */
   async #paced(stream: string, options: SendOptions | undefined, call: () => Promise<unknown>): Promise<unknown> {
     if (options?.timeout !== undefined && options.timeout !== Infinity) return await call();
     const kind = kindOf(stream);

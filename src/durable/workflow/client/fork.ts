@@ -1,5 +1,5 @@
 /**
- * The caller's side of `fork`: checks that the fork can work, and carries the pages over.
+ * The caller's side of `fork`: checks that the fork can work, and copies the pages of the history.
  * @module
  */
 
@@ -27,7 +27,7 @@ export async function fork(
   const look = (stream: string) => client.operate<TimelinePage | null>(stream, { name: "history", from: 0, limit: 0 });
   const taken = await look(target);
   if (taken !== null) {
-    // An earlier call may have ended before it could say so.
+    // An earlier call may have been interrupted before it recorded the fork.
     if (taken.forkOf === origin.key) await note("made");
     return false;
   }
@@ -49,7 +49,7 @@ export async function fork(
   return false;
 }
 
-/** @throws {Rejection} If a caller or a child of the workflow `source` would spoil its fork `to`. */
+/** @throws {Rejection} If a caller or a child of the workflow `source` would make its fork `to` go wrong. */
 async function checkCalls(
   client: WorkflowClient,
   source: string,
@@ -82,7 +82,7 @@ async function checkCalls(
   }
 }
 
-/** Whether a caller takes the work of its child for not done. One that has skipped or dropped the call does not. */
+/** Whether a caller treats its child's work as not done. One that has skipped or dropped the call does not. */
 async function hasGivenUp(client: WorkflowClient, caller: string, child: string, isUndone: boolean): Promise<boolean> {
   const history = await readTimeline((range) => client.operate(caller, { name: "history", ...range }), {});
   const call = history?.entries.findLast(({ kind, target }) => {

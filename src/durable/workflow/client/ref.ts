@@ -32,7 +32,7 @@ import { Try } from "../steps/try.ts";
 import type { WorkflowClient } from "./client.ts";
 import { fork } from "./fork.ts";
 
-/** An option of `start` for the gateway, whose inputs come from strangers. See `Start.checksInput`. */
+/** An option of `start` for the gateway, whose inputs are untrusted. See `Start.checksInput`. */
 export const CHECKS_INPUT: unique symbol = Symbol("checksInput");
 
 /** The workflow of a kind with a key. */
@@ -45,7 +45,7 @@ export function workflowRef(
 ): WorkflowRef<unknown, unknown, AnyMessage> {
   const stream = streamOf(kind, key);
   const deliver = <R>(type: "deliver" | "ask", msg: AnyMessage, options: EarlyOptions | undefined): Promise<R> => {
-    // As for actors, the key counts for each type of message.
+    // As for actors, the idempotency key applies to each type of message separately.
     const id = `${JSON.stringify(typeIn(msg))} ${idempotencyKey}`;
     const message = decode<AnyMessage>(checkSize(encodeMessage(msg, "the message"), "the message"));
     const early = options?.early || undefined;
@@ -57,7 +57,7 @@ export function workflowRef(
       content,
     );
   };
-  /** Reports a repair, unless it has not applied. */
+  /** Reports a repair, unless it had no effect. */
   const repaired = (action: string, isDone: boolean, details: Readonly<Record<string, string>> = {}): boolean => {
     if (isDone) client.emit({ kind: "repaired", action, entity: kind, key, details });
     return isDone;

@@ -23,16 +23,18 @@ import { type Reader, readOnlyWarning, strictTimeAndChance, timeAndChance } from
 /** Bun reports unhandled rejections only after a whole batch of macrotasks. */
 const REPORTS_LATE = "Bun" in globalThis;
 
-/** Whose code is running. */
+/** The execution whose code is running. */
 let current: Activations | undefined;
-/** Where rejections are reported late, whose code was last given an error in this turn of the event loop. */
+/**
+ * On runtimes that report rejections late: the execution that was last given an error in this turn of the event loop.
+ */
 let suspect: Activations | undefined;
-/** Whose code an error was made for, or a promise was left unhandled by. */
+/** The execution that an error was created for, or that has left a promise unhandled. */
 const owners: WeakMap<object, Activations> = new WeakMap();
 
 /** What all executions share. The first one makes it, so that programs without workflows load nothing for it. */
 interface Platform {
-  /** Whose code has started the running code. An activation may wake other code, such as an actor. */
+  /** The execution that has started the running code. An activation may wake other code, such as an actor. */
   readonly starter: AsyncVariable<Activations>;
   readonly hasAsyncContext: boolean;
   readonly forAllKinds: Exchange;
@@ -73,7 +75,7 @@ export class Activations implements RaceWatcher {
   #unhandled: Map<Promise<unknown>, unknown> | undefined;
   /** Those of them that `newlyUnhandled` has not returned. */
   #unseen: Set<Promise<unknown>> | undefined;
-  /** Where rejections are reported late: how many of its activations may still have one reported. */
+  /** On runtimes that report rejections late: how many of its activations may still have one reported. */
   #recent = 0;
 
   constructor(clock: Clock, reader: Reader, isStrict: boolean) {
@@ -146,7 +148,7 @@ export class Activations implements RaceWatcher {
   give<E extends Error>(error: E): E {
     this.#own(error);
     if (!REPORTS_LATE) return error;
-    // The code may turn the error into one that does not lead back to it.
+    // The code may replace the error with one that cannot be traced to this execution.
     suspect = this;
     this.#clock.yield().then(() => suspect === this && (suspect = undefined));
     return error;
@@ -172,7 +174,7 @@ export class Activations implements RaceWatcher {
     await this.#clock.yield();
   }
 
-  /** Disregards the rejections so far. */
+  /** Ignores the unhandled rejections so far. */
   forgive(): void {
     this.#unhandled?.clear();
     this.#unseen = undefined;
@@ -217,7 +219,7 @@ export class Activations implements RaceWatcher {
 function deferredCrypto(): Exchangeable[] {
   if (!("Deno" in globalThis)) return [];
   const subtle = crypto.subtle;
-  // To exchange its prototype costs a fifth of exchanging each method.
+  // Replacing its prototype costs a fifth of replacing each method.
   const holder = {
     get prototype(): object {
       return Object.getPrototypeOf(subtle);

@@ -1,6 +1,6 @@
 /**
  * Finds a `Promise.race` or `Promise.any` that waits for something other than the promises of the context. The engine
- * cannot stop such a loser: an async helper goes on to run steps and to take messages.
+ * cannot stop such a loser: an async helper continues to run steps and to take messages.
  *
  * A promise of a command is the context's own. So is what `then` or a combinator makes of such promises, unless a
  * handler returns another promise. That shows only when the handler runs, which may be before or after the race.
@@ -9,7 +9,7 @@
 
 import type { Warning } from "../api/warning.ts";
 
-/** What a strict kind is told of such a race. */
+/** The warning that a strict kind gets for such a race. */
 export const BARE_RACE: Warning = {
   text: "The code gives Promise.race() or Promise.any() a promise that is not that of a step, sleep, receive or " +
     "call, such as that of an async function. When it loses, it goes on running steps and taking messages. " +
@@ -21,7 +21,7 @@ export const BARE_RACE: Warning = {
 /** The promises that wait for something foreign to the context. */
 const foreign: WeakSet<object> = new WeakSet();
 
-/** What to call if a promise that was made of others turns out to be foreign. That of a command never does. */
+/** Listeners for when a derived promise turns out to be foreign. The promise of a command never does. */
 const listeners: WeakMap<object, (() => void)[]> = new WeakMap();
 
 /** Notes a promise that `then` or a combinator has made. */

@@ -22,7 +22,7 @@ export function hasAsyncContext(): boolean {
   return (variable ??= newAsyncVariable()).isMissing !== true;
 }
 
-/** What happens in a branch counts for the branches around it too. */
+/** One branch. What happens in it also counts for the enclosing branches. */
 export class Branch {
   /** The execution of the code that it belongs to. */
   readonly owner: object;
@@ -62,7 +62,7 @@ export class Branch {
     return branch?.owner === owner ? branch : undefined;
   }
 
-  /** The nearest shield or cancelled branch around its code. That decides whether a call there may begin. */
+  /** The nearest enclosing shield or cancelled branch, which decides whether a call may begin here. */
   get ruler(): Branch | undefined {
     return this.#chain().find((branch) => branch.#state === "shielded" || branch.#state === "cancelled");
   }
@@ -113,13 +113,13 @@ export class Branch {
     this.#completed = undefined;
   }
 
-  /** From now on its calls throw `error`, and `group` learns how much it has left to finish. */
+  /** From now on its calls throw `error`, and it tells `group` how much work it has left. */
   cancel(error: Error, group: Group): void {
     this.#state = "cancelled";
     this.#error = error;
     this.#group = group;
     group.changeWork(this.#work);
-    // Code that waits for the next message is done with the last one.
+    // Code that waits for the next message has finished with the previous one.
     const isInterrupted = ({ kind, branch }: Pending) => kind !== "receive" && branch!.isCancelled;
     if (this.#message !== undefined && this.commands.some(isInterrupted)) this.#wastedMessage = this.#message;
   }

@@ -1,6 +1,5 @@
 /**
- * The groups and shields of one execution of the code, and the way of a loser: it is cancelled, cleans up, and is
- * undone.
+ * The groups and shields of one execution of the code. A loser is cancelled, cleans up, and is then undone.
  *
  * All of this follows from the history, so only commands and outcomes are stored. Nothing is cancelled before the code
  * has blocked, so a branch is never stopped between two of its calls.
@@ -22,7 +21,7 @@ export interface BranchesHost {
   readonly leftovers: Leftovers;
   /** Whether a call in this part of the code would be refused. */
   isLate(branch: Branch | undefined): boolean;
-  /** Whether the code may run now. If not, it has awaited something else than the context, and is held. */
+  /** Whether the code may run now. If not, it has awaited a foreign promise, and the workflow is held. */
   checkActive(): boolean;
   /** Whether the code cannot continue. */
   hasFailed(): boolean;
@@ -59,16 +58,19 @@ export class Branches implements GroupHost {
   readonly #host: BranchesHost;
   /** The groups that have not returned, outer ones first. */
   readonly #groups: Set<Group> = new Set();
-  /** Those that may be able to take a step towards their end. */
+  /** The groups that may be able to make progress. */
   readonly #woken: Set<Group> = new Set();
   /** The shields that have ended after a cancel or a return, since the code last blocked. */
   #lifted: Branch[] = [];
   /** How many shields, and how many functions of groups, are running. */
   #shields = 0;
   #running = 0;
-  /** The steps that were undone. A loser has those of the losers within it, too. */
+  /**
+   * The steps that were undone. A loser also lists the steps of the losers nested in it, which must not be undone
+   * twice.
+   */
   readonly #undone: Set<string> = new Set();
-  /** The refusals that shields have thrown, until they are reported. */
+  /** The rejections that shields have thrown, until they are reported. */
   readonly #shieldRefusals: WeakSet<object> = new WeakSet();
 
   /** @throws {TypeError} If the runtime cannot tell one branch from another. */
@@ -125,7 +127,7 @@ export class Branches implements GroupHost {
     for (const group of this.#groups) this.#leave(group);
   }
 
-  /** Cancels what the latest activation has made unnecessary. */
+  /** Cancels the branches that are no longer needed after the latest activation. */
   cancelUnneeded(): void {
     for (const shield of this.#lifted.splice(0)) {
       for (const group of shield.groups) this.#leave(group);
@@ -149,14 +151,14 @@ export class Branches implements GroupHost {
     return finished;
   }
 
-  /** Code that was stopped has thrown this, so it decides nothing. If clean-up was refused, that is reported. */
+  /** Discards an error that stopped code has thrown. If it shows that clean-up was rejected, that is reported. */
   discard(error: unknown): void {
     for (const cause of causesOf(error)) {
       if (!this.#shieldRefusals.delete(cause as object)) continue;
       const text = `A shield() has thrown a Rejection in code that was cancelled or has ended, and nothing handles ` +
         `it: ${describe(cause)}. Its clean-up may be incomplete. Catch the Rejection, or throw another error in the ` +
         "step to have it retried";
-      // Each workflow may have left something else behind, so each reports that.
+      // No topic, because each workflow may have left different clean-up undone.
       this.#host.warn({ text });
     }
   }

@@ -30,7 +30,7 @@ export interface StepBody {
   readonly timeout: number;
   readonly backoff?: StepOptions<unknown>["backoff"];
   readonly abortOnCancel?: boolean | undefined;
-  /** Of a `transaction` step. Its functions then find the transaction in their context, as `tx`. */
+  /** For a `transaction` step. Its functions then get the transaction in their context, as `tx`. */
   readonly database?: Database<unknown> | undefined;
 }
 
@@ -160,7 +160,7 @@ function transactionArguments(ctx: StepContext): [tx: never, ctx: TransactionCon
   return [tx, { input, idempotencyKey, signal, attempt }];
 }
 
-/** Copies the input now, and gives each try of the step and of its undo a copy of that. */
+/** Copies the input now, and gives each attempt of the step and of its undo a copy of that. */
 function withInput(body: StepBody, input: unknown, name: string): StepBody {
   const { run, undo } = body;
   const text = encode(input, `the input of "${name}"`);
@@ -214,7 +214,9 @@ function checkTime(what: string, ms: number): number {
   throw new RangeError(`Cannot use ${ms} as ${what}: it must be a finite number of ms`);
 }
 
-/** The deadline that is so many ms from now. One that has passed, as in `end - Date.now()`, keeps its place in time. */
+/**
+ * The deadline that is so many ms from now. One that has passed, as with `end - Date.now()`, keeps its original time.
+ */
 function deadlineIn(ms: number, { isStrict }: CommandSink): Deadline {
   return ms < 0 && isStrict ? { ms: 0, ago: -ms } : { ms: Math.max(0, ms) };
 }

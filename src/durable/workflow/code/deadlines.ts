@@ -1,5 +1,5 @@
 /**
- * Judges the deadline that the code wants for a wait: against the stored one, and against the present.
+ * Compares the deadline that the code requests for a wait with the stored deadline, and with the current time.
  * @module
  */
 
@@ -15,15 +15,15 @@ export function isEndless({ ms, until }: Deadline): boolean {
   return ms === undefined && until === undefined;
 }
 
-/** What is left of the wait that the code wants when the stored one has ended; undefined if nothing is. */
+/** How much of the requested wait remains when the stored one has ended; undefined if nothing does. */
 export function restOf({ ms, until }: Deadline, stored: Deadline): Deadline | undefined {
   if (isEndless({ ms, until })) return {};
   if (until !== undefined) return until > (stored.until ?? -Infinity) ? { until } : undefined;
-  // Whole ms, so that sums of fractions come to an end.
+  // Whole ms, so that fractions cannot prolong the wait for ever.
   return ms! - (stored.ms ?? 0) >= 1 ? { ms: ms! - (stored.ms ?? 0) } : undefined;
 }
 
-/** The warning for a wait that goes on after its stored deadline. Code that does that in every replay never wakes. */
+/** The warning for a wait that continues after its stored deadline. Code that does that in every replay never wakes. */
 export function prolongedWarning(name: string, isStrict: boolean | undefined): Warning {
   const remedy = isStrict ? "" : ". For new Date(), it is enough to host the kind with { strict: true }";
   const text = `"${shownName(name)}" has reached its deadline, but the code now asks for a later one, so it goes on. ` +
@@ -33,8 +33,8 @@ export function prolongedWarning(name: string, isStrict: boolean | undefined): W
 }
 
 /**
- * The warning for a wait of a branch that has ended, if the code has exchanged its deadline with that of a pending one.
- * It is no hold, because a deployment that exchanges only the two times looks the same, and is right.
+ * The warning for a finished wait of a branch whose deadline the code has swapped with that of a pending wait. It does
+ * not hold the workflow, because a correct deployment that swaps only the two times looks the same.
  */
 export function swappedWarning(ended: Pending, waits: ReadonlyMap<string, Pending>): Warning | undefined {
   const { wanted, stored } = ended.timed!;

@@ -29,7 +29,7 @@ export interface EndingHost
   isStrictHere(): boolean;
   /** Lets the code run until it waits again, and then calls {@linkcode Ending.windDown}. */
   activate(act: () => void): Promise<void>;
-  /** The ending of a second execution that has got as far as this one, and runs no step. */
+  /** The `Ending` of a second execution that has reached the same point as this one, and runs no step. */
   copy(): Promise<Ending>;
 }
 
@@ -61,7 +61,7 @@ export class Ending {
     this.#host = host;
   }
 
-  /** How the code will have ended once its pending commands have. */
+  /** How the code will have ended once its pending commands have finished. */
   get verdict(): Verdict | undefined {
     return this.#verdict;
   }
@@ -71,7 +71,7 @@ export class Ending {
     return this.#leftoversWere === "cancelled";
   }
 
-  /** What the journal must know of the way in which the code runs now. */
+  /** What the journal must store about the rules under which the code runs now. */
   get rule(): Rule {
     return { isStrict: this.#isStrict || undefined, isShielded: this.#branches?.isShielded || undefined };
   }
@@ -174,7 +174,7 @@ export class Ending {
     this.#cancelLeftovers(reason);
   }
 
-  /** Whether the main function may throw this, unless it is a bug, because the code has been stopped. */
+  /** Whether the main function may throw this error because the code was stopped. A bug is never excused. */
   excuses(error: unknown): boolean {
     if (this.#verdict === undefined) return false;
     return this.isCancelled || this.#isStrict || (this.#leftovers?.hasCaused(error) ?? false);
@@ -185,7 +185,7 @@ export class Ending {
     this.#branches?.discard(error);
   }
 
-  /** Why the workflow is held if its main function throws this. */
+  /** The reason for holding the workflow if its main function throws this error. */
   reasonFor(error: unknown): string {
     const group = isFailure(error) ? undefined : this.#leftovers?.groupOf(error);
     if (group === undefined) return "its code has failed";
@@ -193,7 +193,10 @@ export class Ending {
       "To share a step or a wait, call it before race() or map(). The promise has thrown";
   }
 
-  /** Once the code has blocked: lets the calls throw that it no longer needs, and then lets finished groups return. */
+  /**
+   * Called when the code has blocked: makes the calls throw that are no longer needed, then lets finished groups
+   * return.
+   */
   windDown(): Promise<void> | undefined {
     if (this.#verdict !== undefined && this.#leftoversWere === undefined) {
       if (this.#verdict.refusal === undefined) this.#leaveLeftovers();
@@ -235,7 +238,7 @@ export class Ending {
     return this.#branches?.isShielded || (this.#isStrict && this.isCancelled && !this.hasMainEnded);
   }
 
-  /** Returns the verdict, unless the code has left an error unhandled, or steps undone. */
+  /** Returns the verdict, unless the code has left an error unhandled, or sleeps before a step that never ran. */
   async #checkEnd(verdict: Verdict): Promise<Verdict | undefined> {
     const { isCancelled } = this;
     const lenient = this.#lenient;

@@ -9,8 +9,8 @@ import { labelOf } from "../history/names.ts";
 import type { Address } from "../history/watcher.ts";
 
 /**
- * The label under which the code of the workflow `key` asks for the next command of its history. Labels are often made
- * of the key, as that of `call(Parcels, key)` is, and those of copied commands have the key of the original.
+ * The label under which the code of the workflow `key` asks for the next command of its history. Labels often contain
+ * the key, as with `call(Parcels, key)`, and those of copied commands contain the key of the original.
  */
 export function labelInFork(label: string, key: string, known: Command | undefined): string {
   if (known?.copiedFrom === undefined || known.copiedFrom === key || known.name === label) return label;
@@ -20,7 +20,7 @@ export function labelInFork(label: string, key: string, known: Command | undefin
   return end === undefined ? label : name.slice(0, end);
 }
 
-/** Where the prefixes of `name` end that consist of these parts, with one of the `keys` between each two. */
+/** The end positions of those prefixes of `name` that consist of these parts, joined by any of the `keys`. */
 function endsOfPrefixes(name: string, [first = "", ...rest]: readonly string[], keys: readonly string[]): number[] {
   const skip = (text: string, at: number): number[] => name.startsWith(text, at) ? [at + text.length] : [];
   let ends = skip(first, 0);
@@ -29,8 +29,8 @@ function endsOfPrefixes(name: string, [first = "", ...rest]: readonly string[], 
 }
 
 /**
- * Where the commands of a fork go. Keys of children are often made of the workflow's own, so its code asks for `2/c`
- * where the copied history has started `1/c`. Whatever it later sends to the first is meant for the second.
+ * Where the commands of a fork go. The key of a child is often derived from the workflow's own, so the fork's code asks
+ * for `2/c` where the copied history has started `1/c`. Whatever it later sends to `2/c` is meant for `1/c`.
  */
 export class CopiedTargets {
   readonly #targets: Map<string, Address> = new Map();
@@ -40,7 +40,7 @@ export class CopiedTargets {
     if ("to" in wanted && "to" in copied) this.#targets.set(streamOf(wanted.to.kind, wanted.to.key), copied.to);
   }
 
-  /** A new command, with the target that it has had so far. */
+  /** Redirects a new command to the target of the copied one. */
   redirect(command: Command): Command {
     if (!("to" in command)) return command;
     return { ...command, to: this.#targets.get(streamOf(command.to.kind, command.to.key)) ?? command.to };

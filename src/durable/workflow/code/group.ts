@@ -1,5 +1,5 @@
 /**
- * One call of `race` or `map`: runs its functions, and learns its outcome. If branches are still running then, it
+ * One call of `race` or `map`: runs its functions, and determines its outcome. If branches are still running then, it
  * returns only after `branches.ts` has cancelled and undone them.
  * @module
  */
@@ -23,7 +23,7 @@ export type GroupOutcome = { readonly value: unknown } | { readonly error: unkno
 export interface GroupHost {
   /** Whether a branch may begin here. If not, the workflow is held, or the group is aborted once the code blocks. */
   admit(parent: Branch | undefined): boolean;
-  /** So many of the admitted branches are over. */
+  /** This many of the admitted branches have ended. */
   release(count: number): void;
   /** Whether the end of a branch counts. If not, the workflow is held. */
   accepts(group: Group, outcome: GroupOutcome): boolean;
@@ -108,7 +108,7 @@ export class Group {
     if (change < 0 && this.#work === 0) this.#host.wake(this);
   }
 
-  /** The latest step of its losers that it has not returned before. */
+  /** The next step of its losers to undo, the latest first. */
   nextToUndo(): Completed | undefined {
     if (this.#toUndo.length === 0) {
       this.#toUndo = [...this.#running].flatMap((branch) => branch.takeCompleted()).sort((a, b) => a.order - b.order);

@@ -1,5 +1,5 @@
 /**
- * The calls that are refused because they come after a cancel or a return. They are no commands, but the first of them
+ * The calls that are refused because they come after a cancel or a return. They are not commands, but the first ones
  * are shown in the history and reported, so that a forgotten `shield` is never silent.
  * @module
  */

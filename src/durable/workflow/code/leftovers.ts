@@ -1,12 +1,12 @@
 /**
  * What becomes of the pending commands that the code no longer needs.
  *
- * | pending        | in a loser                | at a cancel or a `Rejection` | at a return or `again()` |
- * | -------------- | ------------------------- | ---------------------------- | ------------------------ |
- * | wait           | throws at once            | throws at once               | throws at once           |
- * | step not begun | never begins              | never begins                 | runs once                |
- * | running step   | ends its try, then throws | throws at once               | ends its try             |
- * | child          | is undone, then throws    | is undone, then throws       | is undone, then throws   |
+ * | pending        | in a loser                    | at a cancel or a `Rejection` | at a return or `again()` |
+ * | -------------- | ----------------------------- | ---------------------------- | ------------------------ |
+ * | wait           | throws at once                | throws at once               | throws at once           |
+ * | step not begun | never begins                  | never begins                 | runs once                |
+ * | running step   | ends its attempt, then throws | throws at once               | ends its attempt         |
+ * | child          | is undone, then throws        | is undone, then throws       | is undone, then throws   |
  *
  * Outside of `race` and `map`, kinds that are not strict differ; see `legacy/lenient_end.ts`.
  * @module
@@ -51,7 +51,7 @@ export interface LeftoversHost {
   readonly pending: PendingCommands;
   /** Whether the history has the step. If not, it certainly has not begun. */
   isStored(step: Step): boolean;
-  /** Has the outcome of a wait stored, so that the journal gives it no message. */
+  /** Stores an outcome for a wait, so that the journal gives it no message. */
   closeWait(outcome: Settlement): void;
 }
 
@@ -69,7 +69,7 @@ export class Leftovers {
   /** The commands that throw their `error` in the next activation. */
   #throwing: Pending[] = [];
   #withdrawn: (Withdrawn & { readonly names: string[] })[] = [];
-  /** The errors that were made here. One that has cut work short at a return has the name of that work. */
+  /** The errors that were created here. One that has interrupted work at a return maps to the name of that work. */
   readonly #errors: WeakMap<object, string | undefined> = new WeakMap();
   /** Those that were made for losers, with the name of their `race` or `map`. */
   readonly #groups: WeakMap<object, string> = new WeakMap();
@@ -198,7 +198,7 @@ export class Leftovers {
   }
 
   #cancelStep({ name }: Pending, retries: Retries): void {
-    // A step that has outlived the return does not get its retries back.
+    // Retries stay off for a step that was already running at the return.
     this.fates.set(name, CANCELLED[this.fates.get(name)?.retries ?? retries]);
     if (!this.#host.isStored(this.#host.steps.get(name)!)) this.#untried.add(name);
   }

@@ -45,7 +45,7 @@ export class Matcher {
     let count = this.#counts.get(name) ?? (this.#wasNumbered(name) ? 1 : 0);
     let unique = name;
     if (count++ > 0) { while (this.#counts.has(unique = numbered(name, count))) count++; }
-    // The history has the same text, and both can share its memory.
+    // Uses the history's copy of the same text, to save memory.
     const known = this.expected?.name;
     this.#counts.set(name === known ? known : name, count);
     return unique;

@@ -10,10 +10,10 @@ import type { Warning } from "../api/warning.ts";
 import type { Entry, Seen, Stimulus } from "../history/commands.ts";
 import { AT_START, reactionKey, type SeenByReaction } from "../history/seen.ts";
 
-/** The reads after which the time moves by one ms, so that code which spins until it does comes to an end. */
+/** The number of reads after which the time advances by one ms, so that code which spins on the clock terminates. */
 const READS_PER_MS = 10_000;
 
-/** What a kind is told if {@linkcode Moments.hasOtherDraws}. */
+/** The warning for {@linkcode Moments.hasOtherDraws}. */
 export const OTHER_DRAWS: Warning = {
   text:
     "The code calls Math.random() or crypto.randomUUID() more or less often than it did at the same place before. " +
@@ -27,7 +27,7 @@ export const OTHER_DRAWS: Warning = {
 interface Moment {
   readonly key: string;
   readonly seen: { now?: number; random?: number; draws?: number; uuids?: string[]; winners?: Record<string, number> };
-  /** What it had read when the code was here before. */
+  /** What the code read in this moment in an earlier execution. */
   readonly known: Seen;
   timeReads: number;
   randomReads: number;
@@ -61,7 +61,7 @@ export class Moments {
     return this.#unstored !== undefined;
   }
 
-  /** Whether the code has drawn random values in this moment, as it did before, but another number of them. */
+  /** Whether the code has drawn a different number of random values in this moment than in an earlier execution. */
   get hasOtherDraws(): boolean {
     if (this.#current === undefined) return false;
     const { known, randomReads, uuidReads } = this.#current;

@@ -1,5 +1,5 @@
 /**
- * What the code produces besides commands: replies, labels and warnings. They leave with the next commit.
+ * What the code produces besides commands: replies, labels and warnings. They are sent with the next commit.
  * @module
  */
 

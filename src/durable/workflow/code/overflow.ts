@@ -8,11 +8,11 @@ import { uncheckedText } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
 
-/** The estimate is too low for children and for escaped text. From here on, that could decide the matter. */
+/** The estimate is too low for children and for escaped text, so from this size on the exact length is computed. */
 const EXACT_FROM = VALUE_LENGTH_MAX / 4;
 
 /**
- * The promise for all further commands of code that cannot go on. It never settles, so it need not keep the handlers
+ * The promise for all further commands of code that cannot continue. It never settles, so it need not keep the handlers
  * that a combinator gives it, and a million such commands take no memory.
  */
 export function stuckPromise(): Promise<never> {

@@ -9,10 +9,10 @@ import type { Branch } from "./branch.ts";
 import type { StepBody } from "./context.ts";
 import type { CommandPromise } from "./races.ts";
 
-/** The options of a step that are not its own function. Steps in a row share them if they are equal. */
+/** The options of a step, without its function. Consecutive steps share them if they are equal. */
 type Policy = Omit<StepBody, "run" | "undo">;
 
-/** A step that the code has requested. Of an outgoing command, this process runs only the undo. */
+/** A step that the code has requested. For an outgoing command, this process runs only the undo. */
 export class Step {
   readonly command: Extract<Command, { id: string }>;
   /** How many steps the code requested before this one. */
@@ -43,7 +43,7 @@ export interface Pending {
   /** Only a wait needs to keep it. */
   readonly promise?: CommandPromise<unknown>;
   readonly resolve: (value: unknown) => void;
-  /** Needs its `this`. */
+  /** Must be called as a method. */
   reject(reason: unknown): void;
   readonly kind: Command["kind"];
   readonly name: string;
@@ -78,7 +78,7 @@ class PendingStep extends Step implements Pending {
     return this.command.name;
   }
 
-  /** Saves keeping a second function. A promise rejects at once if it cannot read the `then` of its result. */
+  /** Avoids keeping a second function: a promise rejects at once if reading the `then` of its result throws. */
   reject(reason: unknown): void {
     this.resolve({
       get then(): never {
@@ -167,7 +167,7 @@ export class PendingCommands {
     command.branch?.removeCommand(command);
   }
 
-  /** Removes all. A step that is still running then no longer keeps the code alive that has waited for it. */
+  /** Removes all commands. A step that is still running then no longer keeps the code that awaited it in memory. */
   clear(): void {
     for (const step of this.#steps.values()) if (isPending(step)) step.resolve = released;
     this.#stepCount = 0;

@@ -84,7 +84,7 @@ export class CommandPromise<T> extends Promise<T> {
     );
   }
 
-  /** Whether it, or what `then` has made of it, was used only in races that are decided. Another use revives it. */
+  /** Whether it, or a promise derived from it, was used only in races that are decided. Another use revives it. */
   get hasLost(): boolean {
     const reactions = this.#reactions!.filter(({ branch }) => !branch?.isCancelled);
     const uses = this.#uses - (users.get(this)?.filter(({ isCancelled }) => isCancelled).length ?? 0);
@@ -148,8 +148,8 @@ export interface RaceWatcher {
 }
 
 /**
- * Wrappers that let the combinators of `Promise` return a promise that can lose in turn. Nothing else leads from their
- * promises to their result. The platform still does the work, in the same microtasks.
+ * Wrappers that let the combinators of `Promise` return a promise that can itself lose a race. There is no other way to
+ * connect their inputs with their result. The platform still does the work, in the same microtasks.
  */
 export function combinators(active: typeof watcherOf): Exchangeable[] {
   watcherOf = active;

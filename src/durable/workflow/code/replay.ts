@@ -96,7 +96,7 @@ export class Replay implements CommandSink {
   #freshLength = 0;
   #overflow: number | undefined;
   #stuck: Promise<never> | undefined;
-  /** How many entries the code has produced or was given since the last that are stored. */
+  /** How many entries the code has produced or received since the last stored one. */
   #unstoredEntries = 0;
   /** How many of the steps are stored. */
   #storedSteps = 0;
@@ -108,7 +108,7 @@ export class Replay implements CommandSink {
   #winners: ReadonlyMap<string, number> | undefined;
   readonly #pending: PendingCommands = new PendingCommands(this.steps);
   #ending: Ending | undefined;
-  /** The step that each refusal came from. */
+  /** The step that each rejection came from. */
   #refused: WeakMap<object, string> | undefined;
   #hasSeenCancel = false;
   #failure: HeldError | undefined;
@@ -137,7 +137,7 @@ export class Replay implements CommandSink {
       await replay.#deliver(entry, false);
     }
     replay.#checkDraws();
-    // These were stored with the entries.
+    // These withdrawals were already stored with the entries.
     replay.takeWithdrawn();
     replay.takeLost();
     if (replay.#isRepeating) replay.#stopRepeating();
@@ -169,7 +169,7 @@ export class Replay implements CommandSink {
     return this.#failure;
   }
 
-  /** Whether the code goes on, and waits for commands that are all stored. */
+  /** Whether the code continues, and waits for commands that are all stored. */
   get isOnlyWaiting(): boolean {
     return this.#ending?.verdict === undefined && this.#failure === undefined && this.#fresh.length === 0 &&
       !this.moments.hasUnstored && this.#pending.size > 0;
@@ -190,7 +190,7 @@ export class Replay implements CommandSink {
     return this.#ending?.leftovers?.fates;
   }
 
-  /** What the journal must know of the way in which the code runs now. */
+  /** What the journal must store about the rules under which the code runs now. */
   get rule(): Rule | undefined {
     return this.#ending?.rule;
   }
@@ -201,7 +201,7 @@ export class Replay implements CommandSink {
     return [...this.#pending.lostReceives(), ...dropped].map(({ name }) => name);
   }
 
-  /** Those of them that have lost a race, and on which the code has called `then`. */
+  /** The paused `receive` calls that have lost a race, and on which the code has called `then`. */
   get pausedWithCallback(): string[] {
     return this.#pending.lostReceives().filter(({ promise }) => promise!.hasCallback).map(({ name }) => name);
   }
@@ -219,7 +219,10 @@ export class Replay implements CommandSink {
     this.#unstoredEntries = 0;
   }
 
-  /** Frees its memory, and ends its use. The function of a running step can keep it alive beside the next replay. */
+  /**
+   * Frees its memory; it cannot be used afterwards. A running step's function could keep it alive beside the next
+   * replay.
+   */
   release(): void {
     this.#releaseCommands();
     this.steps.clear();
@@ -266,8 +269,9 @@ export class Replay implements CommandSink {
   }
 
   /**
-   * Judges the code once it has had all stimuli so far. Returns nothing while it goes on, or if it fails. With
-   * `wantsResult`, a result is given out before the remaining steps have ended, if none of them can spoil it.
+   * Decides how the code has ended, once it has had all stimuli so far. Returns nothing while it continues, or if it
+   * fails. With `wantsResult`, a result is returned before the remaining steps have ended, if none of them can change
+   * it.
    */
   conclude(wantsResult: boolean): Promise<Verdict | undefined> | Verdict | undefined {
     const hasErrors = this.#activations.mayHaveNewErrors || this.#ending?.hasUnjudgedErrors;
@@ -344,7 +348,7 @@ export class Replay implements CommandSink {
     return this.#useEnding().again(input) ?? never();
   }
 
-  /** Lets the code wait for a command. Returns `false` if it has failed by asking for that. */
+  /** Lets the code wait for a command. Returns `false` if asking for it has made the code fail. */
   #add(pending: Pending, make: MakeCommand, body: StepBody | undefined): boolean {
     const { kind, name } = pending;
     const change = kind === "step" ? this.#matcher.changeOfStep(name, body!.database !== undefined) : undefined;
@@ -421,7 +425,7 @@ export class Replay implements CommandSink {
       .catch((error) => this.#mainSettled(() => this.#refusalFor(error)));
   }
 
-  /** The end for an error of the main function. Rethrows an error that is a failure. */
+  /** How the workflow ends for an error of the main function. Rethrows an error that is a bug. */
   #refusalFor(error: unknown): StepResult {
     const ending = this.#useEnding();
     if (ending.excuses(error) && !isFailure(error)) {
@@ -450,7 +454,7 @@ export class Replay implements CommandSink {
     if (this.moments.hasOtherDraws) this.warn(OTHER_DRAWS);
   }
 
-  /** Forgets what the stored history has been noted for, and closes the waits that it has left open. */
+  /** Discards the notes made while replaying the stored history, and closes the waits that it has left open. */
   #stopRepeating(): void {
     this.#isRepeating = false;
     this.notes.forgetRepeated();
@@ -482,7 +486,7 @@ export class Replay implements CommandSink {
       if (this.#prolong(name, pending, isNew)) return undefined;
       const swapped = swappedWarning(pending, this.#pending.waits);
       if (swapped !== undefined) this.warn(swapped);
-      // The code does not expect `undefined`, and it is too late to wait on.
+      // The code does not expect `undefined`, and it is too late to keep waiting.
       if (isEndless(pending.timed.wanted)) {
         return this.#fail(`its code has no timeout for "${name}", which has timed out`);
       }
@@ -522,7 +526,7 @@ export class Replay implements CommandSink {
 
   #cancel({ cancelled: reason, keepsResult }: Cancellation): Promise<void> | undefined {
     this.#hasSeenCancel = true;
-    // The cancel is the way out for a workflow that these would hold.
+    // A cancel is the way out for a workflow that these unhandled errors would hold.
     this.#activations.forgive();
     const ending = this.#useEnding();
     if (ending.isCancelled) return undefined;
@@ -566,7 +570,10 @@ export class Replay implements CommandSink {
     return (stored ?? index) === index;
   }
 
-  /** See `BranchesHost.undo`. Where the history has later commands, it decides: an undo may be new. */
+  /**
+   * See `BranchesHost.undo`. If the history has later commands, they decide, because the undo may have been added
+   * since.
+   */
   #undo({ name: undone, value }: Completed, branch: Branch, ended: () => void): boolean {
     const [step, known] = [this.steps.get(undone)!, this.#matcher.expected];
     if (known === undefined ? step.undo === undefined : known.undoes !== undone) return false;

@@ -26,7 +26,7 @@ const RANDOM_BYTES: Warning = {
   isAboutCode: true,
 };
 
-/** What a strict kind is told if a global cannot be exchanged. */
+/** The warning that a strict kind gets if a global cannot be replaced. */
 export function readOnlyWarning(name: string): Warning {
   const text = `The property "${name}" of a global is read-only, as with node --frozen-intrinsics, so Cinema cannot ` +
     "wrap it. The time and random values between steps may then differ in a replay, and a receive() in a " +
@@ -82,8 +82,8 @@ export function timeAndChance(readerOf: ReaderOf): Exchangeable[] {
 }
 
 /**
- * What is also exchanged for strict kinds. Another class `Date` misleads a library that compares it with one that it
- * has kept, so other kinds do without.
+ * What is also replaced for strict kinds. A different `Date` class misleads a library that compares it with one that it
+ * has saved, so other kinds keep the real one.
  */
 export function strictTimeAndChance(readerOf: ReaderOf): Exchangeable[] {
   const reporting = (real: Method<unknown>): Method<unknown> =>

@@ -1,5 +1,5 @@
 /**
- * The undo of a loser's step runs as a step of its own, because the code waits for it and then goes on.
+ * The undo of a loser's step runs as a separate step, because the code waits for it and then continues.
  * @module
  */
 
@@ -34,7 +34,7 @@ export function undoBody({ command: { name }, undo, policy }: Step, value: strin
   return { run, undo: undefined, tries: Infinity, timeout, backoff, database };
 }
 
-/** Why a workflow is held whose undo has begun, and is no longer in the code. */
+/** The reason for holding a workflow whose undo has begun, but is no longer in the code. */
 export function removedUndoError(step: string): HeldError {
   return new HeldError(
     `the undo of "${step}" has not succeeded, and was removed: put it back, or undo the step by hand and skip() it`,

@@ -1,5 +1,5 @@
 /**
- * Judges the errors that nothing in the code of a workflow has caught.
+ * Decides what happens with errors that a workflow's code has not caught.
  * @module
  */
 
@@ -15,7 +15,7 @@ import type { Pending } from "./pending.ts";
 /** The execution whose errors are judged. */
 export interface UnhandledHost {
   readonly activations: Activations;
-  /** The step that has thrown this refusal, if one has. */
+  /** The step that has thrown this `Rejection`, if one has. */
   stepOf(error: unknown): string | undefined;
   warn(warning: Warning): void;
   /** Holds the workflow. */
@@ -40,7 +40,7 @@ export class Unhandled {
 
   /**
    * In a strict kind, a bug holds the workflow at once. A `Rejection` is reported only when the code `isIdle`, because
-   * code often awaits a refused step after the other steps.
+   * code often awaits a rejected step after the other steps.
    */
   async judgeNew(isIdle: boolean): Promise<void> {
     const { activations } = this.#host;
@@ -73,7 +73,7 @@ export class Unhandled {
       if (fault !== undefined) return this.#host.fail(fault, error);
       if (asRejection(error) !== undefined) refusal ??= error;
     }
-    // Each workflow may have lost other work, so each reports that.
+    // No topic, because each workflow may have lost different work.
     if (refusal !== undefined) this.#report(refusal, undefined);
   }
 

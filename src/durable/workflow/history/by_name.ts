@@ -13,7 +13,7 @@ export type ReadonlyByName<T extends object> = Pick<ByName<T>, "size" | "has" | 
 /** Objects by name, in the order in which their names were added. */
 export class ByName<T extends object> {
   readonly #nameOf: (item: T) => string;
-  /** A text is a name that has no object yet, and `undefined` is the gap that a deleted one has left. */
+  /** A string is a name that has no object yet, and `undefined` is the gap that a deleted one has left. */
   #items: (T | string | undefined)[] = [];
   #size = 0;
   /** A short list is searched instead. */

@@ -56,7 +56,7 @@ export interface Outgoing {
 /** An operation that the workflow code requests. */
 export type Command =
   & (
-    /** `id` is a UUID: the idempotency key of each try. Format 1 does not say whether a step has an undo. */
+    /** `id` is a UUID: the idempotency key of each attempt. Format 1 does not say whether a step has an undo. */
     | { readonly kind: "step"; readonly name: string; readonly id: string; readonly noUndo?: true | undefined }
     | ({ readonly kind: "sleep"; readonly name: string } & Deadline)
     | ({ readonly kind: "receive"; readonly name: string } & Deadline & Selector)
@@ -120,11 +120,11 @@ export interface Settlement extends StepResult {
   readonly isSkipped?: true | undefined;
   /** Whether the step was given up, and an operator has skipped its undo. */
   readonly isUndoSkipped?: true | undefined;
-  /** Whether the code no longer needed it, so that its refusal is no error of the workflow. */
+  /** Whether the code no longer needed it, so that its rejection is no error of the workflow. */
   readonly isLost?: true | undefined;
 }
 
-/** The code of a refusal, if there is one. */
+/** The code of a rejection, if there is one. */
 export function codeOfRefusal(refusal: Refusal | undefined): ErrorCode | undefined {
   return refusal && (refusal.code ?? codeOfOlderRefusal(refusal.text));
 }
@@ -210,8 +210,9 @@ export function pageEnd<T>(items: readonly T[], from: number, lengthOfItem: (ite
 }
 
 /**
- * The outcome of a call that the code has not got yet. It becomes an entry with the code's reaction: as an entry of its
- * own it would spoil an advance that is on its way, and each child of a wide fan-out would cost a replay.
+ * The outcome of a call that the code has not received yet. It becomes an entry only together with the code's reaction.
+ * As a separate entry, it would invalidate an advance that is on its way, and each child of a wide fan-out would cost a
+ * replay.
  */
 export interface Arrival {
   readonly outcome: Settlement;

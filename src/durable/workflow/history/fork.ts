@@ -85,7 +85,7 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
 
 const NOTHING: Copied = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
 
-/** A transaction always gets one, because an earlier fork to the same key may have left its mark. */
+/** A transaction always gets a new id, because an earlier fork to the same key may have left its mark. */
 function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
   if (!("asked" in entry) || entry.asked.kind !== "step") return entry;
   if (!repeated.has(entry.asked.name) && !entry.asked.isTransaction) return entry;
@@ -100,7 +100,7 @@ function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
 export function checkBegin(history: HistoryView, { id, to, undoable }: ForkNote, endedAt: number | undefined): void {
   if (phaseOf(history) !== "ended" || history.endedAt !== endedAt) refuseFork("it was deleted meanwhile");
   if (undoable === undefined) return;
-  // Of two calls with one key, only one can start it.
+  // Of two calls of `fork` with the same key, only one can start it.
   const isRival = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);
   const owner = history.forks?.find((other) => other.undoable !== undefined && isRival(other));
   if (owner === undefined) return;
@@ -112,9 +112,9 @@ export function checkBegin(history: HistoryView, { id, to, undoable }: ForkNote,
 }
 
 /**
- * Whether a journal lacks this page. One that it has was sent again after a lost answer.
+ * Whether a journal lacks this page. A page that it already has was sent again after a lost answer.
  *
- * @throws {Rejection} If it lacks earlier ones.
+ * @throws {Rejection} If it lacks earlier pages.
  */
 export function isNextPage(copy: ForkCopy | undefined, { id }: ForkOrigin, { after }: ForkPage): boolean {
   const length = copy?.id === id ? copy.entries.length : 0;
@@ -136,7 +136,7 @@ export interface Copied {
   readonly heard: number;
   /** The steps that are copied only to keep the order of the others. They run again, with new idempotency keys. */
   readonly repeated: ReadonlySet<string>;
-  /** What the fork repeats although it has succeeded beside the failed step, or is a child that has begun there. */
+  /** What the fork repeats although it succeeded beside the failed step, including children that had begun there. */
   readonly unkept: readonly string[];
 }
 
@@ -178,7 +178,7 @@ export function copiedBefore(history: HistoryView, from: string): Copied {
   return copied;
 }
 
-/** An outcome that the code of the fork gets anew, and that may decide other races there. */
+/** An outcome without its stored winners, because it may decide races differently in the fork. */
 function withoutWinners(entry: Entry): Entry {
   if (entry.seen?.winners === undefined) return entry;
   const { winners: _, ...seen } = entry.seen;

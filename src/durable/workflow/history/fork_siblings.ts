@@ -10,7 +10,7 @@ import { type Command, COMMANDS, type Entry, isNotBegun } from "./commands.ts";
 export interface Siblings {
   /** The position after its last entry. */
   readonly end: number;
-  /** The steps in it that have no standing effect, and so run again. */
+  /** Its steps whose effect no longer stands, and which therefore run again. */
   readonly repeated: ReadonlySet<string>;
   /**
    * The other children that have begun and must run again, and the commands whose effect stands but which cannot be
@@ -20,9 +20,10 @@ export interface Siblings {
 }
 
 /**
- * What the code has asked for before it could know of the failure at `position` cannot depend on it. That part of the
- * history ends at the first outcome that may be different in the fork: that of a wait, a failure, or an undone step.
- * It is copied up to the last command whose effect stands. Nothing is copied if the command at `position` has a result.
+ * Whatever the code asked for before it could know of the failure at `position` cannot depend on that failure. That
+ * part of the history ends at the first outcome that may differ in the fork: that of a wait, a failure, or an undone
+ * step. It is copied up to the last command whose effect stands. Nothing is copied if the command at `position` has a
+ * result.
  */
 export function besideFailed(entries: readonly Entry[], position: number, undone: ReadonlySet<string>): Siblings {
   const results = new Set<string>();

@@ -55,8 +55,8 @@ export interface Source {
 }
 
 /**
- * Where a workflow stands in the queue of its kind. It is `"outside"` while its tags, group or priority cannot be had,
- * and `"stalled"` if it has a slot, but could not begin when the rate allowed it.
+ * Where a workflow stands in the queue of its kind. It is `"outside"` while its tags, group or priority cannot be
+ * computed, and `"stalled"` if it has a slot, but could not begin when the rate allowed it.
  */
 export type QueueState = "outside" | "waiting" | "admitted" | "stalled";
 
@@ -85,7 +85,7 @@ export class History {
   inbox: (AnyMessage | Envelope)[] = [];
   /** How the code ended: with a result, or with a rejection, which undoes the completed steps. */
   end: StepResult | undefined;
-  /** Steps that ran out of tries, and must be undone before the code gets their error. */
+  /** Steps that ran out of attempts, and must be undone before the code gets their error. */
   givenUp: string[] = [];
   undone: string[] = [];
   isOver = false;
@@ -145,7 +145,7 @@ export class History {
   declare firstInput: string | undefined;
   /** The `watcherId` of the one call whose `undo` may compensate for it. */
   declare undoneBy: string | undefined;
-  /** How many of the open commands are calls. */
+  /** How many of the pending commands are calls. */
   declare calls: number | undefined;
   declare arrivals: Arrival[] | undefined;
   /** The ids of the calls whose search for a cycle has branched here. */
@@ -240,7 +240,7 @@ export class History {
   repeated({ input, version }: RoundStart): void {
     const { round, trace } = this;
     if (round === 0) this.firstInput = this.input ?? "";
-    // The names of waits start over.
+    // The names of waits are reused in the next round.
     const inbox = this.inbox.map((item) => item.type === undefined ? { ...item, behind: undefined } : item);
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
     unset(this, "held", "tries", "failure", "log", "admitted", "unanswered", "calls", "arrivals");
@@ -555,10 +555,10 @@ function finish(history: History, now: number | undefined): void {
   unset(history, "held", "result", "tries", "failure", "pausedAt", "unanswered", "arrivals", "searches", "isShielded");
 }
 
-/** The fencing token of one try. Its journal issues it, so a process that has lost the workflow gets none. */
+/** The fencing token of one attempt. Its journal issues it, so a process that has lost the workflow gets none. */
 export interface WriteToken {
-  /** Tells the workflows apart that have had this key. It begins with a time, which orders them. */
+  /** Distinguishes the workflows that have had this key. It begins with a time, which orders them. */
   readonly id: string;
-  /** A later try has a higher one. */
+  /** A later attempt has a higher one. */
   readonly number: number;
 }

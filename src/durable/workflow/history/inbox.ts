@@ -11,13 +11,13 @@ import { isEqual } from "../../value/values.ts";
 import type { Selector } from "./commands.ts";
 import { isOpen, type Open, withWaits } from "./open.ts";
 
-/** A message with more than its content. It has no `type`, which tells it from a bare one. */
+/** A message with metadata. It has no `type`, which distinguishes it from a bare message. */
 export interface Envelope {
   readonly type?: undefined;
   readonly message: AnyMessage;
   /** Identifies the message, if its sender waits for a reply. */
   readonly ticket?: number | undefined;
-  /** The last wait or call that had ended when the message came. The code learns of that first. */
+  /** The last wait or call that had ended when the message arrived. The code gets that outcome first. */
   readonly behind?: string | undefined;
   /** For a strict kind: when it came, in ms since 1970. The code first learns of all earlier deadlines. */
   readonly at?: number | undefined;
@@ -56,7 +56,7 @@ export function overdue(open: readonly Open[], now: number): string[] {
 export function nextExpired(open: readonly Open[], inbox: Inbox, until: number): string[] {
   const first = firstDeadline(open);
   const nextMessageAt = inbox.map((item) => envelopeOf(item).at).find((at) => at !== undefined && at > first);
-  // A message that came in the very ms of a deadline may be ahead of it.
+  // A message that arrived in the same ms as a deadline may come before it.
   return beforeNextMessage(overdue(open, Math.min(until, (nextMessageAt ?? Infinity) - 1)), inbox);
 }
 
@@ -64,7 +64,7 @@ function firstDeadline(open: readonly Open[]): number {
   return withWaits(open).reduce((first, { dueAt = Infinity }) => Math.min(first, dueAt), Infinity);
 }
 
-/** The first of the waits or calls that have ended: those that did so before the next message came. */
+/** The waits or calls that ended before the next message arrived. */
 export function beforeNextMessage(names: string[], inbox: Inbox): string[] {
   if (names.length < 2) return names;
   const marks = new Set(inbox.map((item) => envelopeOf(item).behind));

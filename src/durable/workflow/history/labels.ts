@@ -1,6 +1,6 @@
 /**
- * What the code of a workflow says about itself with `show` and `tag`. These are no commands: a replay is not checked
- * against them, and only their latest values are stored.
+ * What the code of a workflow sets with `show` and `tag`. These are not commands: a replay is not checked against them,
+ * and only their latest values are stored.
  * @module
  */
 

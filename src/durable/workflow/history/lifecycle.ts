@@ -215,7 +215,7 @@ export function ruleOf(life: Life): Rule {
   return flagsOf(life);
 }
 
-/** The version for a snapshot of a history, which keeps nodes from it that would misread its flags. */
+/** The version for a snapshot of a history. It stops nodes that would misread the flags from loading the snapshot. */
 export function extensionOf(history: HistoryView): Extension | undefined {
   const { isStrict, isShielded, areShieldsCut } = flagsOf(history);
   if (isStrict || isShielded || areShieldsCut || history.hasTransactions) return 2;
@@ -260,18 +260,18 @@ export type StopRequest =
   | ({ readonly type: "parentCancel" } & ActorCancel)
   /** The timeout of its kind or, with a `reason`, that of its call or of a workflow above it. */
   | { readonly type: "timeout"; readonly dueAt: number; readonly reason?: string | undefined }
-  /** Its code has reacted or is held. If it has timed out, and the cancel was put off until then, that follows now. */
+  /** Its code has reacted or is held. If the cancel for a timeout was deferred until then, it happens now. */
   | { readonly type: "deferredTimeout" }
   /** `terminate()` of its address, or of the only workflow that calls it. It interrupts the undos of `undoing`. */
   | { readonly type: "terminate"; readonly reason: string; readonly undoing?: readonly string[] | undefined }
   /** Its code fails before it gets to the cancel, so the steps are undone without it. */
   | { readonly type: "dropCode" }
-  /** A `shield` has gone on for as long again after the timeout. */
+  /** A `shield` is still running one more `timeout` after the workflow timed out. */
   | { readonly type: "secondTimeout" };
 
 interface Cancel {
   readonly reason: string;
-  /** For the refusal of a workflow that is stopped before its code has done anything. */
+  /** For the rejection of a workflow that is stopped before its code has done anything. */
   readonly code?: ErrorCode | undefined;
   /** See `EarlyCancel.source`. */
   readonly source?: Source | undefined;
@@ -355,7 +355,7 @@ function cancel(history: HistoryView, request: Cancel, exactNow: number): Change
   const { held, cancel: firstReason, leftoversCancel } = flagsOf(history);
   const [{ reason, code }, now] = [request, Math.floor(exactNow)];
   // Code that has done nothing, as in a queue, has nothing to clean up, so it is dropped without being run. Code that
-  // has had a cancel already gets no second one.
+  // was already cancelled is not cancelled twice.
   const type = history.entries.length === 0 || leftoversCancel !== undefined ? "cancelled" : "cancelRequested";
   switch (phaseOf(history)) {
     case "unstarted":
@@ -400,9 +400,9 @@ function cancelLeftovers(history: HistoryView, reason: string, now: number): Cha
 
 function cancelEarly(history: HistoryView, { reason, source, isEarly }: Cancel, now: number): HistoryEvent {
   const earlier = earlyCancelOf(history);
-  // Without `early`, the caller may have been told of a start that an actor has stored and not yet delivered.
+  // Without `early`, the caller may know of a start that an actor has stored but not yet delivered.
   const until = isEarly || willBeUndone(history) ? undefined : now + CLOCK_SKEW_MS;
-  // If it replaces the cancel of another sender, it must apply to a later start by this sender, as that one did.
+  // If this replaces another sender's cancel, it must still apply to a later start by this sender.
   const isOnlySender = earlier === undefined || earlier.source?.stream === source?.stream;
   return { type: "cancelledEarly", reason, until, source: isOnlySender ? source : undefined };
 }
@@ -417,7 +417,7 @@ export function retriesOf(life: Life): Retries {
   return isReplaced || isStrict ? "undoable" : "all";
 }
 
-/** Whether its undos wait for the first try of each running step. After its timeout they do not. */
+/** Whether its undos wait for the first attempt of each running step. After its timeout they do not. */
 export function undoesInOrder(life: Life): boolean {
   const { isStrict, timedOut } = flagsOf(life);
   return isStrict === true && timedOut === undefined;
@@ -428,12 +428,12 @@ export function needsNoSteps(life: Life): boolean {
   return phaseOf(life) === "undoing" || flagsOf(life).areShieldsCut === true;
 }
 
-/** Whether it is on its way to the end, so that a stop would take nothing from those who wait for it. */
+/** Whether it is already ending, so that a stop would change nothing for those who wait for it. */
 export function isEndingAnyway(history: HistoryView): boolean {
   return isEnding(history) && flagsOf(history).result === undefined;
 }
 
-/** Whether a run might begin to undo steps, or to clean up, on the strength of this history. */
+/** Whether a run might begin to undo steps, or to clean up, because of this history. */
 export function mayUndo(history: HistoryView): boolean {
   return hasCodeEnded(history) || cancelReasonOf(history) !== undefined;
 }
@@ -490,9 +490,9 @@ export interface Needs {
   readonly askers: boolean;
   /** Its watchers, which wait for its end. */
   readonly watchers: boolean;
-  /** That its children stop in this way, because its code has ended. Before that, `journal/advance.ts` stops them. */
+  /** Its children must stop in this way, because its code has ended. Before that, `journal/advance.ts` stops them. */
   readonly withdrawal: Withdrawal | undefined;
-  /** That the children which its code has cancelled end their retries, for this reason. */
+  /** The children that its code has cancelled must end their retries, for this reason. */
   readonly haste: "timeout" | "replacement" | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Which errors are refusals, and how they are stored.
+ * Which errors count as a `Rejection`, and how those are stored. A stored one is called a `Refusal`.
  * @module
  */
 
@@ -31,9 +31,9 @@ export interface Refusal {
   readonly cause?: string | undefined;
   /** Its cause with name and fields, from {@linkcode encodeCause}. */
   readonly thrown?: string | undefined;
-  /** Marks a step that ran out of tries. */
+  /** Marks a step that ran out of attempts. */
   readonly isGivenUp?: boolean;
-  /** Marks a refusal by the library that other code must recognize. Read it with `codeOfRefusal`. */
+  /** Marks a rejection by Cinema that other code must recognize. Read it with `codeOfRefusal`. */
   readonly code?: ErrorCode | undefined;
 }
 
@@ -54,7 +54,9 @@ const UNKNOWN_CLASS = "Only the name of its class is known here: test the reject
 /** The `lost` of restored rejections, which may be stored again. */
 const lostFields: WeakMap<object, Subclass["lost"]> = new WeakMap();
 
-/** The refusal that a thrown value stands for: a `Rejection`, or nothing but refusals gathered by `Promise.any`. */
+/**
+ * The `Rejection` that a thrown value stands for: itself, or an error of `Promise.any` that gathers only rejections.
+ */
 export function asRejection(error: unknown): Rejection<unknown> | undefined {
   if (isRejection(error)) return error;
   // The error of a disposer replaces the earlier one, as that of a `finally` does, but it hides no bug.
@@ -113,8 +115,8 @@ export function rejectionFrom({ text, detail, subclass, cause, thrown, isGivenUp
 }
 
 /**
- * The text of an error with the fields that can be stored, and with `message` as its message: programs look there for
- * the texts of its causes. Undefined if `message` says all. Never throws.
+ * Encodes an error with the fields that can be stored, and with `message` as its message, because programs look there
+ * for the texts of its causes. Undefined if the error has nothing beyond `message`. Never throws.
  */
 export function encodeCause(thrown: unknown, message: string): string | undefined {
   const error = carriedError(thrown, ERROR_FIELDS_LENGTH_MAX, message);
@@ -125,13 +127,13 @@ export function encodeCause(thrown: unknown, message: string): string | undefine
 
 function causeFrom(message: string, thrown: string | undefined): Error {
   const error = decode<Error | undefined>(thrown);
-  // An earlier release replaces only the text when another try fails.
+  // An earlier release replaces only the text when another attempt fails.
   return error !== undefined && (error.message === message || typeOfValue(error)!.hasCodec)
     ? error
     : new Error(message);
 }
 
-/** The text of a refusal with that of its cause. */
+/** The text of a rejection with that of its cause. */
 export function textOfRefusal({ text, cause }: Refusal): string {
   return cause === undefined || text.includes(cause) ? text : `${text}: ${cause}`;
 }
@@ -155,7 +157,7 @@ function encodeDetail(detail: unknown): string | undefined {
   }
 }
 
-/** A field that cannot be stored, such as a `Response`, must not hold a refusal up. It fails only if it is read. */
+/** A field that cannot be stored, such as a `Response`, must not block a rejection. It fails only if it is read. */
 function encodeSubclass(error: Rejection<unknown>): string | undefined {
   const subclass = classOfRejection(error);
   if (subclass === undefined) return undefined;
@@ -194,7 +196,7 @@ function decodeSubclass(text: string | undefined): Subclass | undefined {
   };
 }
 
-/** Whether an error of the code is a bug: neither a refusal, nor the result of a cancel or of `again`. */
+/** Whether an error of the code is a bug: neither a rejection, nor the result of a cancel or of `again`. */
 export function isFailure(error: unknown): boolean {
   if (isSuppressedError(error)) return isFailure(error.error) || isFailure(error.suppressed);
   // The order matters: the second test would throw an `AgainError`.

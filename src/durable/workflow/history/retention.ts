@@ -9,7 +9,9 @@ import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, KEEP_MIN_MS } from "../../common/limits.
 import type { AnsweredRow } from "../../store/turn.ts";
 import { type HistoryView, phaseOf } from "./lifecycle.ts";
 
-/** The id in the table of answers that says for a day that a key was deleted, so that `result()` does not wait. */
+/**
+ * The id of the row in the table of answers that marks a key as deleted for a day, so that `result()` does not wait.
+ */
 export const DELETED_ID = "deleted";
 
 /** Returns the option `keep`, or throws if it is invalid. */

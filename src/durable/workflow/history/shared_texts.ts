@@ -15,7 +15,10 @@ function remember(text: string, form: string): string {
   return form;
 }
 
-/** The same text: `earlier` or a recent one, if that is equal. It keeps no larger text alive that it was cut from. */
+/**
+ * An equal string that is already in memory: `earlier` or a recent one. It does not retain a larger string that it was
+ * sliced from.
+ */
 export function shared(text: string, earlier?: string): string {
   if (text === earlier) return earlier;
   const known = recent.get(text);
@@ -24,7 +27,9 @@ export function shared(text: string, earlier?: string): string {
   return remember(copy, copy);
 }
 
-/** The same stack. Its frames are shared even if its message differs, because a sum of texts refers to its parts. */
+/**
+ * An equal stack. Its frames are shared even if its message differs, because a concatenated string refers to its parts.
+ */
 export function sharedStack(stack: string, error: string): string {
   return recent.get(stack) ?? remember(stack, sumOfParts(stack, error));
 }

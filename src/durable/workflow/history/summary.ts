@@ -26,7 +26,7 @@ export interface Summary extends Life, Labels {
   /** How many calls are pending. */
   readonly calls?: number | undefined;
   readonly parent?: Address | undefined;
-  /** The text of the last refusal. */
+  /** The text of the last rejection. */
   readonly refusal?: string | undefined;
   readonly version?: Version | undefined;
   readonly failure?: StepFailure | undefined;

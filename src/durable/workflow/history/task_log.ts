@@ -1,5 +1,6 @@
 /**
- * What a history keeps of the tries of a step or an undo for its readers, also after the outcome. No replay needs it.
+ * What a history keeps of the attempts of a step or an undo for its readers, also after the outcome. No replay needs
+ * it.
  * @module
  */
 
@@ -19,7 +20,7 @@ export interface TaskLog {
   readonly isSkipped?: true | undefined;
 }
 
-/** The log with the latest failure of `tries`. The same error in a row takes one place, and keeps its first stack. */
+/** The log with the latest failure of `tries`. Consecutive equal errors take one entry, which keeps the first stack. */
 export function withFailure(log: TaskLog | undefined, tries: Tries, at: number | undefined): TaskLog | undefined {
   const { error, failures: attempt = 0 } = tries;
   const earlier = log?.failures ?? [];

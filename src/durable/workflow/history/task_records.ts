@@ -25,7 +25,7 @@ interface TaskRecord {
   readonly log: TaskLog | undefined;
 }
 
-/** What is packed: a record and, if that is the tries of a task, its log. */
+/** What is packed: a record and, if that is the attempts of a task, its log. */
 type Content = readonly [record: Record<string, unknown>, log?: TaskLog | undefined];
 
 /** A plain object whose fields are getters that unpack it. */
@@ -46,7 +46,7 @@ class Packed {
     }
   }
 
-  /** The log that is packed with these tries, if there is one. */
+  /** The log that is packed with these attempts, if there is one. */
   static logIn(tries: Tries | undefined): TaskLog | undefined {
     return Packed.is(tries) ? Packed.#contentOf(tries)[1] : undefined;
   }
@@ -76,7 +76,7 @@ class Packed {
   }
 }
 
-/** Each `tries` and each `log` has its own packer: tries are soon replaced, while logs are kept. */
+/** Each `tries` and each `log` has its own packer: attempts are soon replaced, while logs are kept. */
 const packers: WeakMap<object, Packer> = new WeakMap();
 
 /** The `log` that `withPackedLogs` has made for each `tries`. */
@@ -87,7 +87,7 @@ function pack<T extends object>(holder: object, ...content: [record: T, log?: Ta
   return new Packed(packers.get(holder)!.pack(uncheckedText(content)), content[0]) as T;
 }
 
-/** Sets the tries and the log of a task. */
+/** Sets the attempts and the log of a task. */
 export function setTries(history: TaskRecords, key: string, { tries, log }: TaskRecord): void {
   const all = history.tries ??= {};
   if (log === undefined || history.open.length < PACKED_FAILURES_MIN) {
@@ -107,7 +107,7 @@ export function setLog(history: TaskRecords, key: string, log: TaskLog): void {
   all[key] = isToPack ? pack(all, log) : log;
 }
 
-/** Removes the tries of a task, and keeps its log. */
+/** Removes the attempts of a task, and keeps its log. */
 export function removeTries(history: TaskRecords, key: string): void {
   if (Packed.is(history.tries![key])) setLog(history, key, history.log![key]!);
   delete history.tries![key];

@@ -23,7 +23,9 @@ export function asksForTransaction(entry: Entry): boolean {
   return "asked" in entry && entry.asked.isTransaction === true;
 }
 
-/** The transactions whose undo may have begun: those that this process is `undoing`, those with tries, and the next. */
+/**
+ * The transactions whose undo may have begun: those that this process is `undoing`, those with attempts, and the next.
+ */
 export function undosInDoubt(history: Known, undoing: readonly string[] = []): string[] {
   const done = new Set(history.undone);
   for (const entry of history.entries) {

@@ -1,11 +1,11 @@
 /**
- * What is stored of the tries of a step or an undo that has no outcome yet.
+ * What is stored of the attempts of a step or an undo that has no outcome yet.
  * @module
  */
 
 import type { Refusal } from "./refusal.ts";
 
-/** What must be known of the earlier tries of a step or an undo. Nothing is stored for a first try. */
+/** What must be known of the earlier attempts of a step or an undo. Nothing is stored for a first attempt. */
 export interface Tries {
   /** How many have failed. */
   readonly failures?: number | undefined;
@@ -13,29 +13,31 @@ export interface Tries {
   readonly error?: string | undefined;
   /** That error with its name and fields, from `encodeCause`. */
   readonly thrown?: string | undefined;
-  /** The stack of that error, unless the try before has had the same one. A history keeps it only in its log. */
+  /** The stack of that error, unless the previous attempt had the same one. A history keeps it only in its log. */
   readonly stack?: string | undefined;
   /** How often a process has resumed it after another had died. */
   readonly restarts?: number | undefined;
   /** How many processes in a row have died while it was the only suspect that ran. */
   readonly crashes?: number | undefined;
-  /** How many messages a try may have sent to durable actors, if one of them may have changed its actor. */
+  /** How many messages an attempt may have sent to durable actors, if one of them may have changed its actor. */
   readonly sent?: number | undefined;
-  /** The messages of failed tries that may have changed their actors. */
+  /** The messages of failed attempts that may have changed their actors. */
   readonly changes?: readonly string[] | undefined;
   /** How often each read of a durable actor was repeated with a new idempotency key. */
   readonly renewals?: Readonly<Record<string, number>> | undefined;
-  /** What a try has last passed to `save`, encoded. */
+  /** What an attempt has last passed to `save`, encoded. */
   readonly saved?: string | undefined;
   /** The rejection of a step that had saved progress. The code gets it once the step is undone. */
   readonly refusal?: Refusal | undefined;
-  /** How many messages of a type had been sent to an actor at the last `save`. The next try continues these counts. */
+  /**
+   * How many messages of a type had been sent to an actor at the last `save`. The next attempt continues these counts.
+   */
   readonly counts?: Readonly<Record<string, number>> | undefined;
-  /** Whether a try may have written to the output. */
+  /** Whether an attempt may have written to the output. */
   readonly hasOutput?: boolean | undefined;
-  /** When a long back-off ends. No try is running while this is set. */
+  /** When a long back-off ends. No attempt is running while this is set. */
   readonly retryAt?: number | undefined;
-  /** The time that the rate of its queue has given to the next try, if that is far off. */
+  /** The time that the rate of its queue has assigned to the next attempt, if that is far in the future. */
   readonly bookedAt?: number | undefined;
 }
 
@@ -57,7 +59,7 @@ function stepOfKey(key: string): string {
   return key.slice(key.indexOf(" ") + 1);
 }
 
-/** The latest failure among these tries, if one has failed. */
+/** The latest failure among these attempts, if one has failed. */
 export function failureOf(step: string, { error, failures, retryAt }: Tries): StepFailure | undefined {
   return error === undefined ? undefined : { step, error, tries: failures!, retryAt };
 }
@@ -65,7 +67,7 @@ export function failureOf(step: string, { error, failures, retryAt }: Tries): St
 /** For each `History.tries` that was searched: its keys in reverse order, without the first that have been deleted. */
 const keysLeft: WeakMap<object, string[]> = new WeakMap();
 
-/** The failure of the first task that has one. To list the keys for each step of a wide fan-out would be quadratic. */
+/** The failure of the first task that has one. Listing the keys for each step of a wide fan-out would be quadratic. */
 export function firstFailure(all: Readonly<Record<string, Tries>>): StepFailure | undefined {
   const isFailing = (key: string) => all[key]?.error !== undefined;
   let keys = keysLeft.get(all) ?? [];

@@ -23,7 +23,7 @@ export interface Watcher extends Address {
   readonly hasUndo?: true | undefined;
 }
 
-/** The workflow at this address is over: it is done, or was undone or terminated, and then has a refusal. */
+/** The workflow at this address is over: it is done, or was undone or terminated, and then has a rejection. */
 export interface WorkflowEnded extends Message, Address {
   readonly type: "workflowEnded";
   readonly note?: string | undefined;

@@ -18,8 +18,8 @@ interface Member extends PromiseWithResolvers<boolean> {
 const INDEX: Index = { type: "index" };
 
 /**
- * Has the journals of one kind write their rows, because only its events tell the status of a workflow. The store lists
- * journals by kind, not by shard, so one pass serves all shards that wait when it begins.
+ * Makes the journals of one kind write their rows, because the status of a workflow follows only from its events. The
+ * store lists journals by kind, not by shard, so one pass serves all shards that are waiting when it begins.
  */
 export class Backfill {
   readonly #kind: string;

@@ -96,7 +96,7 @@ function tagsOf({ tags = {} }: WorkflowFilter): string[] {
   });
 }
 
-/** A whole number that every store can compare. Starts are whole, so rounding up changes no result. */
+/** A whole number that every store can compare. Start times are whole numbers, so rounding up changes no result. */
 function timeOf(name: string, time: number | Date, isRealTime: boolean): number {
   const ms = time instanceof Date ? time.getTime() : time;
   if (typeof ms !== "number" || Number.isNaN(ms)) {

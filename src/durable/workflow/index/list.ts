@@ -119,7 +119,7 @@ export class WorkflowList {
       for await (const rows of this.#matches(selection, Infinity, signal)) total += rows.length;
       return total;
     }
-    // The statuses are read side by side, so that the store can answer for all of them as of one moment.
+    // The statuses are read concurrently, so that the store can answer for all of them from one snapshot.
     await Promise.all(statuses.map(async (status) => {
       for (let before: RunPlace | undefined = end; before !== undefined;) {
         signal?.throwIfAborted();
@@ -150,7 +150,10 @@ export class WorkflowList {
     }
   }
 
-  /** An index has one tag. Each is read, and the one that gets furthest is used: the rarest tag decides the cost. */
+  /**
+   * Each index covers one tag. All are read, and the one that gets furthest is used, so the rarest tag decides the
+   * cost.
+   */
   async #read({ statuses, tags, since }: Selection, before: RunPlace, limit: number): Promise<Stretch> {
     const stretches = await Promise.all((tags.length === 0 ? [undefined] : tags).map(async (tag): Promise<Stretch> => {
       const rows = await this.#store().findRuns({ kind: this.#kind, tag, since, before, limit }, statuses);

@@ -27,10 +27,10 @@ export const FLAGS: Readonly<Record<"isPaused" | "isFailing", Flag>> = {
   isFailing: { tag: "failing", statuses: ["running", "undoing"] },
 };
 
-/** Stands between the errors in the text of a failing workflow's row. It is stored, and reads as a line break. */
+/** Separates the errors in the text of a failing workflow's row. It is stored, and is displayed as a line break. */
 const NEXT_ERROR = "\u2029";
 
-/** What stands for a tag of the workflow's code among the tags of a row. */
+/** The form in which a tag of the workflow's code is stored in a row. */
 export function tagOf(name: string, value: string): string {
   return JSON.stringify([name, value]);
 }
@@ -97,7 +97,10 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
   };
 }
 
-/** The tags and flags in a row. A node of format 2 changes the status alone, so a flag may have outlived its own. */
+/**
+ * The tags and flags in a row. A node of format 2 changes only the status, so a flag may not apply to the status any
+ * more.
+ */
 export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FLAGS> {
   const all: readonly string[] = JSON.parse(row.tags);
   const has = ({ tag, statuses }: Flag): boolean => all.includes(tag) && statuses.includes(row.status);

@@ -155,7 +155,7 @@ function describeCommand(
   const held = hold?.step === name ? hold.error : undefined;
   const status = held !== undefined ? "held" : isUndone ? "undone" : statusOf(history, asked, outcome);
   const isLastTryDone = outcome !== undefined && !isSkipped && !refusal?.isGivenUp && !isNotBegun(outcome.settled);
-  // Format 1 has neither the time of the start nor failed tries, and a fork does not copy the tries.
+  // Format 1 has neither the time of the start nor failed attempts, and a fork does not copy the attempts.
   const areTriesKnown = kind === "step" && at !== undefined && history.startedAt !== undefined &&
     asked.copiedFrom === undefined;
   const isFailing = status === "failing" || status === "undoing" || status === "dropped";

@@ -45,14 +45,14 @@ export class Admission {
     this.#timeoutMs = checkNumber(`the timeout of "${kind}"`, timeout, { above: 0, orInfinity: true });
   }
 
-  /** The reply to a start. Where workflows run one after the other, users rely on their order. */
+  /** The reply to a start. If workflows run one after the other, users rely on their order. */
   get startReply(): true | "in order" {
     return this.limits?.limit === 1 || this.limits?.groupLimit === 1 ? "in order" : true;
   }
 
   /**
-   * Refuses an input for which the options give a value that Cinema cannot use. An option that throws is a fault of the
-   * code: that holds the workflow until the code is mended, and loses no input.
+   * Refuses an input for which the options return a value that Cinema cannot use. An option that throws is a bug in the
+   * code, which instead holds the workflow until it is fixed, so that no input is lost.
    *
    * @throws {Rejection} With the code `"input-refused"`.
    */
@@ -98,7 +98,9 @@ export class Admission {
     return undefined;
   }
 
-  /** A workflow that was waiting already has got a call. Unless it has refused that, it may borrow a caller's slot. */
+  /**
+   * A workflow that was already waiting has been called. Unless it has refused the call, it may borrow a caller's slot.
+   */
   called({ watchers, startedAt }: HistoryView, { caller, start }: Call, ctx: TurnContext): void {
     const lender = watchers?.[watcherId(caller)] && this.#lenderAmong(start.ancestors);
     if (lender !== undefined) this.#tell({ type: "borrow", key: ctx.key, startedAt: startedAt!, lender }, ctx);
@@ -106,14 +108,14 @@ export class Admission {
 
   /**
    * The queue has given a slot to the workflow of this key that started at `startedAt`. Admissions from before
-   * `hostedAt` may have piled up, and would break the rate. Later ones count even if they are late, or an overloaded
-   * process would never begin anything.
+   * `hostedAt` may have piled up, and would exceed the rate. Later ones are accepted even if they are late, because an
+   * overloaded process would otherwise never begin anything.
    */
   takeSlot(turn: JournalTurn, request: TakeSlot): void {
     const { ctx, host, history } = turn;
     const { startedAt, at } = request;
     const place = history.startedAt === startedAt && isUnderWay(history) ? placeOf(history) : undefined;
-    // The queue may have got its `leave` before its `join`, if that had to be tried again.
+    // The queue may have received its `leave` before its `join`, if the `join` had to be retried.
     if (place === undefined) return this.leave(startedAt, ctx);
     if (place !== "waiting") return;
     if (at !== undefined && at > ctx.now) return ctx.runLater(at - ctx.now, request);

@@ -73,7 +73,7 @@ export function storeLabels(turn: JournalTurn, { shown, tags }: Labels): void {
   });
 }
 
-/** Keeps nodes of earlier releases from the history if they would misread one of these entries. */
+/** Stops nodes of earlier releases from loading the history if they would misread one of these entries. */
 export function extendFor(turn: JournalTurn, entries: readonly Entry[]): void {
   if (!turn.history.hasTransactions && entries.some(asksForTransaction)) turn.persist({ type: "transacted" });
   if (!turn.history.isExtended && entries.some(isExtension)) turn.persist({ type: "extended" });

@@ -22,7 +22,7 @@ import { addWatcher } from "./starts.ts";
 import type { JournalTurn } from "./turn.ts";
 import { tellEnd } from "./watchers.ts";
 
-/** Has the caller told of the end, and starts the workflow unless it has begun. */
+/** Registers the caller to be told of the end, and starts the workflow unless it has begun. */
 export function acceptCall(turn: JournalTurn, request: Call): StartReply {
   const { ctx, history, host: { admission } } = turn;
   const [wasUnstarted, wasWaiting] = [phaseOf(history) === "unstarted", placeOf(history) === "waiting"];
@@ -73,8 +73,9 @@ function stopRequestOf({ ctx, host }: JournalTurn, request: Withdraw): StopReque
 }
 
 /**
- * A step in the search for a cycle. The call that closes one always meets a workflow that is running and has calls of
- * its own. That one asks its new caller, who asks its callers, and so on. If the question returns, the call is refused.
+ * One step in the search for a cycle of calls. The call that closes a cycle always reaches a workflow that is running
+ * and has calls of its own. That workflow asks its new caller, which asks its own callers, and so on. If the question
+ * comes back, the call is refused.
  */
 export function findCycle(turn: JournalTurn, search: FindCycle): void {
   const { ctx, self, history } = turn;

@@ -34,13 +34,13 @@ export function isOutgoing(entry: Entry): entry is { readonly asked: Outgoing } 
   return "asked" in entry && "to" in entry.asked;
 }
 
-/** Sends the commands among these new entries. All but the calls are complete with that. */
+/** Sends the commands among these new entries. That completes all of them except the calls. */
 export function sendCommands(turn: JournalTurn, entries: readonly Entry[]): void {
   const outcomes: Settlement[] = [];
   const { round, entries: { length } } = turn.history;
   let order = round * ENTRIES_PER_ROUND + length - entries.length;
   for (const { asked } of entries.filter(isOutgoing)) {
-    // One that was cancelled at once has its outcome already.
+    // A command that was cancelled at once already has its outcome.
     if (!isOpen(turn.history.open, asked.name)) continue;
     send(turn, asked, order++);
     if (asked.kind !== "call") outcomes.push({ name: asked.name });
@@ -108,7 +108,7 @@ export function closeCalls(turn: JournalTurn, withdraws: boolean): void {
   }
 }
 
-/** Names start over with `again`, so the note of a call has its id too. */
+/** Names are reused after `again`, so the note of a call also has its id. */
 function callerOf(self: Address, { id, name }: Pick<Open, "id" | "name">): Watcher {
   return { ...self, note: `${id} ${name}`, isCall: true };
 }

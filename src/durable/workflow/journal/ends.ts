@@ -1,6 +1,6 @@
 /**
- * Removes what is no longer needed: the history of a workflow that has ended, the whole workflow, or what has come for
- * a workflow that never started.
+ * Removes what is no longer needed: the history of a workflow that has ended, the whole workflow, or the messages for a
+ * workflow that never started.
  * @module
  */
 
@@ -54,7 +54,7 @@ export function forget(turn: JournalTurn, request: Forget): void {
   ctx.compact();
 }
 
-/** Deletes what has come for a workflow that never started, and tells or reports those who have sent it. */
+/** Deletes the messages for a workflow that never started, and notifies their senders or reports them. */
 function expire(turn: JournalTurn): void {
   const { ctx, host, history } = turn;
   for (const watcher of Object.values(history.watchers ?? {})) {

@@ -1,6 +1,6 @@
 /**
- * Finds the workflows that could spoil a fork: a child whose stored outcome the fork would get again, or a caller that
- * has given the original up.
+ * Finds the workflows that could make a fork go wrong: a child whose stored outcome the fork would get again, or a
+ * caller that has given up on the original.
  * @module
  */
 

@@ -165,7 +165,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   deliverByTell({ message }: Request.DeliverByTell, ctx: TurnContext): void {
-    // A tell that fails is tried again, but one that is rejected would be lost.
+    // A tell that fails is retried, but one that is rejected would be lost.
     if (this.#history.inbox.length >= INBOX_MAX && !isClosed(this.#history)) throw new Error(NOT_TAKEN.full);
     acceptMessage(this.#turn(ctx), { message }, true);
   }

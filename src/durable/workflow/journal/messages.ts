@@ -1,5 +1,5 @@
 /**
- * The way of a user's message through a journal: into the inbox, to a `receive`, and back to its sender as a reply.
+ * How a user's message passes through a journal: into the inbox, to a `receive`, and back to its sender as a reply.
  * @module
  */
 
@@ -86,7 +86,7 @@ export function pauseReceives(turn: JournalTurn, { paused: names, withCallback =
   turn.persist({ type: "toggled", names: [...toggled], withCallback: marked.length === 0 ? undefined : marked });
 }
 
-/** Sends the first reply of the code to each ticket on its way to the table of answers. */
+/** Sends the code's first reply to each ticket to the table of answers. */
 export function sendReplies(turn: JournalTurn, replies: readonly TicketReply[]): void {
   const { ctx, host, history } = turn;
   const unanswered = new Set(history.unanswered);

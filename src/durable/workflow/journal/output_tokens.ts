@@ -24,7 +24,7 @@ export function issueToken(turn: JournalTurn): WriteToken | undefined {
   return token;
 }
 
-/** Has the output of a workflow of this kind deleted, if it has one. */
+/** Deletes the output of a workflow of this kind, if it has one. */
 export function deleteOutput(ctx: TurnContext, kind: string, { output }: HistoryView): void {
   if (output !== undefined) ctx.tell<Expire>(OUTPUTS, streamOf(kind, ctx.key), { type: "expire", id: output.id });
 }

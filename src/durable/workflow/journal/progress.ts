@@ -1,5 +1,5 @@
 /**
- * How a journal and its run keep in step: the pages that the run reads, and whether it has read them all.
+ * How a journal and its run stay in sync: the pages that the run reads, and whether it has read them all.
  * @module
  */
 

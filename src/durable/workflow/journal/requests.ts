@@ -41,7 +41,7 @@ export interface Beginning {
 /** A page of the history. */
 export interface Progress {
   readonly summary: Summary;
-  /** See `hasCodeEnded` in `lifecycle.ts`. A summary does not tell the end of the code from an early result. */
+  /** See `hasCodeEnded` in `lifecycle.ts`. A summary does not distinguish the end of the code from an early result. */
   readonly hasCodeEnded: boolean;
   readonly round: number;
   readonly entries: readonly Entry[];
@@ -122,7 +122,9 @@ export interface Watch extends Message {
   readonly watcher: Watcher;
   readonly start?: StartFields | undefined;
 }
-/** A message for the inbox whose sender cannot repeat it. It is kept before the start, and waits for room. */
+/**
+ * A message for the inbox whose sender cannot repeat it. It is kept if it comes before the start, and waits for room.
+ */
 export interface DeliverByTell extends Message {
   readonly type: "deliverByTell";
   readonly message: AnyMessage;
@@ -154,7 +156,7 @@ export interface ReadFork extends Message<ForkPage> {
   readonly from: string | undefined;
   readonly after: number;
 }
-/** Reads the calls that could spoil such a fork. */
+/** Reads the calls that could make such a fork go wrong. */
 export interface ReadForkCalls extends Message<StoredCalls> {
   readonly type: "readForkCalls";
   readonly from: string | undefined;
@@ -214,7 +216,7 @@ export interface TimeOut extends Message {
   readonly at?: number | undefined;
   readonly reason?: string | undefined;
 }
-/** A `shield` has gone on for as long again after the timeout. */
+/** A `shield` is still running one more `timeout` after the workflow timed out. */
 export interface CutShields extends Message {
   readonly type: "cutShields";
 }
@@ -272,11 +274,11 @@ export interface DropCode extends Message {
 export interface Noted {
   /** The latest failure of the workflow. */
   readonly failure: StepFailure | undefined;
-  /** The tries as the history keeps them; undefined if it has ignored them. */
+  /** The attempts as the history keeps them; undefined if it has ignored them. */
   readonly tries: Tries | undefined;
 }
 
-/** Replaces what is known of the tries of a step or an undo. */
+/** Replaces what is known of the attempts of a step or an undo. */
 export interface NoteTries extends Message<Noted> {
   readonly type: "noteTries";
   readonly name: string;
@@ -294,7 +296,7 @@ export interface SetHold extends Message<Summary> {
   readonly type: "setHold";
   readonly hold: Hold | undefined;
 }
-/** A step ran out of tries. It is undone before the code gets the error. */
+/** A step ran out of attempts. It is undone before the code gets the error. */
 export interface GiveUp extends Message {
   readonly type: "giveUp";
   readonly name: string;
@@ -342,7 +344,7 @@ export interface CloseTransactions extends Message {
 export interface ReadOpenTransactions extends Message<OpenTransaction[] | undefined> {
   readonly type: "readOpenTransactions";
 }
-/** One of them is closed. Its outcome is a refusal unless it has committed. */
+/** One of them is closed. Its outcome is a rejection unless it has committed. */
 export interface NoteClosed extends Message {
   readonly type: "noteClosed";
   readonly outcome: Settlement;

@@ -1,6 +1,6 @@
 /**
- * Judges a start or a call of a key that has been started already. A caller may join a running workflow, but must not
- * get the outcome of different work that happens to have the same key.
+ * Checks a start or a call of a key that was already started. A caller may join a running workflow, but must not get
+ * the outcome of different work that happens to have the same key.
  * @module
  */
 

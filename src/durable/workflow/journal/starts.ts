@@ -18,7 +18,7 @@ export function startWorkflow(turn: JournalTurn, start: StartFields): StartReply
   const { ctx, host, history } = turn;
   const { input, parent, ancestors, scheduledAt } = start;
   if (phaseOf(history) !== "unstarted") {
-    // A client learns of it from the reply.
+    // A client learns of the reuse from the reply.
     const reuse = start.sentAt === undefined ? undefined : reuseOf(history, start, parent);
     if (reuse !== undefined) reportReuse(turn, reuse, parent);
     return false;
@@ -39,7 +39,7 @@ export function startWorkflow(turn: JournalTurn, start: StartFields): StartReply
   return host.admission.startReply;
 }
 
-/** Has a watcher told of the end. With `start`, starts the workflow unless it has begun. */
+/** Registers a watcher to be told of the end. With `start`, starts the workflow unless it has begun. */
 export function addWatcher(turn: JournalTurn, watcher: Watcher, start: StartFields | undefined): void {
   const phase = phaseOf(turn.history);
   if (phase === "ended") return tellEnd(turn.ctx, turn.host.name, watcher, outcomeOf(turn.history)!);

@@ -171,7 +171,7 @@ export class JournalTurn {
     this.host.wakeRun(ctx.key, history, () => progressOf(history, ctx.now, 0, true));
   }
 
-  /** Keeps what has come before the start for another day. Changes do that by themselves. */
+  /** Keeps the messages that came before the start for another day. Changes do that automatically. */
   postponeExpiry(): void {
     this.ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
   }

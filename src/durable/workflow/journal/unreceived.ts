@@ -38,7 +38,9 @@ function takenInVain({ entries, heard }: HistoryView): Envelope[] {
   return entries.some(isItsReceive) ? [{ message: decode(value), ticket }] : [];
 }
 
-/** Warns if the latest message stays in the inbox, although the code has a callback for it, as for a stop flag. */
+/**
+ * Warns if the latest message stays in the inbox although the code has a callback for it, such as one that sets a flag.
+ */
 export function warnIfPassedOver({ ctx, host, history: { open, inbox } }: JournalTurn): void {
   if (inbox.length === 0) return;
   const { message } = envelopeOf(inbox.at(-1)!);

@@ -13,8 +13,8 @@ import type { CancelByTell, StartFields, Watch } from "./requests.ts";
 type Teller = Pick<DurableContext<never>, "tell" | "now" | "key">;
 
 /**
- * Has `watcher` told when a workflow is over; at once if it is already. With `start`, starts it unless it has begun. If
- * nobody starts it within a day, the watcher gets a refusal.
+ * Registers `watcher` to be told when a workflow is over, or at once if it already is. With `start`, starts the
+ * workflow unless it has begun. If nobody starts it within a day, the watcher gets a rejection.
  */
 export function watch(ctx: Teller, workflow: Address, watcher: Watcher, start?: StartFields): void {
   ctx.tell<Watch>({ name: workflow.kind }, workflow.key, { type: "watch", watcher, start });

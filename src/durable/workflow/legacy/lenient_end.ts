@@ -1,9 +1,9 @@
 /**
  * How the code of a kind that is not strict ends. Frozen: stored histories and released programs depend on it.
  *
- * It ends as a plain async function would: after the return, its other parts go on with their steps. Only their waits
- * are dropped, and never settle. A cancel rejects all pending calls at once, and later steps still run. So that no work
- * is lost in silence, a second execution of the code looks ahead for steps that nothing awaits.
+ * It ends as a plain async function would: after the return, its other parts continue with their steps. Only their
+ * waits are dropped, and never settle. A cancel rejects all pending calls at once, and later steps still run. So that
+ * no work is lost in silence, a second execution of the code looks ahead for steps that nothing awaits.
  * @module
  */
 
@@ -13,7 +13,7 @@ import { type Command as StoredCommand, COMMANDS } from "../history/commands.ts"
 /** The remedy for work that nobody awaits, as a part of the reason for a hold. */
 const STRICT_HINT = "(await it, or host the kind with { strict: true })";
 
-/** The number of pending steps below which each change of it is worth a look ahead. */
+/** Below this number of pending steps, each change of their number triggers a look ahead. */
 const FEW_STEPS = 10;
 
 /** How many sleeps in a row a look ahead skips. */
@@ -30,13 +30,13 @@ interface Command {
 
 /** An execution of the code. */
 export interface LenientHost<C extends Command> {
-  /** The option of the kind today. A workflow that has begun to end in this way goes on so after a deployment. */
+  /** The current option of the kind. A workflow that has begun to end in this way keeps doing so after a deployment. */
   readonly strict: boolean | undefined;
   /** The commands that the code waits for. */
   readonly pending: { remove(command: C): void };
   /** The pending steps outside of `race`, `map` and `shield`. */
   steps(): C[];
-  /** Lets a command throw at once, while its work goes on with all its retries. */
+  /** Lets a command throw at once, while its work continues with all its retries. */
   abandon(command: C, error: Error): void;
   warn(warning: Warning): void;
   /** Lets the code run until it waits again. */
@@ -45,7 +45,7 @@ export interface LenientHost<C extends Command> {
   newError(reason: string): Error;
   /** The errors that the code has left unhandled, apart from those of cancelled branches. */
   unhandled(): Promise<unknown[]>;
-  /** The end of a second execution that has got as far as this one, and runs no step. */
+  /** The `LenientEnd` of a second execution that has reached the same point as this one, and runs no step. */
   copy(): Promise<LenientEnd<C> | undefined>;
 }
 
@@ -97,7 +97,7 @@ export class LenientEnd<C extends Command> {
     return this.#dropped.has(name);
   }
 
-  /** Whether the result may be given out while `count` steps are pending, because none of them can spoil it. */
+  /** Whether the result may be returned while `count` steps are pending, because none of them can change it. */
   mayGiveResult(count: number): Promise<boolean> | boolean {
     if (this.#host.strict) return true;
     if (this.#probedSteps > 0 && (count === this.#probedSteps || count >= FEW_STEPS)) return false;

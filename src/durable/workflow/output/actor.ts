@@ -1,6 +1,6 @@
 /**
- * The built-in actor that stores what the steps of one workflow write. It is apart from the journal, so that a replay
- * never loads the chunks.
+ * The built-in actor that stores what the steps of one workflow write. It is separate from the journal, so that a
+ * replay never loads the chunks.
  * @module
  */
 
@@ -21,7 +21,7 @@ export const OUTPUTS: BuiltIn = {
   host: () => new HostedKind(OUTPUTS.name, () => new Output() as never, { isBuiltIn: true }),
 };
 
-/** Appends the chunks of a try from number `from` on. Sending it again does no harm. */
+/** Appends the chunks of an attempt from number `from` on. Sending it again does no harm. */
 export interface Write extends Message<Written> {
   readonly type: "write";
   readonly token: WriteToken;
@@ -30,7 +30,7 @@ export interface Write extends Message<Written> {
   readonly chunks: readonly unknown[];
 }
 
-/** `"superseded"`: a later try has begun, or the workflow has ended. `"lost"`: the store lacks earlier chunks. */
+/** `"superseded"`: a later attempt has begun, or the workflow has ended. `"lost"`: the store lacks earlier chunks. */
 export type Written = "stored" | "again" | "superseded" | "lost";
 
 /** Asks for the id of the workflow whose output this is. */
@@ -47,7 +47,7 @@ export interface Expire extends Message {
 /** What the next write must know. Its methods are its events; field and method names are stored. */
 export class OutputState {
   id: string | null = null;
-  /** The latest try of each step that has written, by `keyOfStep`. */
+  /** The latest attempt of each step that has written, by `keyOfStep`. */
   tries: Record<string, { number: number; chunks: number }> = {};
   hasEnded = false;
 
@@ -75,7 +75,7 @@ class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, Out
     const { id: current, tries, hasEnded } = this.state;
     if (current !== null && current !== id) {
       if (Number.parseInt(id) < Number.parseInt(current)) return "superseded";
-      // The key was deleted and started again, and this has overtaken the expiry.
+      // The key was deleted and started again, and this write has overtaken the expiry of the old output.
       ctx.delete();
       return "again";
     }

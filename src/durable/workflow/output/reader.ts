@@ -125,7 +125,7 @@ class OutputReader {
         if (item.kind === "reset" || item.event.type === "~deleted") return yield* this.#reset();
         const { event, cursor } = item;
         if (event.id !== id) continue;
-        // Its cursor lies before it, so that a reader who resumes there is told of the end again.
+        // The item's cursor points before it, so that a reader who resumes there is told of the end again.
         if (event.type === "ended") return yield endedItem(event.outcome, this.#cursor);
         this.#cursor = cursor;
         const { step } = event;
@@ -145,8 +145,8 @@ class OutputReader {
   }
 
   /**
-   * Resolves with the id of an output to follow, or else with the outcome; with neither if the output that the reader
-   * has begun is gone, as after a restore; with nothing if the entities close.
+   * Resolves with the id of an output to follow, or else with the outcome. It has neither if the output that the reader
+   * has begun is gone, as after a restore. Resolves with nothing if the entities close.
    */
   async #awaitStatus(): Promise<OutputStatus | undefined> {
     const { feeds, clock } = this.#host;

@@ -1,5 +1,5 @@
 /**
- * The `output` of one try of a step.
+ * The `output` of one attempt of a step.
  * @module
  */
 
@@ -26,13 +26,13 @@ export interface OutputHome {
   readonly stream: string;
 }
 
-/** The try that writes. */
+/** The attempt that writes. */
 export interface OutputOwner {
   /** The name under which readers get its chunks. */
   readonly step: string;
   /** Stores that the step may have written, so that its next attempt replaces the text even if it writes nothing. */
   mark(): Promise<unknown> | undefined;
-  /** Holds the workflow, because another try would fail in the same way. */
+  /** Holds the workflow, because another attempt would fail in the same way. */
   spoil(error: HeldError): void;
 }
 
@@ -70,7 +70,7 @@ export class OutputWriter {
     });
   }
 
-  /** Tells readers that this try replaces what the step has written before. */
+  /** Tells readers that this attempt replaces what the step has written before. */
   begin(): void {
     this.#flushing ??= this.#flush();
   }
@@ -95,7 +95,7 @@ export class OutputWriter {
   stop(error: unknown): void {
     if (this.#failure !== undefined) return;
     this.#failure = { error };
-    // The step need not await its writes: the try fails with this error, or is over.
+    // The step need not await its writes: the attempt fails with this error, or is over.
     if (error instanceof Error) giveUpQuietly(error);
     this.#controller.error(error);
     this.#pause?.end();
@@ -157,7 +157,7 @@ export class OutputWriter {
     return token;
   }
 
-  /** Repeats a write that has failed, because another try of the step would cost far more. */
+  /** Repeats a write that has failed, because another attempt of the step would cost far more. */
   async #store(write: Write): Promise<void> {
     const stream = streamOf(OUTPUTS.name, this.#home.stream);
     for (let tries = 1; this.#failure === undefined; tries++) {
@@ -191,7 +191,7 @@ function encodeChunk(chunk: unknown, what: string): string {
   return text;
 }
 
-/** A try begins to write output. The reply is undefined if the workflow is over. */
+/** An attempt begins to write output. The reply is undefined if the workflow is over. */
 export interface IssueToken extends Message<WriteToken | undefined> {
   readonly type: "issueToken";
 }

@@ -26,7 +26,10 @@ export type WorkflowOperation =
   | { readonly name: "readForkCalls"; readonly from: string | undefined; readonly to: string }
   | { readonly name: "writeFork"; readonly origin: ForkOrigin; readonly page: ForkPage }
   | { readonly name: "noteFork"; readonly note: ForkNote; readonly endedAt: number | undefined }
-  /** Like `skip`, for only the step or only its undo. An older node must not take it for either. */
+  /**
+   * Like `skip`, but for only the step or only its undo. It has its own name, so that an older node cannot skip the
+   * wrong one.
+   */
   | { readonly name: "skipOnly"; readonly step: string; readonly result: string | undefined; readonly isUndo: boolean }
   | { readonly name: "terminate"; readonly reason: string }
   | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };

@@ -51,7 +51,7 @@ export class Overview {
     this.#runs = sources.runs;
   }
 
-  /** Records what a workflow waits for whose run has ended. */
+  /** Records what a workflow waits for, once its run has ended. */
   suspended(key: string, summary: Summary, held: Hold | undefined): void {
     this.#suspended.set(key, {
       ...this.#viewOf(key, summary, held),

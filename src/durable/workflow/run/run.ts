@@ -88,7 +88,7 @@ export class Run implements StepRunnerOwner {
   /** The outcomes of calls, which are stored in the same way. */
   #arrived: readonly Settlement[] = [];
   #rerunAt = 0;
-  /** Why the code cannot continue. It is tried again when something happens to the workflow. */
+  /** Why the code cannot continue. It is retried when something happens to the workflow. */
   #codeError: HeldError | undefined;
 
   /** Starts the run. `known` is the whole history, if the caller has it. */
@@ -178,7 +178,7 @@ export class Run implements StepRunnerOwner {
     return (this.#caughtUp ??= Promise.withResolvers()).promise;
   }
 
-  /** Resolves when the tries that are running have ended, and their outcomes are stored. */
+  /** Resolves when the attempts that are running have ended, and their outcomes are stored. */
   async drain(): Promise<void> {
     await this.#steps.running;
     await this.#host.clock.yield();
@@ -292,7 +292,7 @@ export class Run implements StepRunnerOwner {
     this.#host.runEnded(this.#key, this);
   }
 
-  /** Does the next thing. Returns whether there may be more to do at once. */
+  /** Does the next piece of work. Returns whether there may be more to do at once. */
   async #work(): Promise<boolean> {
     if (this.#codeError !== undefined) {
       // Steps that were running still get their outcomes stored.

@@ -52,7 +52,10 @@ export class StartOrder implements TellPacer {
     return this.#inTurn(`${kind} ${sender}`, loaded, send, undefined);
   }
 
-  /** Sends after the chain and `ready`. With a `target`, the next waits until the queue has heard from that. */
+  /**
+   * Sends once the chain and `ready` have resolved. With a `target`, the next start waits until the queue has heard
+   * from it.
+   */
   async #inTurn(
     id: string,
     ready: Promise<unknown> | undefined,

@@ -229,7 +229,7 @@ export class Workflows implements RunHost, ShardWorkflows {
       case "skip": {
         // Just after a restart, a held step has no task until its workflow is resumed.
         if (!this.#runs.get(key)?.hasSteps && (await this.#statusOf(key)).tries !== undefined) {
-          // Nor has a step that waits for the end of a stored back-off.
+          // A step that waits for the end of a stored back-off has no task either.
           this.#wake(key);
           await this.#runs.get(key)?.caughtUp();
         }
@@ -254,7 +254,7 @@ export class Workflows implements RunHost, ShardWorkflows {
 
   /** The summary, if it has a result. Throws if the workflow was deleted. */
   async #endOf(key: string): Promise<Summary | undefined> {
-    // On a shared store, a look costs a round trip, which holds up the workflow's next commit.
+    // On a shared store, a `look` costs a round trip, which delays the workflow's next commit.
     if (this.#runs.get(key)?.isBeforeResult) return undefined;
     const summary = await this.#send<Summary>(key, LOOK);
     if (phaseOf(summary) !== "unstarted") return hasResult(summary) ? summary : undefined;
@@ -270,7 +270,7 @@ export class Workflows implements RunHost, ShardWorkflows {
     return mark !== undefined && mark.until > this.shard.now();
   }
 
-  /** A run that has yet to learn of the end must not take a later workflow of the key for its own. */
+  /** A run that does not know of the end yet must not mistake a later workflow with the same key for its own. */
   #deleted(key: string): void {
     this.#results.wake(streamOf(this.plan.name, key), {});
     if (!this.#runs.has(key)) return;

@@ -1,6 +1,7 @@
 /**
- * The tasks of one run that wait for their next try. When a service is down, that may be every step of a wide fan-out.
- * So a task needs no timer and no promise while it waits, and only a limited number of tasks are awake at a time.
+ * The tasks of one run that wait for their next attempt. When a service is down, that may be every step of a wide
+ * fan-out. So a task needs no timer and no promise while it waits, and only a limited number of tasks are awake at a
+ * time.
  * @module
  */
 
@@ -50,7 +51,7 @@ export class Pauses {
     if (task.dueAt < this.#alarmAt) this.#arm(task.dueAt);
   }
 
-  /** Cancels the pause of a task that has just become over. Returns whether it was in one. */
+  /** Cancels the pause of a task that has just ended or was stopped. Returns whether it was pausing. */
   cancel(task: Pausing): boolean {
     if (task.order === 0) return false;
     if (++this.#cancelled === this.#heap.size) this.#dropPauses();

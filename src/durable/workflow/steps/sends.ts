@@ -1,6 +1,7 @@
 /**
- * The messages that a step sends to durable actors. Each gets an idempotency key that every try repeats, so it is
- * handled once, and later tries get its stored reply. A read gets a new key after a try that has changed no actor.
+ * The messages that a step sends to durable actors. Each gets an idempotency key that every attempt repeats, so it is
+ * handled once, and later attempts get its stored reply. A read gets a new key after an attempt that has changed no
+ * actor.
  * @module
  */
 
@@ -18,13 +19,13 @@ import { HeldError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Tries } from "../history/tries.ts";
 
-/** The task whose try sends. */
+/** The task whose attempt sends. */
 export interface Sender {
   readonly step: string;
   readonly idempotencyKey: string;
-  /** What is known of its earlier tries. */
+  /** What is known of its earlier attempts. */
   readonly tries: Tries;
-  /** Stores more of that. */
+  /** Stores changes to what is known of its attempts. */
   note(tries: Tries): Promise<unknown>;
   /** Keeps the error of a message from ending the process if the step awaits it late, or never. */
   mayGoUnheard(error: unknown): void;
@@ -34,17 +35,17 @@ export interface Sender {
   answered(id: AnsweredId): void;
 }
 
-/** How a try has ended, as far as that matters to its messages. */
+/** How an attempt has ended, as far as that matters to its messages. */
 export type TryEnd = "succeeded" | "refused" | "other";
 
-/** The sends of one try. */
+/** The sends of one attempt. */
 export class Sends implements Mailboxes {
   readonly #routes: Routes;
   readonly #sender: Sender;
   readonly #spoil: (error: HeldError) => void;
   /** How many messages of a type were sent to an actor. */
   readonly #counts: Map<string, number>;
-  /** The name of each message that is the same in all tries, by its idempotency record. */
+  /** The name of each message that is the same in all attempts, by its idempotency record. */
   readonly #names: Map<string, string> = new Map();
   /** The messages that have changed nothing. */
   #reads: { readonly name: string; readonly id: AnsweredId }[] = [];
@@ -53,7 +54,7 @@ export class Sends implements Mailboxes {
   #noting: Promise<unknown> | undefined;
   #isOver = false;
 
-  /** `spoil` makes the try end with an error, whatever its code does. */
+  /** `spoil` makes the attempt end with an error, whatever its code does. */
   constructor(routes: Routes, sender: Sender, spoil: (error: HeldError) => void) {
     this.#spoil = spoil;
     this.#routes = routes;
@@ -77,13 +78,13 @@ export class Sends implements Mailboxes {
     this.#isOver = true;
   }
 
-  /** What to report of a try that has ended in this way. A step that is `"refused"` will not be undone. */
+  /** What to report of an attempt that has ended in this way. A step that is `"refused"` will not be undone. */
   warningAt(end: TryEnd): Warning | undefined {
     if (end === "refused") return this.#changeBeforeRefusal ?? this.#deviation;
     return this.#deviation ?? (end === "succeeded" ? this.#omission : undefined);
   }
 
-  /** The warning for a step that counts as having had no effect, although one of its tries may have had one. */
+  /** The warning for a step that counts as having had no effect, although one of its attempts may have had one. */
   get #changeBeforeRefusal(): Warning | undefined {
     const name = this.#changes[0] ?? this.#leftOut;
     if (name === undefined) return undefined;
@@ -93,7 +94,10 @@ export class Sends implements Mailboxes {
     return { text, topic: `refusal after ${likeness}` };
   }
 
-  /** The warning for a step that has succeeded without a change of an earlier try. That may be meant, too. */
+  /**
+   * The warning for a step that has succeeded without repeating a change that an earlier attempt made. That may be
+   * intended.
+   */
   get #omission(): Warning | undefined {
     const name = this.#leftOut;
     if (name === undefined) return undefined;
@@ -104,7 +108,7 @@ export class Sends implements Mailboxes {
     return { text, topic: `omission of ${likeness}` };
   }
 
-  /** The name of the first change of an earlier try that this one has not sent again. */
+  /** The name of the first change of an earlier attempt that this one has not sent again. */
   get #leftOut(): string | undefined {
     const { changes } = this.#sender.tries;
     if (changes === undefined) return undefined;
@@ -113,9 +117,9 @@ export class Sends implements Mailboxes {
   }
 
   /**
-   * The warning for a try that has left out a change of an earlier one, and made one like it elsewhere. That can be
-   * told only at its end, because concurrent messages have no fixed order. It may be meant, as in a step that counts
-   * its failures in one actor and its successes in another.
+   * The warning for an attempt that has left out a change of an earlier attempt, and made a similar one on another
+   * actor. This is known only at its end, because concurrent messages have no fixed order. It may be intended, as in a
+   * step that counts its failures in one actor and its successes in another.
    */
   get #deviation(): Warning | undefined {
     const { step, tries: { changes: earlier = [] } } = this.#sender;
@@ -139,11 +143,11 @@ export class Sends implements Mailboxes {
     return [...this.#names.values()].filter((name) => !reads.has(name));
   }
 
-  /** What to store after this try has failed, and the idempotency records that no later try will use. */
+  /** What to store after this attempt has failed, and the idempotency records that no later attempt will use. */
   afterFailure(): { readonly tries: Tries; readonly spent: readonly AnsweredId[] } {
     const { sent = 0, renewals } = this.#sender.tries;
     const count = this.#names.size;
-    // An earlier try that got further may have changed an actor because of what it read.
+    // An earlier attempt that got further may have changed an actor because of what it read.
     if (this.#reads.length < count || count < sent) {
       const changes = [...new Set([...this.#sender.tries.changes ?? [], ...this.#changes])];
       return { tries: { sent: Math.max(sent, count), changes }, spent: [] };
@@ -156,8 +160,8 @@ export class Sends implements Mailboxes {
   }
 
   /**
-   * What to store with the progress of the step. No later try repeats the messages so far, so it must not reuse their
-   * keys. It may save at other points than this try, so the keys do not depend on those.
+   * What to store with the progress of the step. No later attempt repeats the messages so far, so it must not reuse
+   * their keys. It may save at other points than this attempt, so the keys do not depend on those.
    *
    * @throws {RangeError} If the step has sent to too many actors.
    */
@@ -216,8 +220,8 @@ export class Sends implements Mailboxes {
   }
 
   /**
-   * Stores that a message follows reads. If the process then dies, and the next try fails before it gets this far, it
-   * must not take the step for one that has changed nothing.
+   * Stores that a message follows reads. If the process then dies, and the next attempt fails before it gets this far,
+   * that attempt must not assume that the step has changed nothing.
    */
   #beforeSend(): Promise<unknown> | undefined {
     const sent = this.#names.size;
@@ -241,7 +245,7 @@ export class Sends implements Mailboxes {
   }
 
   #answered(id: AnsweredId): void {
-    // A later try may have sent the message again.
+    // A later attempt may have sent the message again.
     if (!this.#isOver) this.#sender.answered(id);
   }
 
@@ -259,7 +263,7 @@ function partsOf(name: string): { readonly type: string; readonly stream: string
   return { type, stream, likeness: `${kindOf(stream)}/${type}` };
 }
 
-/** Why a step is held whose message differs from the one that has already been handled. */
+/** The reason for holding a step whose message differs from the one that was already handled. */
 export function conflictError(step: string, message: string): HeldError {
   return new HeldError(
     `the step "${step}" sent ${message} with other content than an earlier try, which may have taken effect: ` +

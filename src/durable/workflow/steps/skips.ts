@@ -38,8 +38,8 @@ export class PendingSkips {
 }
 
 /**
- * The first step of a name has no number. If it is healthy and others of that name are running, whoever skips it has
- * probably meant one of those.
+ * The first step of a name has no number. If it is healthy and others of that name are running, whoever skips it
+ * probably means one of the others.
  *
  * @throws {Rejection} In that case.
  */

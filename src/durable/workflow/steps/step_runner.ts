@@ -68,11 +68,11 @@ export interface StepRunnerHost extends TransactionsHost {
 
 /** The run that the steps belong to. */
 export interface StepRunnerOwner {
-  /** Whether no try may begin now. `StepRunner.begin` is called when that may have changed. */
+  /** Whether no attempt may begin now. `StepRunner.begin` is called when that may have changed. */
   readonly isBlocked: boolean;
   /** Sends a message to the journal, and resolves once it is stored. Never rejects. */
   record(message: JournalMessage): Promise<unknown>;
-  /** Like `record`, for a message that changes the summary. Resolves with the tries that the history keeps. */
+  /** Like `record`, for a message that changes the summary. Resolves with the attempts that the history keeps. */
   note(message: NoteTries): Promise<Tries | undefined>;
   /** A step has an outcome, was undone, is held, or has made room for another. */
   stepChanged(): void;
@@ -84,9 +84,9 @@ export interface StepNeeds {
   readonly isCancelled: boolean;
   /** Whether it needs none at all, apart from undos. */
   readonly needsNone: boolean;
-  /** Of the steps that the code no longer waits for as usual, by name. */
+  /** What happens to the steps that the code no longer waits for as usual, by name. */
   readonly fates: ReadonlyMap<string, Fate> | undefined;
-  /** What is retried at most of the steps that are cancelled. */
+  /** Which of the cancelled steps may still be retried. */
   readonly retries: Retries;
 }
 
@@ -103,7 +103,7 @@ export interface Ended {
   readonly kept: readonly AnsweredId[];
 }
 
-/** What the tries of a step have led to. */
+/** What the attempts of a step have led to. */
 interface Tried {
   /** Undefined if the step was given up. */
   readonly result: Omit<Settlement, "name"> | undefined;
@@ -150,7 +150,7 @@ export class StepRunner implements TaskHost {
   #isUndoing = false;
   /** Tasks by step name. Each stays until its outcome is stored. */
   readonly #tasks: ByName<Task> = new ByName(stepOfTask);
-  /** The steps whose first try is running, waits for a permit, or has an outcome that is not stored. */
+  /** The steps whose first attempt is running, waits for a permit, or has an outcome that is not stored. */
   readonly #active: Set<string> = new Set();
   /** How many steps wait for the end of a stored back-off. */
   #asleep = 0;
@@ -218,7 +218,7 @@ export class StepRunner implements TaskHost {
     return this.#ended.length > 0;
   }
 
-  /** Resolves when the tries that are running now have ended. */
+  /** Resolves when the attempts that are running now have ended. */
   get running(): Promise<unknown> {
     return Promise.all(this.#tasks.values().map((task) => task.running));
   }
@@ -312,7 +312,7 @@ export class StepRunner implements TaskHost {
   stored(name: string): void {
     this.#tasks.delete(name);
     this.#active.delete(name);
-    // Not earlier: retries can succeed faster than their outcomes are stored, and those would pile up.
+    // The turn must not end earlier: retries can succeed faster than their outcomes are stored, which would pile up.
     this.#pauses?.endTurn(name);
     this.#skips?.resolve(name);
   }
@@ -400,7 +400,7 @@ export class StepRunner implements TaskHost {
   }
 
   blocked(): Promise<unknown> | undefined {
-    // The run may have been stopped during a replay. A try that began now would never be aborted.
+    // The run may have been stopped during a replay. An attempt that began now would never be aborted.
     if (this.#isStopped) return never();
     return this.#isBlocked ? (this.#unblocked ??= Promise.withResolvers()).promise : this.#admitting;
   }
@@ -529,11 +529,11 @@ export class StepRunner implements TaskHost {
     return true;
   }
 
-  /** Starts the tries of a step, unless they are over. */
+  /** Starts the attempts of a step, unless they are over. */
   #doStep(step: Step): void {
     const { command: { name }, order, policy: { abortOnCancel } } = step;
     const tries = this.#storedTries(name, false);
-    // Its task takes them over.
+    // The step's task takes over its attempts.
     if (tries !== undefined) delete this.#stored!.tries![taskKey(name, false)];
     // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
     this.#tasks.set(name, undefined);
@@ -551,12 +551,12 @@ export class StepRunner implements TaskHost {
     return Boolean(policy.abortOnCancel) && this.#isCancelled(command.name);
   }
 
-  /** Makes the outcome of a step whose tries are over. Without a result, that includes its undo. */
+  /** Makes the outcome of a step whose attempts are over. Without a result, that includes its undo. */
   async #conclude(step: Step, { result, tries, kept }: Tried): Promise<void> {
     const { name } = step.command;
     const isGivenUp = this.#stored?.givenUp?.has(name) ?? false;
     if (result?.refusal !== undefined && tries?.saved !== undefined && this.#hasUndo(step)) {
-      // What it did before it saved has had an effect.
+      // The work that the step did before it saved has had an effect.
       tries = { ...tries, refusal: result.refusal };
       result = undefined;
       await this.#owner.note({ type: "noteTries", name, isUndo: false, tries, spent: [] });
@@ -579,7 +579,9 @@ export class StepRunner implements TaskHost {
     this.#owner.stepChanged();
   }
 
-  /** The outcome of a `transaction` step whose tries have led to `result`. One of them may have committed after all. */
+  /**
+   * The outcome of a `transaction` step whose attempts have led to `result`. One of them may have committed after all.
+   */
   async #endTransaction(
     { command: { name, id, undoes } }: Step,
     result: Outcome,

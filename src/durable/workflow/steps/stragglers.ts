@@ -1,5 +1,5 @@
 /**
- * Keeps an aborted try from running beside the undo or whatever follows its step, for one more `timeout`.
+ * Keeps an aborted attempt from running beside the undo or whatever follows its step, for one more `timeout`.
  * @module
  */
 
@@ -7,9 +7,9 @@ import type { Clock, ClockTimer } from "../../../clock.ts";
 import { STEP_TIMEOUT_MS } from "../../common/limits.ts";
 import type { Try } from "./try.ts";
 
-/** The aborted tries of a task whose code is still running. */
+/** The aborted attempts of a task whose code is still running. */
 export class Stragglers {
-  /** The try that was aborted when the task was given up. A result that it still returns counts. */
+  /** The attempt that was aborted when the task was given up. A result that it still returns counts. */
   last: Try | undefined;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
@@ -30,7 +30,7 @@ export class Stragglers {
     return this.#timers.size > 0;
   }
 
-  /** Adds a try, by the promise that resolves when its code has ended. Calls `gone` if it is the last to go. */
+  /** Adds an attempt, by the promise that resolves when its code has ended. Calls `gone` if it is the last to go. */
   add(ended: PromiseLike<unknown>, gone: () => void): void {
     const release = (): void => {
       timer.cancel();

@@ -37,9 +37,9 @@ import { backoffAfter, judgeError, resultOf, type TryResult } from "./try_result
 
 /** What a task needs. */
 export interface TaskHost extends TryHost {
-  /** Lets one task at a time run of those that may have killed a process. */
+  /** Runs the tasks that may have crashed a process one at a time. */
   readonly quarantine: Semaphore;
-  /** Where tasks wait for their next try. */
+  /** Where tasks wait for their next attempt. */
   readonly pauses: Pauses;
   /** The time of the store, in ms since 1970. */
   now(): number;
@@ -47,13 +47,15 @@ export interface TaskHost extends TryHost {
   readonly countsRetries: boolean;
   /** Counts a retry for the rate of that queue. Resolves with the time at which it may begin. */
   bookRetry(): Promise<number>;
-  /** Returns nothing if a try may begin now. Otherwise resolves when it is worth asking again. */
+  /** Returns nothing if an attempt may begin now. Otherwise resolves when it is worth asking again. */
   blocked(): Promise<unknown> | undefined;
-  /** Stores what is known of the tries of a task. Resolves with what the history keeps of that, and never rejects. */
+  /**
+   * Stores what is known of the attempts of a task. Resolves with what the history keeps of that, and never rejects.
+   */
   note(task: Task, tries: Tries, spent: readonly AnsweredId[]): Promise<Tries | undefined>;
   /** Runs the attempts of `transaction` steps. */
   readonly transactions: Transactions;
-  /** Reports the start of a try to telemetry. */
+  /** Reports the start of an attempt to telemetry. */
   trying(task: Task, attempt: number): Handling | undefined;
   /** Times how long an error may stay unhandled. */
   readonly deadlines: Deadlines;
@@ -61,9 +63,9 @@ export interface TaskHost extends TryHost {
   report(task: Task, error: unknown): void;
   /** Reports a warning about the workflow. */
   warn(warning: Warning): void;
-  /** Reports a failed try. */
+  /** Reports a failed attempt. */
   tryFailed(task: Task, error: unknown): void;
-  /** Reports that the task waits for something else than its own code, and so can make room for another. */
+  /** Reports that the task waits for something other than its own code, and so can make room for another task. */
   idles(task: Task): void;
   /** Reports that the task needs no process until its `retryAt`, or that this time is over. */
   sleeps(task: Task, isAsleep: boolean): void;
@@ -86,20 +88,25 @@ export interface Undo {
 export interface TaskOptions {
   /** What it runs in place of the step. */
   readonly undo?: Undo;
-  /** What is stored of earlier tries. */
+  /** What is stored of earlier attempts. */
   readonly tries: Tries | undefined;
   /** Whether an earlier run may have tried it. */
   readonly isResumed: boolean;
 }
 
-/** Where a task stands. With the last three it is over. */
+/** The state of a task. In the last three, it is over. */
 type Phase =
-  /** A try is running, the first has yet to begin, or the task is held. No other try follows a `"last try"`. */
+  /**
+   * An attempt is running, the first has yet to begin, or the task is held. No other attempt follows a `"last try"`.
+   */
   | "trying"
   | "last try"
-  /** A try has failed, and the next has not begun. */
+  /** An attempt has failed, and the next has not begun. */
   | "between tries"
-  /** The same, in the hands of `Pauses`. In a stored back-off it dozes, and then lets its workflow be unloaded. */
+  /**
+   * Also between attempts, but timed by `Pauses`. In a stored back-off it dozes, and then lets its workflow be
+   * unloaded.
+   */
   | "pausing"
   | "dozing"
   | "asleep"
@@ -112,12 +119,12 @@ type Phase =
 interface Awake {
   try?: Try | undefined;
   running?: Promise<unknown> | undefined;
-  /** What it waits for before its try, or the end of its quarantine. */
+  /** What it waits for before its attempt, or the end of its quarantine. */
   timer?: ClockTimer | undefined;
   isInQuarantine?: boolean;
 }
 
-/** What few tasks have while they pause. One field for all of it keeps the others small. */
+/** What only a few tasks need while they pause. Keeping it in one field keeps the other tasks small. */
 interface Extras {
   readonly undo?: Undo;
   awake?: Awake | undefined;
@@ -128,7 +135,7 @@ interface Extras {
 const NO_TRIES: Tries = {};
 
 /**
- * The tries of one step or undo in this process. While it pauses between two of them, these fields are all that it
+ * The attempts of one step or undo in this process. While it pauses between two of them, these fields are all that it
  * keeps: no function is suspended, because 150,000 tasks may pause at once.
  */
 export class Task implements TryOwner, Pausing {
@@ -180,7 +187,7 @@ export class Task implements TryOwner, Pausing {
     return this.isUndo ? undoIdOf(id) : id;
   }
 
-  /** What is known of its tries. */
+  /** What is known of its attempts. */
   get tries(): Tries {
     return this.#tries;
   }
@@ -190,7 +197,7 @@ export class Task implements TryOwner, Pausing {
     return this.#kept?.values() ?? [];
   }
 
-  /** Whether this process has begun a try. */
+  /** Whether this process has begun an attempt. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
@@ -200,12 +207,12 @@ export class Task implements TryOwner, Pausing {
     return !this.#hasBegun && this.#resumed === undefined;
   }
 
-  /** Whether no try has failed, and no earlier run can have made one. */
+  /** Whether no attempt has failed, and no earlier run can have made one. */
   get isOnFirstTry(): boolean {
     return this.#resumed === undefined && this.#failures === 0;
   }
 
-  /** Resolves when the current try has ended; undefined if there is none. */
+  /** Resolves when the current attempt has ended; undefined if there is none. */
   get running(): Promise<unknown> | undefined {
     return this.#awake?.try && this.#awake.running;
   }
@@ -223,7 +230,9 @@ export class Task implements TryOwner, Pausing {
     return true;
   }
 
-  /** Aborts the current try, and ends the task as if that had been the last. A result that it still returns counts. */
+  /**
+   * Aborts the current attempt, and ends the task as if that had been the last. A result that it still returns counts.
+   */
   giveUp(reason: Error): void {
     if (this.isOver) return;
     const isPausing = this.#isPausing;
@@ -240,7 +249,7 @@ export class Task implements TryOwner, Pausing {
     this.#finish(undefined);
   }
 
-  /** Makes the current try the last. Between tries, gives the task up. */
+  /** Makes the current attempt the last. Between attempts, gives the task up. */
   endRetries(): void {
     if (this.#phase === "trying") this.#phase = "last try";
     else if (this.#phase !== "last try") this.giveUp(new Error("The workflow no longer retries this step"));
@@ -283,13 +292,15 @@ export class Task implements TryOwner, Pausing {
     this.#run();
   }
 
-  /** Stores changes to what is known of its tries. */
+  /** Stores changes to what is known of its attempts. */
   note(changes: Tries, spent: readonly AnsweredId[] = []): Promise<unknown> {
     this.#tries = { ...this.#tries, ...changes };
     return this.#store(undefined, spent);
   }
 
-  /** Only the log needs the stack. Afterwards the task shares its tries with the history, which saves their memory. */
+  /**
+   * Only the log needs the stack. Afterwards the task shares its attempts with the history, which saves their memory.
+   */
   async #store(stack: string | undefined, spent: readonly AnsweredId[]): Promise<void> {
     const tries = this.#tries;
     const stored = await this.#host.note(this, { ...tries, stack }, spent);
@@ -328,7 +339,7 @@ export class Task implements TryOwner, Pausing {
     this.#host.report(this, new Error(text));
   }
 
-  /** Makes one try, and then ends or pauses. */
+  /** Makes one attempt, and then ends or pauses. */
   async #run(): Promise<void> {
     const awake: Awake = (this.#extras ??= {}).awake = { try: undefined, running: undefined };
     if (this.#tries.retryAt !== undefined) await this.note({ retryAt: undefined });
@@ -341,7 +352,7 @@ export class Task implements TryOwner, Pausing {
     const attempt = awake.try = new Try(this.#host, this);
     const result = await (awake.running = this.#attempt(attempt));
     awake.try = undefined;
-    // Code that has timed out without a look at its signal cannot be expected to stop.
+    // Code that has timed out without reading its signal cannot be expected to stop.
     if (attempt.hasSignal && !this.isOver) this.#linger(attempt);
     this.#leaveQuarantine();
     const flushed = attempt.sends?.flushed;
@@ -352,7 +363,7 @@ export class Task implements TryOwner, Pausing {
     await this.#fail(result.error, attempt);
   }
 
-  /** Stores the failure of a try, and then pauses or gives up. */
+  /** Stores the failure of an attempt, and then pauses or gives up. */
   async #fail(error: unknown, attempt: Try): Promise<void> {
     const failures = this.#failures + 1;
     const isLast = this.#phase === "last try" || failures >= this.#triesMax;
@@ -418,7 +429,7 @@ export class Task implements TryOwner, Pausing {
     return undefined;
   }
 
-  /** The time for the next try; undefined if the task has ended. The queue may be moving to another node. */
+  /** The time for the next attempt; undefined if the task has ended. The queue may be moving to another node. */
   async #book(): Promise<number | undefined> {
     for (let failures = 1;; failures++) {
       try {
@@ -473,7 +484,7 @@ export class Task implements TryOwner, Pausing {
     queueInRootContext(() => this.#undo === undefined ? this.#host.ended(this, result) : this.#undo.ended(result));
   }
 
-  /** The result of the aborted try. Code that returns nothing may just have obeyed its signal. */
+  /** The result of the aborted attempt. Code that returns nothing may just have obeyed its signal. */
   #lateResult(): StepResult | undefined {
     const attempt = this.#stragglers?.last;
     if (attempt?.returned === undefined || attempt.fault !== undefined) return undefined;
@@ -501,13 +512,13 @@ export class Task implements TryOwner, Pausing {
   }
 
   #hold(error: HeldError): void {
-    // The process has survived the try, so the step is no suspect. The note also records that an undo has begun.
+    // The process has survived the attempt, so the step is no suspect. The note also records that an undo has begun.
     if (this.#tries.restarts !== undefined || this.isUndo) this.note({ restarts: undefined, crashes: undefined });
     this.#host.holds(this, error);
     this.#host.pauses.endTurn(this.step);
   }
 
-  /** Takes a permit for the next try. Returns a promise only if that needs waiting. */
+  /** Takes a permit for the next attempt. Returns a promise only if that needs waiting. */
   #acquire(): Promise<void> | undefined {
     const blocked = this.isOver ? undefined : this.#host.blocked();
     if (blocked !== undefined) return blocked.then(() => this.#acquire());
@@ -519,9 +530,9 @@ export class Task implements TryOwner, Pausing {
   }
 
   /**
-   * Prepares the first try after another run. The step may be what killed that process, but so may any other that was
-   * running. After a few restarts each suspect therefore runs alone for a while, and only a death within that time
-   * counts against it. The time grows with each restart, so that a step that kills slowly is found too.
+   * Prepares the first attempt after an earlier run. This step may have crashed that process, but so may any other that
+   * was running. So after a few restarts, each suspect runs alone for a while, and only a crash within that time counts
+   * against it. The time grows with each restart, so that a step that crashes slowly is found too.
    */
   async #resume(): Promise<void> {
     const { restarts = 0, crashes = 0 } = this.#tries;
@@ -606,7 +617,7 @@ export class Task implements TryOwner, Pausing {
   }
 }
 
-/** The type of an undo does not always say that it may get `undefined`, so the status does. */
+/** The type of an undo does not always say that it may get `undefined`, so the status says it. */
 function noResultRemark(step: string): string {
   return `The undo of "${step}" got undefined, because the step has no result`;
 }

@@ -84,7 +84,7 @@ export class Transactions {
     );
   }
 
-  /** Ends a step whose only attempt has ended. No frozen process has another, so its mark is added to `spent` too. */
+  /** Ends a step that had only one attempt. No frozen process can have another, so its mark is added to `spent` too. */
   forget(id: string, spent: AnsweredId[]): void {
     const { mark, outcome } = markRowsOf(this.#stream, id);
     this.#found.delete(id);

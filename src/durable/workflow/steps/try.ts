@@ -1,5 +1,5 @@
 /**
- * One try of a step or an undo: its context, its time limit, and its place among the steps that may run at a time.
+ * One attempt of a step or an undo: its context, its time limit, and its place among the steps that may run at a time.
  * @module
  */
 
@@ -16,7 +16,7 @@ import type { Warning } from "../api/warning.ts";
 import { type OutputHome, OutputWriter } from "../output/writer.ts";
 import { type Sender, Sends, type TryEnd } from "./sends.ts";
 
-/** What a try needs. */
+/** What an attempt needs. */
 export interface TryHost {
   readonly routes: Routes;
   readonly clock: Clock;
@@ -25,16 +25,16 @@ export interface TryHost {
   readonly outputHome: OutputHome;
 }
 
-/** The task to which a try belongs. */
+/** The task to which an attempt belongs. */
 export interface TryOwner extends Sender {
   readonly isUndo: boolean;
-  /** The try waits for a workflow, and has given its permit back meanwhile. */
+  /** The attempt waits for a workflow, and has given its permit back meanwhile. */
   idles(): void;
-  /** The code of a try has returned after it was aborted. */
+  /** The code of an attempt has returned after the attempt was aborted. */
   succeededLate(): void;
 }
 
-/** A try that has taken a permit, and keeps it until `close`. */
+/** An attempt that has taken a permit, and keeps it until `close`. */
 export class Try {
   readonly #host: TryHost;
   readonly #owner: TryOwner;
@@ -61,13 +61,13 @@ export class Try {
     this.#owner = owner;
   }
 
-  /** The try whose code is running, if the runtime can tell. */
+  /** The attempt whose code is running, if the runtime can tell. */
   static get current(): Try | undefined {
     const found = enclosingTry();
     return found instanceof Try && !found.#isOver ? found : undefined;
   }
 
-  /** Resolves when its code has ended, if that is a promise and the try was aborted. */
+  /** Resolves when its code has ended, if that is a promise and the attempt was aborted. */
   get aborted(): PromiseLike<unknown> | undefined {
     return this.#abortedBy && this.#code?.then(undefined, ignore("The try has its outcome already"));
   }
@@ -164,7 +164,7 @@ export class Try {
 
   async #save(progress: unknown): Promise<void> {
     const { step } = this.#owner;
-    // It would overwrite the progress of the next try.
+    // It would overwrite the progress of the next attempt.
     if (this.#abortedBy !== undefined) throw this.#abortedBy.reason;
     if (this.#isOver) throw new TypeError(`Cannot save: this try of "${step}" is over`);
     let stored: Promise<unknown>;
@@ -172,7 +172,7 @@ export class Try {
       const saved = encodeValue(progress, `the progress of "${step}"`);
       stored = this.#owner.note({ saved, ...this.#sends?.atSave() });
     } catch (error) {
-      // Another try would fail in the same way.
+      // Another attempt would fail in the same way.
       this.spoil(new HeldError(describe(error)));
       throw error;
     }
@@ -218,7 +218,7 @@ export class Try {
     }
   }
 
-  /** Ends the try. Its code may continue, but can send nothing more. */
+  /** Ends the attempt. Its code may continue, but can send nothing more. */
   close(): void {
     this.#isOver = true;
     this.#timer?.cancel();
@@ -227,7 +227,7 @@ export class Try {
     this.#releasePermit();
   }
 
-  /** See {@linkcode Sends.warningAt}. A try that has sent nothing may have left out what an earlier one sent. */
+  /** See {@linkcode Sends.warningAt}. An attempt that has sent nothing may have left out what an earlier one sent. */
   warningAt(end: TryEnd): Warning | undefined {
     return (this.#owner.tries.changes?.length ? this.#sendsNow() : this.#sends)?.warningAt(end);
   }

@@ -1,5 +1,5 @@
 /**
- * What follows from the value or the error of a try: an outcome, a hold, or another try after a back-off.
+ * What follows from the value or the error of an attempt: an outcome, a hold, or another attempt after a back-off.
  * @module
  */
 
@@ -14,7 +14,9 @@ import type { StepResult } from "../history/commands.ts";
 import { asRejection, refusalOf } from "../history/refusal.ts";
 import { conflictError } from "./sends.ts";
 
-/** How a try has ended. A `Rejection` is an outcome, a `HeldError` holds the task, and any other error is retried. */
+/**
+ * How an attempt has ended. A `Rejection` is an outcome, a `HeldError` holds the task, and any other error is retried.
+ */
 export type TryResult = StepResult | { readonly error: unknown };
 
 type Encode = (value: unknown, what: string) => string | undefined;
@@ -26,7 +28,7 @@ interface Tried {
 }
 
 /**
- * The outcome of a try that has returned.
+ * The outcome of an attempt that has returned.
  *
  * @throws {HeldError} If the value cannot be stored.
  */
@@ -36,10 +38,10 @@ export function resultOf({ step, isUndo }: Tried, value: unknown, encode: Encode
 }
 
 /**
- * The result of a try that has thrown. Only a refusal by the step's own code or by an actor's handler means that the
- * step had no effect.
+ * The result of an attempt that has thrown. Only a rejection by the step's own code or by an actor's handler means that
+ * the step had no effect.
  *
- * @throws {HeldError} If a refusal cannot be stored.
+ * @throws {HeldError} If a rejection cannot be stored.
  */
 export function judgeError({ step, isUndo }: Tried, error: unknown): TryResult {
   const rejection = asRejection(error);
@@ -49,7 +51,9 @@ export function judgeError({ step, isUndo }: Tried, error: unknown): TryResult {
   return storable(() => ({ refusal: refusalOf(rejection) }), `"${step}" was refused. `);
 }
 
-/** The ms from the try with the number `attempt`, which has failed, to the next; or why `backoff` holds the task. */
+/**
+ * The ms from the attempt with the number `attempt`, which has failed, to the next; or why `backoff` holds the task.
+ */
 export function backoffAfter(
   { step, backoff }: { readonly step: string; readonly backoff: StepOptions<unknown>["backoff"] },
   attempt: number,
@@ -57,7 +61,7 @@ export function backoffAfter(
 ): number | HeldError {
   try {
     const ms: unknown = backoff?.(attempt, error) ?? backoffMs(attempt, RETRY);
-    // A time that has passed, or a mix of units, must not make it retry without a pause for ever.
+    // A time in the past, or a wrong unit, must not make the step retry for ever without a pause.
     if (typeof ms === "number" && ms < 0) return backoffMs(attempt, RETRY);
     if (typeof ms === "number" && ms <= Number.MAX_SAFE_INTEGER) return ms;
     const given = typeof ms === "number" ? ms : `a value of type ${typeof ms}`;
