@@ -8,6 +8,10 @@ import { newDatabase } from "./clients.ts";
 
 const PAGES = ["examples/guide/caller.md", "examples/guide/transactions.md"];
 
+const examples = (await readSources(".ts")).filter(({ path }) => path.startsWith("src/")).flatMap(databaseSnippetsOf);
+
+const isOfCaller = ({ path }: { path: string }): boolean => path.startsWith("src/durable/caller/");
+
 /** Runs a snippet on this database, with the client of these tests. Returns the first value of each `console.log`. */
 async function run(code: string, url: string): Promise<unknown[]> {
   const program = code
@@ -17,7 +21,7 @@ async function run(code: string, url: string): Promise<unknown[]> {
   return (await import(`data:application/typescript,${encodeURIComponent(`${output} ${program}`)}`)).logged;
 }
 
-Deno.test("the programs of the manual and the examples of doc comments run on PostgreSQL", async (t) => {
+Deno.test("the programs of the manual and the examples of Caller run on PostgreSQL", async (t) => {
   await using database = await newDatabase();
   const pages = (await readSources(".md")).filter(({ path }) => PAGES.includes(path)).flatMap(databaseSnippetsOf);
   const logged: Record<string, unknown> = {};
@@ -29,9 +33,25 @@ Deno.test("the programs of the manual and the examples of doc comments run on Po
   await using entities = await Entities.open(database.url);
   entities.host(Orders);
   await entities.at(Orders, "17").start({ cents: 900 });
-  const examples = (await readSources(".ts")).filter(({ path }) => path.startsWith("src/")).flatMap(databaseSnippetsOf);
-  assert(examples.length > 0);
-  for (const { path, line, code } of examples) {
+  const ofCaller = examples.filter(isOfCaller);
+  assert(ofCaller.length > 0);
+  for (const { path, line, code } of ofCaller) {
     await t.step(`${path}:${line}`, async () => void await run(code, database.url));
+  }
+});
+
+Deno.test("the other examples that need PostgreSQL run", async (t) => {
+  await using database = await newDatabase();
+  const folder = await Deno.makeTempDir();
+  try {
+    for (const { path, line, code } of examples.filter((example) => !isOfCaller(example))) {
+      const program = code.replaceAll(
+        /"(?:data\/)?(shop\.(?:db|jsonl))"/g,
+        (_, name) => JSON.stringify(`${folder}/${name}`),
+      );
+      await t.step(`${path}:${line}`, async () => void await run(program, database.url));
+    }
+  } finally {
+    await Deno.remove(folder, { recursive: true });
   }
 });

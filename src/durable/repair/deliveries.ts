@@ -152,7 +152,7 @@ function stuckAt({ name, stuckAt: event, status: { failing } }: RunningProjectio
  */
 async function dropTimer(shard: Shard, stream: string, timer: TimerRow): Promise<void> {
   const kind = shard.kinds.get(kindOf(stream));
-  if (kind?.isBuiltIn) throw new TypeError(`Cannot drop a timer of /${stream}, which would then never go on`);
+  if (kind?.isBuiltIn) throw new TypeError(`Cannot drop a timer of /${stream}, because Cinema needs it to continue`);
   try {
     const delivery = new Delivery({ type: typeOf(timer) }, { kind: "timer", timer, isGivenUp: true });
     if (kind !== undefined) return void await shard.actors.send(stream, delivery, { timeout: Infinity });

@@ -51,7 +51,7 @@ export function standardForm(cron: string): string {
     return standard;
   } catch (cause) {
     const why = textOf(cause).replace(/^.*?(CronPattern|RangeError): /, "");
-    throw new RangeError(`Cannot use "${cron}" as a cron text: ${why}`, { cause });
+    throw new RangeError(`Cannot use "${cron}" as a cron expression: ${why}`, { cause });
   }
 }
 
@@ -82,7 +82,7 @@ function translate(cron: string): string {
   if (isStandard(cron)) {
     if (!isAws) return cron;
     throw new RangeError(
-      `with six fields the seconds come first, and "?" is no hour or month. If it is an expression of AWS, write ` +
+      `with six fields the seconds come first, and "?" cannot be the hour or month. If it comes from AWS, write ` +
         `"cron(${fieldsOf(cron).join(" ")})"; otherwise write "*" instead of "?"`,
     );
   }

@@ -55,7 +55,7 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
       const keyed = KeyedRef.of<SchedulerMessage>(routes, stream, randomUuid());
       const timeout = options?.timeout ?? OPERATION_TIMEOUT_MS;
       if (await keyed.send({ type: "set", plan }, { ...options, timeout })) return;
-      throw new RangeError(`Cannot use "${schedule.cron}" as a cron text: it names no time in the future`);
+      throw new RangeError(`Cannot use "${schedule.cron}" as a cron expression: it names no time in the future`);
     },
     pause: (options) => send({ type: "pause" }, options),
     resume: (options) => send({ type: "resume" }, options),
@@ -66,7 +66,7 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
     },
     backfill: async (first, last, options) => {
       const [from, to] = [timeOf(first), timeOf(last)];
-      if (from > to) throw new RangeError("Cannot backfill a range that ends before it begins");
+      if (from > to) throw new RangeError(`Cannot backfill from ${from} to ${to}: the range ends before it begins`);
       return await send({ type: "backfill", from, to }, options);
     },
     status: async (options) => {
@@ -88,7 +88,7 @@ function planOf(schedule: ScheduleOptions<unknown>): Plan {
     throw new TypeError(`Cannot set a schedule with "${unknown}": its options are cron, timeZone, input, busy, missed`);
   }
   if (cron.length > CRON_LENGTH_MAX) {
-    throw new RangeError(`Cannot use a cron text of ${cron.length} characters: the limit is ${CRON_LENGTH_MAX}`);
+    throw new RangeError(`Cannot use a cron expression of ${cron.length} characters: the limit is ${CRON_LENGTH_MAX}`);
   }
   const times = { cron: standardForm(cron), timeZone: tidyZoneName(timeZone) };
   Calendar.of(times.cron, times.timeZone);

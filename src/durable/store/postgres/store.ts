@@ -78,11 +78,12 @@ export class PostgresStore implements Store {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
    * import postgres from "npm:postgres@^4.3.0";
    * import { ActorSystem } from "@cinema/cinema";
    * import { Entities, PostgresStore } from "@cinema/cinema/durable";
    *
-   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using sql = postgres(process.env["DATABASE_URL"]!);
    * await using store = await PostgresStore.open(sql);
    * await using system = new ActorSystem();
    * await using entities = await Entities.open(system, { store });
@@ -124,10 +125,11 @@ export class PostgresStore implements Store {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
    * import postgres from "npm:postgres@^4.3.0";
    * import { PostgresStore } from "@cinema/cinema/durable";
    *
-   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using sql = postgres(process.env["DATABASE_URL"]!);
    * await using store = await PostgresStore.open(sql);
    * const file = await Deno.open("shop.jsonl", { write: true, createNew: true });
    * await store.export().pipeTo(file.writable);
@@ -148,10 +150,11 @@ export class PostgresStore implements Store {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
    * import postgres from "npm:postgres@^4.3.0";
    * import { PostgresStore, SqliteStore } from "@cinema/cinema/durable";
    *
-   * const sql = postgres("postgres://shop:secret@localhost/shop");
+   * const sql = postgres(process.env["DATABASE_URL"]!);
    * {
    *   await using old = await SqliteStore.open("data/shop.db");
    *   await using store = await PostgresStore.open(sql);
@@ -172,10 +175,11 @@ export class PostgresStore implements Store {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
    * import postgres from "npm:postgres@^4.3.0";
    * import { PostgresStore } from "@cinema/cinema/durable";
    *
-   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using sql = postgres(process.env["DATABASE_URL"]!);
    * await using store = await PostgresStore.open(sql);
    * await store.compact({ onlyDeleted: true });
    * ```
@@ -190,10 +194,11 @@ export class PostgresStore implements Store {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
    * import postgres from "npm:postgres@^4.3.0";
    * import { PostgresStore } from "@cinema/cinema/durable";
    *
-   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using sql = postgres(process.env["DATABASE_URL"]!);
    * const store = await PostgresStore.open(sql);
    * await store.close();
    * ```

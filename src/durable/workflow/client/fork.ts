@@ -33,7 +33,7 @@ export async function fork(
   }
   if (undoable !== undefined && owner !== undefined && await look(streamOf(kindOf(source), owner)) === null) {
     refuseFork(
-      `"${undoable}" has an undo, and went to its fork "${owner}", which may have undone it, and was deleted. ` +
+      `"${undoable}" has an undo, and was copied to the deleted fork "${owner}", which may have undone it. ` +
         `Fork from "${undoable}" to run that again`,
     );
   }
@@ -65,8 +65,8 @@ async function checkCalls(
     const caller = streamOf(kind, key);
     if (!await hasGivenUp(client, caller, source, isUndone)) continue;
     refuseFork(
-      `its caller /${caller} has got a Rejection from it, or has undone the call, and would ` +
-        `not learn of the fork. Fork the caller instead`,
+      `its caller /${caller} has received a Rejection from it, or has undone the call, so it would ` +
+        `never get the result of the fork. Fork the caller instead`,
     );
   }
   for (const { child, isFirst } of repeated) {

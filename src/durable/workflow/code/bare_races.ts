@@ -11,8 +11,8 @@ import type { Warning } from "../api/warning.ts";
 
 /** The warning that a strict kind gets for such a race. */
 export const BARE_RACE: Warning = {
-  text: "The code gives Promise.race() or Promise.any() a promise that is not that of a step, sleep, receive or " +
-    "call, such as that of an async function. When it loses, it goes on running steps and taking messages. " +
+  text: "The code gives Promise.race() or Promise.any() a promise that does not come from step, sleep, receive or " +
+    "call, such as an async function's. If that function loses, it keeps running steps and taking messages. " +
     "Use race() of the context, which cancels the losers: race([() => helper(), () => sleep(ms)])",
   topic: "bare race",
   isAboutCode: true,

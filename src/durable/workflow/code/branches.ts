@@ -48,8 +48,8 @@ function wastedMessageWarning(type: string, race: string): Warning {
 
 function foreignLoserWarning(race: string): Warning {
   const text = `A function of "${race}" has lost while it waited for a promise that was made outside it, such as ` +
-    "that of an async function. That work is not cancelled, and goes on running steps and taking messages. " +
-    "Begin it within the function: race([() => helper(), () => sleep(ms)])";
+    "that of an async function. That work is not cancelled, and keeps running steps and taking messages. " +
+    "Call it inside the function: race([() => helper(), () => sleep(ms)])";
   return { text, topic: "foreign loser" };
 }
 

@@ -26,8 +26,8 @@ export function restOf({ ms, until }: Deadline, stored: Deadline): Deadline | un
 /** The warning for a wait that continues after its stored deadline. Code that does that in every replay never wakes. */
 export function prolongedWarning(name: string, isStrict: boolean | undefined): Warning {
   const remedy = isStrict ? "" : ". For new Date(), it is enough to host the kind with { strict: true }";
-  const text = `"${shownName(name)}" has reached its deadline, but the code now asks for a later one, so it goes on. ` +
-    "That is as intended if a deployment has extended the wait. Otherwise the deadline depends on a value that " +
+  const text = `"${shownName(name)}" has reached its deadline, but the code now asks for a later one, so it keeps ` +
+    "waiting. That is intended if a deployment has extended the wait. Otherwise the deadline depends on a value that " +
     `changes in every replay, and the wait may never end: get that value from a step${remedy}`;
   return { text, topic: "prolonged" };
 }
@@ -43,7 +43,7 @@ export function swappedWarning(ended: Pending, waits: ReadonlyMap<string, Pendin
     timed && isSame(timed.wanted, stored) && isSame(timed.stored, wanted)
   );
   if (other === undefined) return undefined;
-  const text = `The code has exchanged the deadlines of "${shownName(ended.name)}", which has ended, and ` +
+  const text = `The code has swapped the deadlines of "${shownName(ended.name)}", which has ended, and ` +
     `"${shownName(other.name)}". Branches are matched by position, so if their functions were reordered, running ` +
     "workflows now continue with the wrong one: restore the order, and give the new code a new version";
   return { text, topic: "swapped deadlines", isAboutCode: true };

@@ -34,7 +34,7 @@ export interface EndingHost
 }
 
 const STUCK_CODE: Warning = {
-  text: "The workflow has ended before its code has, so a finally or a shield() has not run to its end. The code " +
+  text: "The workflow has ended while its code still waits, so a finally or a shield() has not finished. The code " +
     "awaits a promise of its own, which no cancel reaches: reject that promise, or use race()",
   topic: "stuck code",
 };

@@ -46,7 +46,7 @@ export class LateCalls {
     const { promise, reject } = CommandPromise.pending(false);
     if (count <= WAITS_MAX) reject(error);
     else if (count === WAITS_MAX + 1) {
-      const text = `The code has made ${WAITS_MAX} calls after a cancel or a return, and is not continued, so its ` +
+      const text = `The code has made ${WAITS_MAX} calls after a cancel or a return, and has been stopped, so its ` +
         "finally may not run. Do not catch the CancelledError in a loop, and use map() to limit a fan-out";
       this.#warn({ text, topic: "endless late calls" });
     }

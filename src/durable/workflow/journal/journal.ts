@@ -113,8 +113,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   cutShields(_: Request.CutShields, ctx: TurnContext): void {
     if (!this.#turn(ctx).stop({ type: "secondTimeout" })) return;
-    const text = "A shield() was cut short, because it has outlasted a second timeout. Its clean-up is incomplete: " +
-      "see history(), and finish it by hand";
+    const text = "A shield() was cut short, because it was still running one more timeout after the workflow timed " +
+      "out. Its clean-up is incomplete: see history(), and finish it by hand";
     this.#owner.host.warn(ctx.key, { text });
   }
 

@@ -89,8 +89,8 @@ export class Sends implements Mailboxes {
     const name = this.#changes[0] ?? this.#leftOut;
     if (name === undefined) return undefined;
     const { type, stream, likeness } = partsOf(name);
-    const text = `The step "${this.#sender.step}" sent "${type}" to /${stream} and then threw a Rejection. A refused ` +
-      "step is not undone, but the message may have changed that actor. Use one step for each effect";
+    const text = `The step "${this.#sender.step}" sent "${type}" to /${stream} and then threw a Rejection. A ` +
+      "rejected step is not undone, but the message may have changed that actor. Use one step for each effect";
     return { text, topic: `refusal after ${likeness}` };
   }
 
@@ -103,8 +103,8 @@ export class Sends implements Mailboxes {
     if (name === undefined) return undefined;
     const { type, stream, likeness } = partsOf(name);
     const text = `The step "${this.#sender.step}" has succeeded without sending "${type}" to /${stream}, which an ` +
-      "earlier try sent and which may have taken effect. If another message has replaced it, check that actor for " +
-      "a double effect, and rename a message only when no step that sends it is being retried";
+      "earlier attempt sent and which may have taken effect. If another message has replaced it, check that actor " +
+      "for a double effect, and rename a message only when no step that sends it is being retried";
     return { text, topic: `omission of ${likeness}` };
   }
 
@@ -130,8 +130,8 @@ export class Sends implements Mailboxes {
       const { type, stream, likeness } = partsOf(name);
       if (!missed.has(likeness)) continue;
       const other = partsOf(missed.get(likeness)!).stream;
-      const text = `The step "${step}" sent "${type}" to /${stream}, but an earlier try to /${other}, and both may ` +
-        "have taken effect. If they were meant to be one message, compute the key in an earlier step";
+      const text = `The step "${step}" sent "${type}" to /${stream}, but an earlier attempt sent it to /${other}. ` +
+        "Both may have taken effect. If they were meant to be one message, compute the key in an earlier step";
       return { text, topic: `other actor for ${likeness}` };
     }
     return undefined;

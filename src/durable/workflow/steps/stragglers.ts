@@ -39,8 +39,8 @@ export class Stragglers {
       gone();
     };
     const expire = (): void => {
-      const text = `A try is still running ${this.#timeoutMs} ms after it was aborted, and the workflow goes on: ` +
-        "obey its signal";
+      const text = `An attempt is still running ${this.#timeoutMs} ms after it was aborted, and the workflow ` +
+        "continues without it: make the step stop when its signal aborts";
       if (this.#finish !== undefined) this.#report(new Error(text));
       release();
     };

@@ -335,7 +335,7 @@ export class Task implements TryOwner, Pausing {
   /** See {@linkcode TryOwner.succeededLate}. */
   succeededLate(): void {
     if (this.#phase !== "given up") return;
-    const text = "It has succeeded after it was given up, so its undo may have come too early: pass on its signal";
+    const text = "It has succeeded after it was given up, so its undo may have come too early: make it obey its signal";
     this.#host.report(this, new Error(text));
   }
 
@@ -437,7 +437,7 @@ export class Task implements TryOwner, Pausing {
         return Math.max(await this.#host.bookRetry(), this.#host.now());
       } catch (cause) {
         if (this.isOver) return undefined;
-        const error = new Error("Its retry waits, because the queue of its kind cannot be asked", { cause });
+        const error = new Error("Its retry waits, because the queue of its kind cannot be reached", { cause });
         if (failures >= REPORTED_TRIES_MIN) this.#host.report(this, error);
         await this.#wait(backoffMs(failures, RETRY));
       }

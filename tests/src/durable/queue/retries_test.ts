@@ -77,7 +77,7 @@ test("a time that is far off outlasts a crash, and shows in the status", async (
   }, { ...world, options: hourly });
 });
 
-test("a retry waits while its queue cannot be asked, which is reported", async () => {
+test("a retry waits while its queue cannot be reached, which is reported", async () => {
   const { clock, store: memory } = newWorld();
   const failures: UnobservedFailure[] = [];
   const { code, calls } = service(clock, () => calls.length === 1);
@@ -91,7 +91,7 @@ test("a retry waits while its queue cannot be asked, which is reported", async (
     await job.start(1);
     await clock.advance(MINUTE - 1);
     assertEquals(calls, [0]);
-    assertStringIncludes(`${failures.at(-1)?.error}`, "the queue of its kind cannot be asked");
+    assertStringIncludes(`${failures.at(-1)?.error}`, "the queue of its kind cannot be reached");
     await clock.advance(2 * MINUTE);
     assertEquals((await job.status()).kind, "done");
   }, { clock, store, options, failures });

@@ -332,8 +332,8 @@ test("wrong options are refused, and change nothing", async () => {
     const schedule = scheduleOf(entities);
     for (
       const [options, text] of [
-        [{ cron: "61 * * * *" }, 'Cannot use "61 * * * *" as a cron text: Invalid value for minute'],
-        [{ cron: "2031-01-01T00:00:00" }, "as a cron text"],
+        [{ cron: "61 * * * *" }, 'Cannot use "61 * * * *" as a cron expression: Invalid value for minute'],
+        [{ cron: "2031-01-01T00:00:00" }, "as a cron expression"],
         [{ cron: "0 0 30 2 *" }, "it names no time in the future"],
         [{ ...hourly, timeZone: "BST" }, 'Cannot use "BST" as a time zone'],
         [{ ...hourly, timeZone: "Berlin" }, 'Cannot use "Berlin" as a time zone'],

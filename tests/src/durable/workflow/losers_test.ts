@@ -144,7 +144,7 @@ test("code that awaits what a loser has made is held, and told how to share it",
 });
 
 test("new code that exchanges the sleeps of a finished race is reported, and other times are not", async () => {
-  for (const [times, expected] of [[[5_000, 1_000], /exchanged the deadlines/], [[9_000, 5_000], /^$/]] as const) {
+  for (const [times, expected] of [[[5_000, 1_000], /swapped the deadlines/], [[9_000, 5_000], /^$/]] as const) {
     const code = (times: readonly number[]): Code => async (_, { race, receive, sleep }) => {
       await race(times.map((ms) => () => sleep(ms)));
       await receive("note");

@@ -242,7 +242,7 @@ test("a retried step that sends to another actor is reported, but not one that g
       assertEquals([(await job.status()).kind, failures.length], ["done", reports]);
     }, { failures });
     for (const { error } of failures) {
-      assertStringIncludes(`${error}`, "to /counter/b, but an earlier try to /counter/a");
+      assertStringIncludes(`${error}`, "to /counter/b, but an earlier attempt sent it to /counter/a");
     }
   }
 });
