@@ -18,11 +18,44 @@ export interface GatewaySocket {
 
 /** Where the events of a WebSocket go. */
 export interface SocketListener {
-  /** The socket can send. */
+  /**
+   * Call it when the socket can send.
+   *
+   * @example
+   * ```ts
+   * import type { SocketListener } from "@cinema/cinema/web";
+   *
+   * function forward(socket: WebSocket, listener: SocketListener): void {
+   *   socket.onopen = () => listener.open(socket);
+   * }
+   * ```
+   */
   open(socket: GatewaySocket): void;
-  /** It has a message, which is a string if it is text. */
+  /**
+   * Call it with each message that arrives. Pass a text message as a string.
+   *
+   * @example
+   * ```ts
+   * import type { SocketListener } from "@cinema/cinema/web";
+   *
+   * function forward(socket: WebSocket, listener: SocketListener): void {
+   *   socket.onmessage = ({ data }) => listener.message(data);
+   * }
+   * ```
+   */
   message(data: unknown): void;
-  /** It has closed, or never opened. */
+  /**
+   * Call it when the socket has closed, or has failed to open.
+   *
+   * @example
+   * ```ts
+   * import type { SocketListener } from "@cinema/cinema/web";
+   *
+   * function forward(socket: WebSocket, listener: SocketListener): void {
+   *   socket.onclose = () => listener.closed();
+   * }
+   * ```
+   */
   closed(): void;
 }
 
