@@ -578,6 +578,7 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
  * A compile-time error message for a list of rows, whose `count` cannot be stored; otherwise `unknown`.
  *
  * @typeParam R The result of a transaction.
+ * @ignore
  */
 type OnlyItems<R> = 0 extends 1 & R ? unknown
   : [R] extends [never] ? unknown
