@@ -127,8 +127,9 @@ interface UpgradeSocket extends NodeWritable {
 export function nodeHandlers(
   api: Gateway<unknown>,
   sockets: NodeSocketServer,
-  { path }: NodeOptions = {},
+  options: NodeOptions = {},
 ): NodeHandlers {
+  const { path } = options;
   if (path !== undefined && !/^\/[^?#]*$/.test(path)) {
     throw new TypeError(`Cannot serve a gateway at ${JSON.stringify(path)}: write a path such as "/api"`);
   }

@@ -116,7 +116,11 @@ export function streamStore<T, V>(
   reduce: (value: V, item: Exclude<T, { readonly kind: "reset" } | { readonly type: "reset" }>) => V,
   initial: V,
 ): StreamStore<V>;
-export function streamStore(open: () => ReadableStream, reduce?: Reduce, initial?: unknown): StreamStore<unknown> {
+export function streamStore(
+  open: () => ReadableStream,
+  reduce?: (value: unknown, item: unknown) => unknown,
+  initial?: unknown,
+): StreamStore<unknown> {
   const first: State = { value: initial, status: "connecting", error: undefined, isTruncated: false };
   /** A listener that subscribes twice has two entries. */
   const subscribers = new Set<{ readonly listener: (state: State) => void }>();

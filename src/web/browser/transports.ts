@@ -34,7 +34,7 @@ const webFetch: Fetch = (url, init) => fetch(url, init);
  * client.close();
  * ```
  */
-export const httpTransport: Transport = (url: string | URL, platform: Platform): ClientSocket =>
+export const httpTransport: Transport = (url: string | URL, platform: never): unknown =>
   new HttpSocket(url, platform, webFetch);
 
 /**
@@ -52,7 +52,7 @@ export const httpTransport: Transport = (url: string | URL, platform: Platform):
  * client.close();
  * ```
  */
-export const fallbackTransport: Transport = (url: string | URL, platform: Platform): ClientSocket =>
+export const fallbackTransport: Transport = (url: string | URL, platform: never): unknown =>
   openWithFallback(url, platform, webFetch);
 
 /**

@@ -126,14 +126,14 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *   });
    * ```
    */
-  readonly transaction: <Tx, R, S = undefined>(
+  readonly transaction: <T, R, S = undefined>(
     name: string,
-    database: Database<Tx>,
+    database: Database<T>,
     run:
-      & ((tx: NoInfer<Tx>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>)
+      & ((tx: NoInfer<T>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>)
       & JsonSafe<NoInfer<R>>
       & OnlyItems<NoInfer<R>>,
-    options?: TransactionOptions<NoInfer<Tx>, NoInfer<R>, S>,
+    options?: TransactionOptions<NoInfer<T>, NoInfer<R>, S>,
   ) => Promise<R>;
   /**
    * Waits for `ms` ms, or not at all if that is negative. The timer survives restarts, and downtime counts. The time
@@ -589,17 +589,17 @@ type OnlyItems<R> = 0 extends 1 & R ? unknown
 /**
  * Options of {@linkcode WorkflowContext.transaction}.
  *
- * @typeParam Tx The transaction.
+ * @typeParam T The transaction.
  * @typeParam R The result of the step.
  * @typeParam S The `input`.
  */
-export interface TransactionOptions<Tx, R, S = undefined>
+export interface TransactionOptions<T, R, S = undefined>
   extends Pick<StepOptions<R, never, false, S>, "input" | "backoff"> {
   /**
    * Compensates for the step, in a transaction that commits once. It runs only if the step has committed, so it always
    * gets the result.
    */
-  readonly undo?: (result: R, tx: Tx, ctx: TransactionContext<NoInfer<S>>) => unknown;
+  readonly undo?: (result: R, tx: T, ctx: TransactionContext<NoInfer<S>>) => unknown;
   /**
    * The maximum number of attempts. If none commits, the step throws a {@linkcode StepGivenUpError}, and has had no
    * effect.

@@ -13,7 +13,7 @@ import type { Transaction } from "../../store/postgres/transaction.ts";
  * - Drizzle: `(run) => db.transaction((tx) => run(tx, (text) => tx.execute(text)))`
  * - Kysely: `(run) => db.transaction().execute((tx) => run(tx, (text) => sql.raw(text).execute(tx)))`
  *
- * @typeParam Tx What the step gets as its transaction.
+ * @typeParam T What the step gets as its transaction.
  *
  * @example A fake for tests on a `MemoryStore`
  * ```ts
@@ -27,10 +27,10 @@ import type { Transaction } from "../../store/postgres/transaction.ts";
  * };
  * ```
  */
-export type Database<Tx> =
-  | { begin(options: string, run: (tx: Tx) => never): unknown }
-  | { readonly totalCount: number; connect(done: (error: never, client: Tx | undefined, release: never) => void): void }
-  | ((run: (tx: Tx, transaction?: Transaction) => Promise<void>) => PromiseLike<unknown>);
+export type Database<T> =
+  | { begin(options: string, run: (tx: T) => never): unknown }
+  | { readonly totalCount: number; connect(done: (error: never, client: T | undefined, release: never) => void): void }
+  | ((run: (tx: T, transaction?: Transaction) => Promise<void>) => PromiseLike<unknown>);
 
 type Run = (tx: unknown, transaction?: Transaction) => Promise<void>;
 
