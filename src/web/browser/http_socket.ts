@@ -11,6 +11,8 @@ import {
   PAUSE_MIN_MS,
   REQUEST_TRIES,
   STALL_MS,
+  WRITE_AIM_MS,
+  WRITE_BYTES,
   WRITE_MS,
   YIELD_MS,
 } from "./limits.ts";
@@ -48,6 +50,8 @@ export class HttpSocket implements ClientSocket {
   readonly #unsent: string[] = [];
   #sent = 0;
   #isWriting = false;
+  /** How much the next request may write. The gateway sees none of it, and confirms none, before all has arrived. */
+  #writeBytes: number = WRITE_BYTES.min;
   #received = 0;
   /** The characters that the gateway does not know to have arrived, and so still keeps. */
   #unconfirmedLength = 0;
@@ -170,14 +174,17 @@ export class HttpSocket implements ClientSocket {
     while (this.#hasNews) {
       let [count, bytes] = [0, 0];
       for (const frame of this.#unsent) {
-        bytes += new TextEncoder().encode(frame).length + 1;
-        if (count > 0 && bytes > frameBytes) break;
-        count++;
+        const total = bytes + new TextEncoder().encode(frame).length + 1;
+        if (count > 0 && total > Math.min(this.#writeBytes, frameBytes)) break;
+        [count, bytes] = [count + 1, total];
       }
       const frames = this.#unsent.splice(0, count);
       const head = { op: "write", tunnel, received: this.#received, sent: this.#sent } as const;
       this.#unconfirmedLength = 0;
+      const startedAt = this.#platform.now();
       await this.#repeat(() => this.#promptly(this.#postInTime(head, frames)));
+      const carried = bytes * WRITE_AIM_MS / Math.max(1, this.#platform.now() - startedAt);
+      this.#writeBytes = Math.min(Math.max(carried, WRITE_BYTES.min), WRITE_BYTES.max);
       this.#sent += count;
       this.#endPause?.();
     }

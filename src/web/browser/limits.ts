@@ -60,5 +60,11 @@ export const REQUEST_TRIES = 4;
 /** After this many characters the client confirms them, even if it has nothing else to send. */
 export const CONFIRM_LENGTH = 65_536;
 
+/** A request writes what the previous one has shown that the link carries in this time. It is less than `STALL_MS`. */
+export const WRITE_AIM_MS = 800;
+
+/** The bounds of that. The least is like one part on a WebSocket, and the most passes the default of a body parser. */
+export const WRITE_BYTES = { min: 8_192, max: 65_536 } as const;
+
 /** After this time a request that writes is repeated. A link that has been silent for so long is already given up. */
 export const WRITE_MS = 8_000;

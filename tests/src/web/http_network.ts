@@ -17,6 +17,10 @@ export class HttpNetwork {
   /** The share of requests that are lost, and of responses, and of their chunks. */
   loss = 0;
   latencyMs = 5;
+  /** The bytes of a body that travel in one ms. */
+  uplink = Infinity;
+  /** A body parser refuses more bytes than these. */
+  bodyBytesMax = Infinity;
   requests = 0;
   /** The connections that are in use. A request waits while there are six. */
   connections = 0;
@@ -76,12 +80,15 @@ export class HttpNetwork {
         this.#next();
       };
       const abort = () => end(signal!.reason);
-      const travel = async () => {
-        await new Promise<void>((resolve) => this.#clock.schedule(this.latencyMs, resolve));
+      const travel = async (bytes = 0) => {
+        const ms = this.latencyMs + Math.ceil(bytes / this.uplink);
+        await new Promise<void>((resolve) => this.#clock.schedule(ms, resolve));
         if (isOver || this.#random.next() < this.loss) throw new TypeError("Failed to fetch");
       };
       const pass = async () => {
-        await travel();
+        const { length } = new TextEncoder().encode(init.body as string);
+        await travel(length);
+        if (length > this.bodyBytesMax) return resolve(new Response(null, { status: 413 }));
         const replica = this.replicas[this.requests++ % this.replicas.length]!;
         const response = await replica.fetch(new Request(url, { ...init, headers: { origin: ORIGIN } }));
         reader = response.body?.getReader();

@@ -97,6 +97,24 @@ Deno.test("over a slow round trip, live skips replies instead of falling behind"
   assertLess(counts.length, 20);
 });
 
+Deno.test("long messages pass an uplink of 24 kbit/s, which is not taken for a dead one", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  [network.uplink, network.latencyMs] = [3, 150];
+  const page = network.page("ada");
+  const replies = numbers(2).map((key) => page.at("room", key).send(say("x".repeat(60_000)), { timeout: 60_000 }));
+  assertEquals([await site.run(Promise.all(replies)), page.retries], [[1, 1], []]);
+});
+
+Deno.test("a message beyond the default limit of a body parser passes it, in few requests on a fast link", async () => {
+  await using site = await Site.open({ limits: { frameBytes: 1_000_000 } });
+  await using network = new HttpNetwork(site.clock, site.api);
+  network.bodyBytesMax = 100_000;
+  const page = network.page("ada");
+  assertEquals([await site.run(page.at("room", "r").send(say("😀".repeat(100_000)))), page.retries], [1, []]);
+  assertLess(network.requests, 20);
+});
+
 Deno.test("many streams and waiting calls share one connection, and more tabs than connections starve no call", async () => {
   await using site = await Site.open();
   await using network = new HttpNetwork(site.clock, site.api);
