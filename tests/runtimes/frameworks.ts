@@ -70,10 +70,16 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
       `${TSC} ${Object.keys(files).filter((name) => /\.tsx?$/.test(name)).map((name) => `'${name}'`).join(" ")}`,
     );
   });
-  for (const server of ["hono", "express"]) {
+  const parser = "app.use(express.json());\n";
+  await project.write({
+    "express_parser_last.ts": files["express.ts"]!.replace(parser, "").replace("app.listen", `${parser}app.listen`),
+    "express_text.ts": files["express.ts"]!.replace("express.json()", 'express.text({ type: "*/*" })'),
+  });
+  for (const server of ["hono", "express", "express_parser_last", "express_text"]) {
     await t.step(server, async () => {
       await using _ = project.serve(`node ${server}.ts`);
-      await approves("none", "httpTransport", "fallbackTransport");
+      const mode = server === "express" ? "strict" : "";
+      await approves(...["none", "httpTransport", "fallbackTransport"].map((transport) => `${transport} ${mode}`));
     });
   }
   await t.step("Express with the usual middleware, and the observer", async () => {

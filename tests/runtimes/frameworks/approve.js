@@ -1,4 +1,4 @@
-// Requests and approves a refund with the transport that is named, and reads one over plain HTTP.
+// Requests and approves a refund with the transport that is named, and requests one over plain HTTP.
 
 import { deepStrictEqual } from "node:assert";
 import process from "node:process";
@@ -26,4 +26,6 @@ client.close();
 
 const headers = { "authorization": "Bearer secret", "content-type": "application/json" };
 const response = await fetch(`${url}/refund/${crypto.randomUUID()}`, { method: "PUT", headers, body: "5" });
-deepStrictEqual(await response.json(), { reply: true });
+// A strict body parser refuses such a body before the gateway sees it.
+if (process.argv[3] === "strict") deepStrictEqual(response.status, 400);
+else deepStrictEqual(await response.json(), { reply: true });
