@@ -22,6 +22,7 @@ export class Page {
   /** Whether a client that reads tags was found to read it. */
   #isReadable = false;
   #fields: string | undefined;
+  #frame: { readonly n: number; readonly text: string } | undefined;
   #events: Uint8Array | undefined;
 
   constructor(items: readonly Item[], after?: string) {
@@ -38,8 +39,14 @@ export class Page {
     return error;
   }
 
+  /** As a frame of the subscription `n`. Pages that run the same code use the same number, and so share one text. */
+  frameFor(n: number): string {
+    if (this.#frame?.n !== n) this.#frame = { n, text: within(this.#asFields(), (fields) => `{"n":${n},${fields}}`) };
+    return this.#frame.text;
+  }
+
   /** As the fields of a frame. It begins with `$` if they have tags. */
-  get fields(): string {
+  #asFields(): string {
     if (this.#fields !== undefined) return this.#fields;
     const after = this.after === undefined ? "" : `,"after":${JSON.stringify(this.after)}`;
     const mark = this.items[0]?.text[0] === TAGGED ? TAGGED : "";

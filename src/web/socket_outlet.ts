@@ -89,7 +89,7 @@ export class SocketOutlet implements Outlet, Sender {
 
   page(page: Page): void {
     this.#credit -= page.items.length;
-    const frame = within(page.fields, (fields) => `{"n":${this.#n},${fields}}`);
+    const frame = page.frameFor(this.#n);
     if (this.#waiting === undefined && !this.#waitsIf(this.#downlink.isBusy())) return this.#downlink.write(frame);
     (this.#waiting ??= []).push(frame);
     this.#downlink.waitingLength += frame.length;
