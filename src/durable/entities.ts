@@ -332,6 +332,7 @@ export class Entities implements AsyncDisposable {
       relay: () => context.relay,
       isCutOff: () => entities.#home.isCutOff ?? false,
       keyBytesMax: () => (store && backendOf(store).keyBytesMax) ?? Infinity,
+      canStoreTimer: async (stream, name) => await (store && backendOf(store).canStoreTimer?.(stream, name)) ?? true,
       emit: entities.#emit,
     });
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);

@@ -20,6 +20,8 @@ export interface EntitiesInternals {
   relay(): Relay;
   /** See `Backend.keyBytesMax`; `Infinity` if the store has no such limit. */
   keyBytesMax(): number;
+  /** See `Backend.canStoreTimer`. */
+  canStoreTimer(stream: string, name: string): Promise<boolean>;
   /** Reports an event, as `Reporter.emit` does. */
   emit(event: DurableEvent): void;
 }

@@ -15,7 +15,7 @@ export { type EntitiesInternals, internalsOf } from "./internals.ts";
 export { checkKey, entity } from "./common/kind.ts";
 export { PRESENCE_LENGTH_MAX } from "./common/limits.ts";
 export { CHECKS_INPUT } from "./workflow/client/ref.ts";
-export { checkOutputKey } from "./workflow/output/actor.ts";
+export { checkOutputKey, outputTimerOf } from "./workflow/output/actor.ts";
 export { streamOf } from "./store/turn.ts";
 export { READS_JSON } from "./sharding/json_askers.ts";
 export { StoreError } from "./common/errors.ts";

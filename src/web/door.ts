@@ -9,10 +9,12 @@ import {
   checkKey,
   checkOutputKey,
   CHECKS_INPUT,
+  codeOf,
   CONTENT,
   contentHash,
   type EntitiesInternals,
   KeyedRef,
+  outputTimerOf,
   READS_JSON,
   type Relay,
   streamOf,
@@ -47,6 +49,8 @@ export class UncheckedToken extends ClientFailure {
 
 /** What a client is told when `authenticate` has returned something that is not a user. */
 export const INVALID_USER = "The server's authenticate() has given an invalid user; its log says why";
+
+const NO_ROOM_FOR_OUTPUT = "The key is too long for a workflow with an output";
 
 /** Lets through what is listed, for those who may. */
 export class Door {
@@ -153,20 +157,29 @@ export class Door {
     try {
       checkOutputKey(streamOf(name, key));
     } catch {
-      const hasOutput = [...this.#kinds.values()].some(({ kind, options }) => kind.name === name && options.output);
-      if (hasOutput) throw refusal(400, "The key is too long for a workflow with an output");
+      if (this.#hasOutput(name)) throw refusal(400, NO_ROOM_FOR_OUTPUT);
     }
   }
 
-  /** The store would refuse each try of such a call, and the client would take that for an outage. */
-  #checkKeyBytes({ kind: { name } }: Listed, key: string, idempotencyKey = ""): void {
-    const most = this.#internals.keyBytesMax();
+  /** The store refuses a start whose own key does not fit. The key of the output is longer, and is stored later. */
+  async #checkOutputFits({ kind: { name } }: Listed, call: Call): Promise<void> {
+    if (!this.#hasOutput(name)) return;
+    const fits = await this.#internals.canStoreTimer(...outputTimerOf(streamOf(name, call.key))).catch((error) => {
+      this.report(actionOf(call), error, call);
+      throw unavailable();
+    });
+    if (!fits) throw refusal(400, NO_ROOM_FOR_OUTPUT);
+  }
+
+  #hasOutput(kindName: string): boolean {
+    return [...this.#kinds.values()].some(({ kind, options }) => kind.name === kindName && options.output);
+  }
+
+  /** Whether the keys of a call are so long that only the store can say if they fit. It may compress them. */
+  #hasLongKeys(user: GatewayUser, { kind, key, id }: Call): boolean {
+    const { name } = this.#kinds.get(kind)!.kind;
     // Some indexes have the name of the kind twice.
-    if (!isLonger(name + name + key + idempotencyKey, most)) return;
-    throw refusal(
-      400,
-      `The key is too long for the store: with its kind and the user's id, it may have about ${most} bytes`,
-    );
+    return isLonger(name + name + key + (idempotencyKeyOf(user, id) ?? ""), this.#internals.keyBytesMax());
   }
 
   /** Whether a name stands for a kind of workflow. */
@@ -195,6 +208,8 @@ export class Door {
         this.report(actionOf(call), error, call);
         throw refusal(413, "The value is too large to be stored; the server's log says what the limit is");
       }
+      // A call with short keys gets this error if it has waited behind one with long keys, and may be tried again.
+      if (isSent && codeOf(error) === "key-too-long" && this.#hasLongKeys(user, call)) throw keyTooLong();
       // A workflow may take its time to reply.
       const isPatient = call.op === "ask" && error instanceof AskTimeoutError;
       const { status, failure, hasTags } = isPatient
@@ -216,9 +231,7 @@ export class Door {
     }
     // A retry is recognized by what the client has sent, since a schema or `make` may add a new id or time to each try.
     const content = id && hazardIn(value) === undefined ? contentHash([op, call.kind, value]) : undefined;
-    // With the user's id in it, nobody can get another's reply, or use up another's key.
-    const at = { idempotencyKey: id && `~gateway ${id} ${user.id}`, [CONTENT]: content };
-    if (op !== "cancel") this.#checkKeyBytes(listed, key, at.idempotencyKey);
+    const at = { idempotencyKey: idempotencyKeyOf(user, id), [CONTENT]: content };
     if (!listed.isWorkflow) {
       const message = await listed.message("send", value, user);
       const actor = this.entities.at(listed.kind as Entity<AnyMessage>, key, at);
@@ -234,6 +247,7 @@ export class Door {
       return (options) => op === "send" ? workflow.send(message, options) : workflow.ask(message, options);
     }
     const input = await listed.value("start", value, user);
+    if (this.#hasLongKeys(user, call)) await this.#checkOutputFits(listed, call);
     return (options) => workflow.start(input, { ...options, [CHECKS_INPUT]: true } as typeof options);
   }
 
@@ -264,6 +278,15 @@ export class Door {
     const entity = this.#kinds.get(kind)?.kind.name ?? "";
     this.#internals.emit({ kind: "gateway-failed", entity, key, action, error });
   }
+}
+
+/** With the user's id in it, nobody can get another's reply, or use up another's key. */
+function idempotencyKeyOf(user: GatewayUser, id: string | undefined): string | undefined {
+  return id && `~gateway ${id} ${user.id}`;
+}
+
+function keyTooLong(): ClientFailure {
+  return refusal(400, "The key is too long for the store, together with its kind and the user's id; use a shorter one");
 }
 
 function actionOf({ op }: Call | Subscribe): string {

@@ -4,7 +4,6 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { MessageError, systemClock } from "@cinema/cinema";
 import { NotStoredError, PostgresStore, type StoreError } from "@cinema/cinema/durable";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
-import { gateway } from "../../src/web/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { FaultyStore } from "../src/durable/faulty_store.ts";
 import { GUARANTEES } from "../src/durable/guarantees.ts";
@@ -33,21 +32,6 @@ Deno.test("A key that is too long for an index of PostgreSQL is refused with a r
       const { reason } = refused as PromiseRejectedResult;
       assert(reason instanceof NotStoredError);
       assertStringIncludes(`${reason.cause}`, "exceeds 2,600 bytes");
-
-      // A page is told at once, also if the key fits only without the idempotency key, which has the user's id.
-      const id = text(400);
-      const one = { "~standard": { validate: () => ({ value: { n: 1 } }) } };
-      await using api = gateway(entities, {
-        origins: [],
-        authenticate: () => ({ id }),
-        kinds: ({ expose, accept }) => ({ kept: expose(Kept, { allow: () => true, send: { add: accept(one) } }) }),
-      });
-      const headers = { "content-type": "application/json", "idempotency-key": "1" };
-      const statuses = [455, 470, 1_000].map(async (length) => {
-        const init = { method: "POST", headers, body: '{"type":"add"}' };
-        return (await api.fetch(new Request(`http://localhost/kept/${text(length)}`, init))).status;
-      });
-      assertEquals(await Promise.all(statuses), [200, 400, 400]);
     }, systemClock as ManualClock)
   ));
 

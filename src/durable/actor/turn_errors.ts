@@ -6,6 +6,7 @@
 import { textOf } from "../../internal/error_text.ts";
 import type { AnyMessage } from "../../message.ts";
 import { type MessageError, MessageRefusedError, UnhandledMessageError } from "../../message_errors.ts";
+import { codeOf, withCode } from "../common/error_codes.ts";
 import { ActorHeldError, type HeldBy, NotStoredError, StoreLostError } from "../common/errors.ts";
 import type { TurnOutcome } from "./gate.ts";
 
@@ -17,9 +18,12 @@ export function notStoredError(
 ): MessageError {
   const target = `/${stream}`;
   const options = { target, messageType, cause };
-  return kind === "refused"
-    ? new NotStoredError(`Cannot store "${messageType}" for ${target}: ${textOf(cause)}`, options)
-    : new StoreLostError(`Cannot tell whether "${messageType}" for ${target} was stored: ${textOf(cause)}`, options);
+  if (kind === "unknown") {
+    const text = `Cannot tell whether "${messageType}" for ${target} was stored: ${textOf(cause)}`;
+    return new StoreLostError(text, options);
+  }
+  const error = new NotStoredError(`Cannot store "${messageType}" for ${target}: ${textOf(cause)}`, options);
+  return codeOf(cause) === "key-too-long" ? withCode("key-too-long", error) : error;
 }
 
 /** The error for an actor whose stored data the running code cannot read. */

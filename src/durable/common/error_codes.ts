@@ -7,6 +7,8 @@
 export type ErrorCode =
   /** A message was not handled, because its idempotency key belongs to a different message. */
   | "key-conflict"
+  /** A commit was refused, because a key is too long for an index of the store. */
+  | "key-too-long"
   /** An in-memory actor was not given a message that it may have handled before. */
   | "repeat-refused"
   /** An operation for a workflow has reached a kind of actor. */

@@ -95,6 +95,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
       relay: () => forwarder.current.core.internals.relay(),
       isCutOff: () => !forwarder.isBetween && forwarder.current.core.internals.isCutOff(),
       keyBytesMax: () => forwarder.current.core.internals.keyBytesMax(),
+      canStoreTimer: (stream, name) => forwarder.current.core.internals.canStoreTimer(stream, name),
       emit,
     });
     warnIfKept(this, () => own.closing !== undefined);

@@ -35,8 +35,10 @@ export interface ProgressOptions {
 
 /** The ways in which a store can be used. It has at least one. */
 export interface Backend {
-  /** The bytes that a key may have together with its kind and an idempotency key, if the store limits them. */
+  /** The bytes that always fit for a key, its kind and an idempotency key, if the store limits them. More may fit. */
   readonly keyBytesMax?: number;
+  /** Whether a timer of this actor could be stored, although its key is longer than that. It stores nothing. */
+  canStoreTimer?(stream: string, name: string): Promise<boolean>;
   /** The display name. */
   readonly name: string;
   /** The store as one process uses it. */

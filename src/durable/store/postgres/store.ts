@@ -13,6 +13,7 @@ import { compact } from "./housekeeping.ts";
 import { importLines } from "./import.ts";
 import { openForActors } from "./open.ts";
 import { type PostgresScriptOptions, type PostgresTablesOptions, scriptFor } from "./script.ts";
+import { canStoreTimer } from "./timer_probe.ts";
 
 /** Options of {@linkcode PostgresStore.open}. */
 export interface PostgresStoreOptions extends PostgresTablesOptions {
@@ -113,8 +114,13 @@ export class PostgresStore implements Store {
 
   /** For `Entities`. */
   get "~engine"(): unknown {
-    // An entry of an index has at most 2,704 bytes, and a few fields besides the key.
-    return { name: this.#engine.name, shared: () => this.#engine, keyBytesMax: 2_600 } satisfies Backend;
+    return {
+      name: this.#engine.name,
+      shared: () => this.#engine,
+      // An entry of an index has at most 2,704 bytes, and a few fields besides the key.
+      keyBytesMax: 2_600,
+      canStoreTimer: (stream, name) => canStoreTimer(this.#engine, stream, name),
+    } satisfies Backend;
   }
 
   /**

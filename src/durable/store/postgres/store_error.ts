@@ -3,6 +3,7 @@
  * @module
  */
 
+import { withCode } from "../../common/error_codes.ts";
 import { StoreError, type StoreErrorReason } from "../../common/errors.ts";
 import { OLD_NODE } from "./commit_function.ts";
 import { EXISTS, INVALID, LOCKED } from "./import_function.ts";
@@ -65,6 +66,9 @@ const OUTCOMES: Readonly<Record<string, StatementOutcome>> = {
 /** The store's own code for an answer from a server that another one has replaced. */
 export const REPLACED = "REPLACED";
 
+/** The code for an entry that is too large for its index, even when it is compressed. */
+const TOO_LONG = "54000";
+
 /** The `StoreError` reason for each code or class, with a text if the server's is not clear enough. */
 const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?: string]>> = {
   "25006": [
@@ -74,7 +78,10 @@ const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?
   ],
   "22023": ["invalid"],
   "42501": ["read-only"],
-  "54000": ["unreadable", "a key, together with its kind and its idempotency key or timer name, exceeds 2,600 bytes"],
+  [TOO_LONG]: [
+    "unreadable",
+    "a key, together with its kind and its idempotency key or timer name, exceeds 2,600 bytes",
+  ],
   "53100": ["full", "the server's disk is full"],
   "3F000": ["damaged", "its schema does not exist"],
   "42P01": ["damaged"],
@@ -162,5 +169,6 @@ export function storeError(
   if (remedy !== undefined) return new StoreError("misconfigured", `${action}: ${text}. ${remedy}`, { cause });
   if (isOutage(fault)) return new StoreError("unreachable", `${action}: the server is unavailable: ${text}`, { cause });
   const [reason, known] = REASONS[code] ?? REASONS[code.slice(0, 2)] ?? ["unreadable"];
-  return new StoreError(reason, `${action}: ${known ?? text}${hint}`, { cause });
+  const error = new StoreError(reason, `${action}: ${known ?? text}${hint}`, { cause });
+  return code === TOO_LONG ? withCode("key-too-long", error) : error;
 }

@@ -10,7 +10,7 @@ import { HostedKind } from "../../actor/hosted_kind.ts";
 import type { TurnContext } from "../../actor/turn_context.ts";
 import { KEY_LENGTH_MAX, OUTPUT_KEPT_MS } from "../../common/limits.ts";
 import type { BuiltIn } from "../../host/built_ins.ts";
-import { OUTPUT_KIND } from "../../store/turn.ts";
+import { OUTPUT_KIND, streamOf } from "../../store/turn.ts";
 import type { StepResult } from "../history/commands.ts";
 import type { WriteToken } from "../history/history.ts";
 import type { WorkflowEnded } from "../history/watcher.ts";
@@ -113,6 +113,11 @@ export function checkOutputKey(stream: string): string {
   if (stream.length <= KEY_LENGTH_MAX) return stream;
   const rule = `its kind and key may have ${KEY_LENGTH_MAX - 1} characters together, but have ${stream.length - 1}`;
   throw new RangeError(`Cannot use the output of a workflow: ${rule}`);
+}
+
+/** The timer that deletes the output of a workflow. No other row of the output takes as much room in an index. */
+export function outputTimerOf(workflow: string): [stream: string, name: Expire["type"]] {
+  return [streamOf(OUTPUT_KIND, workflow), "expire"];
 }
 
 /** A step may be called `__proto__`. */

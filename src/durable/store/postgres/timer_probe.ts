@@ -1,0 +1,28 @@
+/**
+ * Asks the server whether a timer fits into its indexes. Only the server can say, because it compresses their entries.
+ * @module
+ */
+
+import { codeOf } from "../../common/error_codes.ts";
+import type { PostgresEngine } from "./engine.ts";
+import { faultOf } from "./store_error.ts";
+import { shardIdOf } from "./tables.ts";
+
+/** It always fails, and so stores nothing: at the insert if the timer does not fit, and else at the division. */
+const PROBE = `with probe as (
+  insert into cinema.timer(shard, stream, name, due_at, text) values ($1, $2, $3, 0, '')
+  on conflict do nothing returning 1
+) select 1 / (0 * count(*)) as "only a test of a long key" from probe`;
+
+const DIVISION_BY_ZERO = "22012";
+
+/** See `Backend.canStoreTimer`. */
+export async function canStoreTimer(engine: PostgresEngine, stream: string, name: string): Promise<boolean> {
+  try {
+    await engine.ask("check a long key", PROBE, shardIdOf(stream, engine.shards), stream, name);
+  } catch (error) {
+    if (codeOf(error) === "key-too-long") return false;
+    if (faultOf((error as Error).cause).code !== DIVISION_BY_ZERO) throw error;
+  }
+  return true;
+}
