@@ -37,13 +37,12 @@ export class Tunnels {
     }
     this.#requests++;
     try {
-      const [head, ...frames] = (await readBody(request, door, limits.frameBytes + TUNNEL_HEAD_BYTES_MAX)).split("\n");
-      const asked = parseRequest(head!);
+      const asked = parseRequest(await readBody(request, door, 2 * limits.frameBytes + TUNNEL_HEAD_BYTES_MAX));
       if (this.#isClosed) throw unavailable("The gateway is closing");
       if (asked.op === "open") return Response.json(this.#open(request));
       if (asked.op === "read") return await this.#stream(asked);
       const { tunnel, ...operation } = asked;
-      const isDone = await this.#ask(tunnel, operation.op === "write" ? { ...operation, frames } : operation);
+      const isDone = await this.#ask(tunnel, operation);
       if (!isDone) throw refusal(400, "Earlier frames are missing");
       return new Response(null, { status: 204 });
     } finally {
@@ -112,14 +111,20 @@ export class Tunnels {
 /** @throws {ClientFailure} If no client would send it. */
 function parseRequest(text: string): TunnelRequest {
   const fields = parseJson(text)?.value;
-  const { op, tunnel, received, sent, waitMs } = isObject(fields) ? fields : {} as Record<string, unknown>;
+  const { op, tunnel, received, sent, frames, waitMs } = isObject(fields) ? fields : {} as Record<string, unknown>;
   if (op === "open") return { op };
-  if (typeof tunnel === "string" && text.length <= TUNNEL_HEAD_BYTES_MAX) {
+  if (typeof tunnel === "string" && tunnel.length <= TUNNEL_HEAD_BYTES_MAX) {
     if (op === "close") return { op, tunnel };
-    if (op === "write" && isCount(received) && isCount(sent)) return { op, tunnel, received, sent };
+    if (op === "write" && isCount(received) && isCount(sent) && isTexts(frames)) {
+      return { op, tunnel, received, sent, frames };
+    }
     if (op === "read" && isCount(received) && (waitMs === undefined || isCount(waitMs))) {
       return { op, tunnel, received, waitMs };
     }
   }
   throw refusal(400, "The request is not one of the client's HTTP transport");
+}
+
+function isTexts(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === "string");
 }

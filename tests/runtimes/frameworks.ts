@@ -73,9 +73,10 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   const parser = "app.use(express.json());\n";
   await project.write({
     "express_parser_last.ts": files["express.ts"]!.replace(parser, "").replace("app.listen", `${parser}app.listen`),
+    "express_any_type.ts": files["express.ts"]!.replace("json()", 'json({ type: "*/*", strict: false })'),
     "express_text.ts": files["express.ts"]!.replace("express.json()", 'express.text({ type: "*/*" })'),
   });
-  for (const server of ["hono", "express", "express_parser_last", "express_text"]) {
+  for (const server of ["hono", "express", "express_parser_last", "express_any_type", "express_text"]) {
     await t.step(server, async () => {
       await using _ = project.serve(`node ${server}.ts`);
       const mode = server === "express" ? "strict" : "";

@@ -174,15 +174,15 @@ export class HttpSocket implements ClientSocket {
     while (this.#hasNews) {
       let [count, bytes] = [0, 0];
       for (const frame of this.#unsent) {
-        const total = bytes + new TextEncoder().encode(frame).length + 1;
+        const total = bytes + new TextEncoder().encode(JSON.stringify(frame)).length + 1;
         if (count > 0 && total > Math.min(this.#writeBytes, frameBytes)) break;
         [count, bytes] = [count + 1, total];
       }
       const frames = this.#unsent.splice(0, count);
-      const head = { op: "write", tunnel, received: this.#received, sent: this.#sent } as const;
+      const request = { op: "write", tunnel, received: this.#received, sent: this.#sent, frames } as const;
       this.#unconfirmedLength = 0;
       const startedAt = this.#platform.now();
-      await this.#repeat(() => this.#promptly(this.#postInTime(head, frames)));
+      await this.#repeat(() => this.#promptly(this.#postInTime(request)));
       const carried = bytes * WRITE_AIM_MS / Math.max(1, this.#platform.now() - startedAt);
       this.#writeBytes = Math.min(Math.max(carried, WRITE_BYTES.min), WRITE_BYTES.max);
       this.#sent += count;
@@ -192,10 +192,10 @@ export class HttpSocket implements ClientSocket {
   }
 
   /** A replica may freeze with this request, while another one keeps the link alive with events. */
-  #postInTime(head: TunnelRequest, frames: readonly string[]): Promise<Response> {
+  #postInTime(body: TunnelRequest): Promise<Response> {
     const request = new AbortController();
     const abort = this.#abortWrite = () => request.abort();
-    return this.#post(head, { signal: request.signal }, frames).finally(this.#platform.schedule(WRITE_MS, abort));
+    return this.#post(body, { signal: request.signal }).finally(this.#platform.schedule(WRITE_MS, abort));
   }
 
   /**
@@ -227,9 +227,9 @@ export class HttpSocket implements ClientSocket {
       .finally(this.#platform.schedule(ms, () => this.#endPause!()));
   }
 
-  async #post(head: TunnelRequest, init: RequestInit, frames: readonly string[] = []): Promise<Response> {
-    const body = [JSON.stringify(head), ...frames].join("\n");
-    // Plain text needs no preflight, and the parsers of JSON bodies leave it alone.
+  async #post(request: TunnelRequest, init: RequestInit): Promise<Response> {
+    const body = JSON.stringify(request);
+    // It goes as `text/plain`, which needs no preflight.
     const response = await this.#fetch(this.#url, { ...init, method: "POST", body, credentials: "include" })
       .catch(() => Promise.reject(new Error("the server is unreachable, or does not list this origin")));
     if (response.ok) return response;

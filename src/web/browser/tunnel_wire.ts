@@ -1,6 +1,6 @@
 /**
  * How the frames of `wire.ts` travel without a WebSocket. Each request is a `POST` to the gateway's URL with the query
- * `?cinema-tunnel`. Its body is plain text: a {@linkcode TunnelRequest} as JSON, and then one frame on each line.
+ * `?cinema-tunnel`. Its body is a {@linkcode TunnelRequest} as JSON, which any body parser accepts.
  *
  * The gateway's frames come back as server-sent events. The data of each is a JSON string, called a part, whose first
  * character says what the rest is.
@@ -19,13 +19,19 @@ export const FINAL = ".";
 /** Marks the `code` and the `reason` with which the gateway closes the socket, as JSON. */
 export const CLOSING = "!";
 
-/** The room that a body has for its first line, besides the `frameBytes` of its frames. */
+/** The room that a body has besides its frames. Those may take twice `frameBytes`, because they are escaped. */
 export const TUNNEL_HEAD_BYTES_MAX = 512;
 
-/** The first line of a request. `received` counts the parts that the client has, and `sent` its earlier frames. */
+/** The body of a request. `received` counts the parts that the client has, and `sent` its earlier frames. */
 export type TunnelRequest =
   | { readonly op: "open" }
-  | { readonly op: "write"; readonly tunnel: string; readonly received: number; readonly sent: number }
+  | {
+    readonly op: "write";
+    readonly tunnel: string;
+    readonly received: number;
+    readonly sent: number;
+    readonly frames: readonly string[];
+  }
   /** With `waitMs`, the response ends after the first parts, or after that time. Without it, it stays open. */
   | { readonly op: "read"; readonly tunnel: string; readonly received: number; readonly waitMs?: number | undefined }
   | { readonly op: "close"; readonly tunnel: string };

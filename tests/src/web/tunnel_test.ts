@@ -249,17 +249,30 @@ Deno.test("the fallback keeps a WebSocket whose gateway is slow to check the tok
   assertEquals([page.retries, network.connections], [[], 0]);
 });
 
+Deno.test("a frame of nearly the largest size passes, although all its characters are escaped", async () => {
+  await using site = await Site.open({ limits: { frameBytes: 4_000 } });
+  await using network = new HttpNetwork(site.clock, site.api);
+  assertEquals(await site.run(network.page("ada").at("room", "r").send(say('"'.repeat(1_900)))), 1);
+});
+
 Deno.test("a tunnel refuses what no client sends, keeps to the gateway's limits, and goes when it is unused", async () => {
   await using site = await Site.open({ limits: { sockets: 1, frameBytes: 1_000 } });
   const post = (body: unknown, headers = {}) =>
     site.http("POST", "?cinema-tunnel", typeof body === "string" ? body : JSON.stringify(body), headers);
   assertEquals((await post({ op: "open" }, { origin: "https://other.example" })).status, 403);
   const { tunnel } = await (await post({ op: "open" })).json();
-  const write = { op: "write", tunnel, received: 0, sent: 0 };
-  const bodies = [{ op: "open" }, "{", { ...write, sent: -1 }, { ...write, sent: 1 }, "x".repeat(2_000)];
+  const write = { op: "write", tunnel, received: 0, sent: 0, frames: [] };
+  const bodies = [
+    { op: "open" },
+    "{",
+    { ...write, sent: -1 },
+    { ...write, frames: [1] },
+    { ...write, sent: 1 },
+    "x".repeat(3_000),
+  ];
   const statuses = [];
   for (const body of [...bodies, { ...write, tunnel: `${tunnel}0` }, write]) statuses.push((await post(body)).status);
-  assertEquals(statuses, [503, 400, 400, 400, 413, 410, 204]);
+  assertEquals(statuses, [503, 400, 400, 400, 400, 413, 410, 204]);
   await site.clock.advance(16_000);
   assertEquals([(await post(write)).status, (await post({ op: "open" })).status], [410, 200]);
 });
