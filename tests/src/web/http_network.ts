@@ -18,9 +18,9 @@ export class HttpNetwork {
   loss = 0;
   latencyMs = 5;
   /** The bytes of a body that travel in one ms. */
-  uplink = Infinity;
+  uplink: number = Infinity;
   /** A body parser refuses more bytes than these. */
-  bodyBytesMax = Infinity;
+  bodyBytesMax: number = Infinity;
   requests = 0;
   /** The connections that are in use. A request waits while there are six. */
   connections = 0;
