@@ -8,6 +8,7 @@
 
 import type { Clock, ClockTimer } from "../spi.ts";
 import { PART, PART_LENGTH } from "./browser/wire.ts";
+import type { Connection } from "./connections.ts";
 import { DRAIN_POLL_MS, QUEUE_MS, RECEIPTS_MAX, STRIDE_MAX, STRIDE_MS, UNSENT_BYTES_MAX } from "./limits.ts";
 import type { GatewaySocket } from "./upgrade.ts";
 
@@ -33,7 +34,7 @@ export class Downlink {
   waitingLength = 0;
   readonly #socket: GatewaySocket;
   readonly #clock: Clock;
-  readonly #failed: () => void;
+  readonly #connection: Connection;
   #isClosed = false;
   #line: Set<Sender> | undefined;
   /** An upper bound of the bytes that are unsent. Asking the socket each time would slow a broadcast down. */
@@ -51,10 +52,10 @@ export class Downlink {
   /** The characters of a part, and between two receipts. It grows on a fast link, because receipts cost time. */
   #stride = PART_LENGTH;
 
-  constructor(socket: GatewaySocket, clock: Clock, failed: () => void) {
+  constructor(socket: GatewaySocket, clock: Clock, connection: Connection) {
     this.#socket = socket;
     this.#clock = clock;
-    this.#failed = failed;
+    this.#connection = connection;
   }
 
   /** Whether the gateway holds so much for this socket that it takes no more calls. */
@@ -172,7 +173,7 @@ export class Downlink {
       this.#socket.send(message);
     } catch {
       // The peer has gone, and the runtime is about to say so. Other readers of the same event must not notice.
-      this.#failed();
+      this.#connection.dismiss("closing");
     }
   }
 }

@@ -78,7 +78,7 @@ export class Session extends Connection implements SocketListener {
   open(socket: GatewaySocket): void {
     this.#socket = socket;
     if (this.#state !== "open") return socket.close(...GOODBYES.closing);
-    this.#downlink = new Downlink(socket, this.connections.door.clock, () => this.#close("closing"));
+    this.#downlink = new Downlink(socket, this.connections.door.clock, this);
   }
 
   message(data: unknown): void {
