@@ -32,7 +32,7 @@ function noise(bytes: number): string {
 
 Deno.test("A gateway refuses a key only if PostgreSQL cannot index it, or the output of its workflow", () =>
   inStore(async ({ store }) => {
-    await using system = new ActorSystem({ onEvent: () => {} });
+    await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store });
     entities.host(Stored, () => new Counter({ total: 0 }));
     entities.hostInMemory(Volatile, () => new Tally());

@@ -18,9 +18,9 @@ export class HttpNetwork {
   loss = 0;
   latencyMs = 5;
   /** The bytes of a body that travel in one ms. */
-  uplink: number = Infinity;
+  uplink = 1e9;
   /** A body parser refuses more bytes than these. */
-  bodyBytesMax: number = Infinity;
+  bodyBytesMax = 1e9;
   requests = 0;
   /** The connections that are in use. A request waits while there are six. */
   connections = 0;
@@ -81,7 +81,7 @@ export class HttpNetwork {
       };
       const abort = () => end(signal!.reason);
       const travel = async (bytes = 0) => {
-        const ms = this.latencyMs + Math.ceil(bytes / this.uplink);
+        const ms = this.latencyMs + Math.floor(bytes / this.uplink);
         await new Promise<void>((resolve) => this.#clock.schedule(ms, resolve));
         if (isOver || this.#random.next() < this.loss) throw new TypeError("Failed to fetch");
       };
