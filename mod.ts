@@ -1,47 +1,39 @@
 /**
- * Typed actors for Deno, on web-standard APIs: bounded mailboxes, supervision, death watch, streams, timers and a
- * registry.
+ * Typed actors, durable state and workflows, for Deno, Node.js and Bun. This entry point has the actors of one process.
  *
- * An actor is a class with one method for each message, and the method's result is the reply.
- * {@linkcode ActorSystem.spawn} starts it and returns its address, the only way for other code to reach it.
+ * An actor is a class whose methods handle one call at a time. {@linkcode ActorSystem} starts it and returns its
+ * address, the only way for other code to reach it.
  *
  * ```ts
- * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
+ * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
- * interface Greet extends Message<string> { // Message<Reply>
- *   type: "greet";
- *   name: string;
- * }
- * class Greeter extends Actor<Greet> {
- *   #greeted = 0;
- *   greet({ name }: Greet): string { // one method for each message, named by its `type`
- *     this.#greeted++;
- *     return `Hello, ${name}! You are number ${this.#greeted}.`;
+ * class Greeter extends MethodActor {
+ *   greet({ name }: { name: string }): string {
+ *     return `Hello, ${name}!`;
  *   }
  * }
  *
- * await using system = new ActorSystem(); // ends every actor at the end of the block
+ * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter());
- * await greeter.doSend({ type: "greet", name: "World" }); // tell: waits only while the mailbox is full
- * const reply = await greeter.send({ type: "greet", name: "Cinema" }); // ask: a string
- * assertEquals(reply, "Hello, Cinema! You are number 2.");
+ * assertEquals(await ask(greeter).greet({ name: "Ada" }), "Hello, Ada!");
  * ```
  *
  * See {@linkcode MethodActor} and {@linkcode ask} to get started, {@linkcode Actor} for typed messages and hooks,
  * {@linkcode ActorRef} for sending, {@linkcode Context} for what an actor can do, {@linkcode LateReply} for an answer
  * that comes later, {@linkcode SupervisorStrategy} for failures and {@linkcode SystemEvent} for what can be observed.
  *
- * The package's other entry points:
+ * The package's other entry points, such as `@cinema/cinema/durable`:
  *
- * - `@cinema/cinema/remote`: the same typed messages to actors of another process, encrypted, with back-pressure;
- * - `@cinema/cinema/cluster`: many processes as one system, and messages by name;
- * - `@cinema/cinema/durable`: state and workflows that survive the process, and actors by key;
- * - `@cinema/cinema/web` and `@cinema/cinema/client`: pages that call those actors and follow their events;
- * - `@cinema/cinema/observer`: a live dashboard;
- * - `@cinema/cinema/threads`: an actor system on every core;
- * - `@cinema/cinema/telemetry`: traces and metrics, by OpenTelemetry;
- * - `@cinema/cinema/testing`: virtual time, test probes, crash tests and a simulated cluster.
+ * - {@link [durable] durable}: state and workflows that survive the process, and actors by key;
+ * - {@link [web] web}: a gateway from pages to durable actors and workflows;
+ * - {@link [client] client}: its typed client, for browsers;
+ * - {@link [remote] remote}: typed messages to actors of another process, encrypted, with back-pressure;
+ * - {@link [cluster] cluster}: many processes as one system, and messages by name;
+ * - {@link [threads] threads}: an actor system on every core;
+ * - {@link [observer] observer}: a live dashboard;
+ * - {@link [telemetry] telemetry}: traces and metrics, by OpenTelemetry;
+ * - {@link [testing] testing}: virtual time, test probes, crash tests and a simulated cluster.
  *
  * @module
  */

@@ -23,14 +23,14 @@ const IGNORED = [
   ...["fallback_application_name", "load_balance_hosts", "sslcompression", "sslsni"],
 ];
 
-/** Parameters that the client cannot follow, and what to do instead. */
+/** Parameters that the client does not support, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {
   hostaddr: "write the address as the host",
   sslidentity: "pass PEM files as sslcert and sslkey",
   sslpassword: "pass a key without a password as sslkey",
 };
 
-/** What `sslmode` or `ssl` can say, and the client's word for it. */
+/** The values of `sslmode` and `ssl`, and the client's name for each. */
 const TLS_MODES: ReadonlyMap<string, string> = new Map([
   ...["disable", "allow", "prefer", "require", "verify-ca", "verify-full"].map((mode) => [mode, mode] as const),
   ...["true", "1"].map((yes) => [yes, "verify-full"] as const),
@@ -42,7 +42,7 @@ const TLS_MODES: ReadonlyMap<string, string> = new Map([
 const PARTS =
   /^(\w+:\/\/(?:[^/?]*@)?(?:(?:\[[^\]]*\]|[^:/?#@,[]*)(?::\d*)?(?:,|(?=[/?]|$)))+(?:\/[^?#@]*)?)(?:\?([^#]*))?$/;
 
-/** Makes a client, which ends with the parts. It connects at its first query. */
+/** Makes a client, which is closed together with the other parts. It connects at its first query. */
 export function connectTo(
   given: string,
   parts: AsyncDisposableStack,

@@ -27,7 +27,11 @@ const VALUE_OPTIONS = { keepsNegativeZero: true } as const;
 
 /** The codec returned by `json()`. `protocol()` accepts it only for message types that it can carry. */
 export interface JsonCodec<in out T> extends Codec<T> {
-  /** A marker for the compiler, never present at run time. */
+  /**
+   * A marker for the compiler, never present at run time.
+   *
+   * @ignore
+   */
   readonly "~json"?: "JSON" | undefined;
 }
 

@@ -11,7 +11,11 @@ import type { ActorRef, AnyMessage } from "../mod.ts";
  * @typeParam M The messages that the actor takes.
  */
 export interface RemoteHandler<in M extends AnyMessage> {
-  /** A marker for the compiler, never present at run time. */
+  /**
+   * A marker for the compiler, never present at run time.
+   *
+   * @ignore
+   */
   readonly "~messages"?: ((m: M) => void) | undefined;
   /** The name under which other nodes reach the actor. */
   readonly name: string;

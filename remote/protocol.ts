@@ -98,7 +98,11 @@ export type ProtocolTable<M extends AnyMessage> = [M] extends [never]
  * @typeParam M The messages.
  */
 export interface Protocol<in out M extends AnyMessage> {
-  /** A marker for the compiler, never present at run time. */
+  /**
+   * A marker for the compiler, never present at run time.
+   *
+   * @ignore
+   */
   readonly "~messages"?: ((m: M) => M) | undefined;
   /** The `type` of each message. */
   readonly types: readonly M["type"][];

@@ -100,7 +100,11 @@ export type Handlers<M extends AnyMessage> = {
  * @typeParam M The protocol of the actor.
  */
 export interface Spawnable<in out M extends AnyMessage> {
-  /** Only subclasses of {@linkcode Actor} have it. */
+  /**
+   * Only subclasses of {@linkcode Actor} have it.
+   *
+   * @ignore
+   */
   readonly "~messages": (m: M) => void;
   // `| undefined` keeps a misleading hint about `exactOptionalPropertyTypes` out of the error for a missing handler.
   /** See `started` of {@linkcode Actor}. */
@@ -163,7 +167,11 @@ export abstract class Actor<in M extends AnyMessage = never> {
     brand(this, "Actor");
   }
 
-  /** A marker for the compiler, never present at run time. It is required, so that only subclasses are actors. */
+  /**
+   * A marker for the compiler, never present at run time. It is required, so that only subclasses are actors.
+   *
+   * @ignore
+   */
   declare readonly "~messages": (m: M) => void;
   /**
    * Runs before the first message of an incarnation: after `spawn` and again after each restart. Messages wait until it

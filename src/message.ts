@@ -47,6 +47,8 @@ export abstract class Message<in R = void> {
   /**
    * A marker for the compiler, never present at run time. The reply is a parameter because the asker consumes it: a
    * caller that accepts a wider reply type may ask an actor that returns a narrower one, but not the reverse.
+   *
+   * @ignore
    */
   declare readonly "~reply"?: ((reply: R) => void) | undefined;
 }

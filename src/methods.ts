@@ -41,7 +41,11 @@ export abstract class MethodActor extends Actor {
     markTakesFields(this);
   }
 
-  /** A marker for the compiler, never present at run time. */
+  /**
+   * A marker for the compiler, never present at run time.
+   *
+   * @ignore
+   */
   declare readonly "~messages": (m: MethodMessages<this>) => void;
 }
 

@@ -162,7 +162,11 @@ export class SupervisorStrategy {
     hasStarted ? { kind: "resume" } : STOP
   );
 
-  /** A marker for the compiler, never present at run time. It stops other objects from being accepted as a strategy. */
+  /**
+   * A marker for the compiler, never present at run time. It stops other objects from being accepted as a strategy.
+   *
+   * @ignore
+   */
   declare readonly "~strategy": true;
 
   private constructor(decide: Decide) {

@@ -35,7 +35,7 @@ export class Arguments {
   readonly operands: readonly string[];
   readonly #options: readonly GivenOption[];
 
-  /** Options may come before the command, so it takes those of all `commands` to find it. */
+  /** Options may precede the command, so finding the command needs the options of all `commands`. */
   constructor(args: readonly string[], commands: readonly Command[]) {
     const all = [COMMON_OPTIONS, ...commands.map(({ options }) => options)].flatMap(Object.entries<Option>);
     const types = all.map(([name, { value }]) => [name, { type: value === undefined ? "boolean" : "string" }] as const);
@@ -140,7 +140,7 @@ export function suggestion(given: string, names: readonly string[], prefix = "")
   return best === undefined ? "" : `. Did you mean ${prefix}${best.name}?`;
 }
 
-/** How many characters must be added, removed or replaced to make one text of the other. */
+/** The edit distance: how many characters must be added, removed or replaced to turn one text into the other. */
 function distanceOf(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (let i = 0; i < a.length; i++) {

@@ -10,7 +10,7 @@ import type { Target } from "./targets/target.ts";
 
 /** An option, as the parser and the help need it. */
 export interface Option {
-  /** What the help calls its value; undefined for a switch. */
+  /** The placeholder for its value in the help; undefined for a switch. */
   readonly value?: string;
   readonly isRepeatable?: boolean;
   readonly help: string;
@@ -27,11 +27,11 @@ export interface Command {
   readonly options: Readonly<Record<string, Option>>;
   /** What follows `cinema` and the name. */
   readonly examples: readonly string[];
-  /** Checks its arguments before it connects. It fails by throwing. */
+  /** Runs the command, and throws if it fails. It must check its arguments before it connects. */
   run(args: Arguments, context: Context): Promise<void>;
 }
 
-/** The surroundings of a running command. */
+/** The context of a running command. */
 export interface Context {
   readonly terminal: Terminal;
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 /**
- * The errors that decide how the command line goes on or exits.
+ * The errors that decide whether the command line continues, and with which code it exits.
  * @module
  */
 

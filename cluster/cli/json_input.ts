@@ -26,7 +26,7 @@ export async function readJson(operand: string, what: string, { stdin }: Context
   }
 }
 
-/** Fractions are never exact, but a whole number that changes may be another id. */
+/** Rounding a fraction is harmless, but a rounded whole number may be the id of something else. */
 function isExact(value: number, source: string): boolean {
   return Number.isFinite(value) && (!/^-?\d+$/.test(source) || Number.isSafeInteger(value) || `${value}` === source);
 }

@@ -6,10 +6,10 @@
 /** Rows of a list, and entries of a history, that are printed unless more are asked for: about a screenful. */
 export const ROWS_DEFAULT = 50;
 
-/** Rows that are read at once. An observer gives no more. */
+/** Rows that are read at once. An observer returns no more than this. */
 export const PAGE_ROWS = 1_000;
 
-/** Characters of a value that `show` prints without `--full`. An observer gives as many in one response. */
+/** Characters of a value that `show` prints without `--full`. An observer returns as many in one response. */
 export const VALUE_CHARS = 20_000;
 
 /** Bytes of JSON that are read from the standard input. No store or observer takes a larger value. */
@@ -21,7 +21,7 @@ export const SILENCE_MS = 60_000;
 /** How often `--wait` looks at a workflow. */
 export const POLL = { minMs: 25, maxMs: 1_000 } as const;
 
-/** Ms for which `--wait` keeps trying while the service or the database is away, as during a deployment. */
+/** Ms for which `--wait` keeps trying while the service or the database is unreachable, as during a deployment. */
 export const OUTAGE_MS = 60_000;
 
 /** Ms between two progress reports: on a terminal, where each replaces the last, and in a log. */

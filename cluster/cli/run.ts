@@ -32,7 +32,7 @@ export interface Host {
   /** Aborted with an {@linkcode Interruption}. */
   readonly signal: AbortSignal;
   readonly clock: Clock;
-  /** Passes the warnings of the library to `warn`, because they can have names from the database. */
+  /** Passes the warnings of the library to `warn`, because they can contain names from the database. */
   readonly onWarning?: (warn: (text: unknown) => void) => void;
 }
 

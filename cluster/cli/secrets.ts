@@ -1,5 +1,5 @@
 /**
- * Keeps tokens and passwords out of errors, whoever has written their text.
+ * Keeps tokens and passwords out of errors, whichever library has created them.
  * @module
  */
 

@@ -47,7 +47,7 @@ export interface CompatBridgeOptions extends Address {
   readonly random: Random;
   /** Ms between two exchanges of gossip with one peer. */
   readonly intervalMs: number;
-  /** Ms after which a peer that was not heard is Suspect; after twice as long it is Down. */
+  /** Ms after which a silent peer is Suspect; after twice as long it is Down. */
   readonly suspectTimeoutMs: number;
   /** The default timeout of asks to peers. */
   readonly askTimeoutMs?: number;
@@ -55,7 +55,7 @@ export interface CompatBridgeOptions extends Address {
   readonly frameBytesMax?: number;
   /** The ids of the nodes of our own cluster: no peer may have one of them. */
   readonly ownMembers: () => Iterable<string>;
-  /** The actors of this node that peers are told of. */
+  /** The actors of this node that are announced to peers. */
   readonly ownActors: () => Iterable<{ readonly name: string; readonly actorType: string }>;
   /** Reports the messages from and to peers that were not handled, unless the events are read. */
   readonly losses?: Losses;

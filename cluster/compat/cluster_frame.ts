@@ -39,7 +39,7 @@ export function decodeClusterFrame(decoder: FrameDecoder, strings: StringCache):
 /** Larger buffers are not reused, so that one large message does not hold memory for the life of the connection. */
 const BUFFER_BYTES_KEPT = 262_144;
 
-/** Encodes the frames of one side of a connection, one behind the other. */
+/** Encodes the frames of one side of a connection, one after another. */
 export class ClusterFrameWriter {
   readonly #node: string;
   readonly #isResponse: boolean;

@@ -123,7 +123,7 @@ const HEADER_BYTES = 4;
 interface FramedOptions {
   /** The node of this side. */
   readonly node: string;
-  /** The largest message that is taken, in bytes of its frame. */
+  /** The largest message that is accepted, in bytes of its frame. */
   readonly frameBytesMax: number;
   /** The listener that accepted the connection, or `undefined` for an outgoing connection. */
   readonly host: FramedHost | undefined;
@@ -134,7 +134,7 @@ interface FramedHost {
   readonly clock: Clock;
   /** Returns the reply to gossip, or `undefined` to refuse it. */
   gossiped(gossip: Gossip, sender: string, remote: Address): Gossip | undefined;
-  /** A whole frame has come. */
+  /** A complete frame has arrived. */
   heard(connection: FramedConnection): void;
   /** Adjusts the count of bytes in incomplete frames. Returns false if an increase exceeds the limit. */
   keep(bytes: number): boolean;
@@ -211,7 +211,7 @@ export class FramedConnection implements Connection {
     }
   }
 
-  /** The messages that have come whole. */
+  /** The messages that have arrived completely. */
   async #takeAll(): Promise<Uint8Array[]> {
     const messages: Uint8Array[] = [];
     try {
@@ -300,7 +300,7 @@ export class FramedConnection implements Connection {
   }
 }
 
-/** Messages as plain frames, one behind the other. */
+/** Messages as plain frames, one after another. */
 function framed(messages: readonly Uint8Array[]): Uint8Array {
   const length = messages.reduce((sum, message) => sum + HEADER_BYTES + message.length, 0);
   const bytes = new Uint8Array(length);

@@ -9,13 +9,13 @@ export const FRAME_BYTES_MAX = 16_777_216;
 /** Bytes that the outer frame may add to a message: the name of its node, and a few tags. */
 export const OUTER_BYTES_MAX = 1_024;
 
-/** Bytes of the largest gossip that is taken as an answer: a hundred thousand actors with names of usual length. */
+/** Bytes of the largest gossip that is accepted as an answer: a hundred thousand actors with names of usual length. */
 export const GOSSIP_BYTES_MAX = 8_388_608;
 
 /** Bytes of incomplete frames on all accepted connections. Limited because the peers are unauthenticated. */
 export const UNFINISHED_BYTES_MAX = 67_108_864;
 
-/** Connections that are accepted; beyond it the one that was silent the longest is closed. */
+/** The most incoming connections. Beyond this, the one that was silent the longest is closed. */
 export const CONNECTIONS_MAX = 1_000;
 
 /** The deadline for a connection's first frame. Cinema-rs connects only when it has something to send. */
@@ -30,10 +30,10 @@ export const PEERS_MAX = 256;
 /** Addresses that others have reported and that have not answered yet. */
 export const CANDIDATES_MAX = 256;
 
-/** Members that one gossip may name; what comes after them is passed over. */
+/** The most members in one gossip message. Further ones are ignored. */
 export const GOSSIP_MEMBERS_MAX = 4_096;
 
-/** Actors that one gossip may name, and that are known of all peers together. */
+/** The most actors in one gossip message, and the most that are tracked for all peers together. */
 export const ACTORS_MAX = 100_000;
 
 /** The longest name, in characters, as in the remote layer. */

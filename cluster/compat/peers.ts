@@ -33,13 +33,13 @@ export interface PeersOptions {
   readonly ownMembers: () => Iterable<string>;
   /** Ms between two exchanges with one peer. */
   readonly intervalMs: number;
-  /** Ms after which a peer that was not heard is Suspect; after twice as long it is Down. */
+  /** Ms after which a silent peer is Suspect; after twice as long it is Down. */
   readonly suspectTimeoutMs: number;
-  /** Spreads the exchanges. */
+  /** The source of jitter for the exchanges. */
   readonly random: Random;
-  /** Peers that are known at a time. */
+  /** The most peers that are tracked. */
   readonly peersMax?: number;
-  /** Claims of names that are known at a time. */
+  /** The most claims of names that are tracked. */
   readonly actorsMax?: number;
 }
 
@@ -120,7 +120,7 @@ export class Peers {
     return this.#take();
   }
 
-  /** Takes gossip. */
+  /** Handles incoming gossip. */
   hear(heard: Heard, now: number): { isRejected: boolean; events: CompatEvent[] } {
     this.#advanceTime(now);
     const { gossip, sender, asked } = heard;
@@ -286,7 +286,7 @@ export class Peers {
   }
 }
 
-/** Whether one could connect there. */
+/** Whether another node could connect to the address. */
 function isAddress(text: string): boolean {
   try {
     return parseAddress(text).port > 0;
@@ -307,7 +307,7 @@ export interface Peer {
   readonly addr: string;
   /** How often that address has changed. */
   readonly moves: number;
-  /** Whether it was heard lately. */
+  /** Its status, which depends on how long it has been silent. */
   readonly status: NodeStatus;
 }
 

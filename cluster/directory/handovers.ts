@@ -27,7 +27,7 @@ export class Handovers {
     return this.#last;
   }
 
-  /** Notes a handover, unless a later one of that name and node is known. Returns whether it was news. */
+  /** Records a handover, unless a later one of that name and node is known. Returns whether it was new. */
   add(handover: Handover): boolean {
     const { name, node } = handover;
     const all = this.#names.get(name);
@@ -41,7 +41,7 @@ export class Handovers {
     const others = all.filter((one) => one !== known);
     this.#names.delete(name);
     this.#names.set(name, [{ handover, number: ++this.#last }, ...others].slice(0, HANDOVER_NODES_MAX));
-    // An iterator that rests keeps all earlier tables of its map in memory.
+    // An idle iterator keeps all earlier hash tables of its map in memory.
     this.#oldest = undefined;
     return true;
   }
@@ -74,7 +74,7 @@ export class Handovers {
     return Boolean(this.about(location)?.reason);
   }
 
-  /** The handovers after the one of that number, those of the most recently changed name first. */
+  /** The handovers after the given number, those of the most recently changed name first. */
   since(number: number): Handover[] {
     const news: Handover[] = [];
     for (const all of [...this.#names.values()].reverse()) {

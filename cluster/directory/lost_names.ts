@@ -11,7 +11,10 @@ export class LostNames {
   /** The winners of the losses that are not reported yet, by name. */
   readonly #unconfirmed: Map<string, Location> = new Map();
 
-  /** Whether the name of `own`, an actor of this node, has just been lost to `winner`, the best of the others. */
+  /**
+   * Whether the name of `own`, an actor of this node, has just been lost to `winner`, the highest claim of any other
+   * node.
+   */
   isNews(own: Location, winner: Location | undefined): boolean {
     const { name, entryUid } = own;
     // Actors of a group share their name, so that nobody loses it.

@@ -25,7 +25,7 @@ export class RecentChanges {
     if (this.#numbers.size > RECENT_CHANGES_MAX) this.#numbers.delete(this.#numbers.keys().next().value!);
   }
 
-  /** The members with a change after the one of that number, newest first. */
+  /** The members that have changed since the given number, newest first. */
   since(number: number): string[] {
     return [...this.#numbers].filter(([, changed]) => changed > number).map(([id]) => id).reverse();
   }

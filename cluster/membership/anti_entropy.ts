@@ -15,15 +15,15 @@ export interface AntiEntropyOptions {
   readonly view: View;
   /** The source of randomness. */
   readonly random: Random;
-  /** Members that are lost within so many ms of each other may be the other side of a partition. */
+  /** Members that are lost within this many ms of each other may be the other side of a partition. */
   readonly togetherMs: number;
   /** Sends a bulk message. */
   readonly send: (to: Pick<MemberRecord, "id" | "addr">, body: Body) => void;
 }
 
 /**
- * First a digest goes out; where it differs the other side answers with its records, and gets those that it lacks.
- * Without any difference the cost is one small packet, however many members there are.
+ * A node first sends a digest. If that differs from the other node's, the other node answers with its records, and then
+ * gets those that it lacks. Without any difference the cost is one small packet, however many members there are.
  */
 export class AntiEntropy {
   readonly #options: AntiEntropyOptions;

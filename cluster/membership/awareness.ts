@@ -11,7 +11,7 @@ export class Awareness {
   readonly #max: number;
   #score = 0;
 
-  /** Starts healthy; with a `max` of 0 it stays so. */
+  /** Starts healthy. With a `max` of 0, the score never rises. */
   constructor(max: number) {
     this.#max = max;
   }

@@ -29,7 +29,7 @@ const HURRY_MS = 10;
 
 /** Queues updates about members, and picks those that each packet carries. Rounds run only while any are queued. */
 export class Gossip {
-  /** Whether there are rounds at all. */
+  /** Whether gossip rounds are enabled. */
   isOn = false;
   readonly #options: GossipOptions;
   // When the next round is; undefined while there are no updates.

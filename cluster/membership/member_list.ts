@@ -71,7 +71,7 @@ export class MemberList {
     return this.#forgotten.has(id);
   }
 
-  /** When a node went, and how; undefined for one that is alive or unknown. */
+  /** When and how a node departed; undefined for one that is alive or unknown. */
   goneOf(id: string): Gone | undefined {
     return this.#gone.get(id);
   }
@@ -86,7 +86,7 @@ export class MemberList {
     return this.#aliveAt.get(addr)?.map((id) => this.#records.get(id)!) ?? [];
   }
 
-  /** Takes a record in place of an older one. Where the member is gone, `goneAt` says since when. */
+  /** Replaces an older record. If the member is gone, `goneAt` says since when. */
   set(record: MemberRecord, goneAt = 0): void {
     const { id } = record;
     const known = this.#records.get(id);

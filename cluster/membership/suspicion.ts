@@ -16,8 +16,8 @@ export interface SuspicionBounds {
 }
 
 /**
- * How long a suspicion lasts that `confirmed` others share: `max - (max - min) * ln(n + 1) / ln(k + 1)` (Lifeguard,
- * section IV.B, "LHA-Suspicion"). Each further confirmation shortens it less.
+ * The duration of a suspicion that `confirmed` other nodes share: `max - (max - min) * ln(n + 1) / ln(k + 1)`
+ * (Lifeguard, section IV.B, "LHA-Suspicion"). Each further confirmation shortens it less.
  */
 export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionBounds, confirmed: number): number {
   // With probing disabled both bounds are Infinity, and their difference would be NaN.

@@ -33,7 +33,7 @@ export interface SwimOptions {
   readonly random: Random;
 }
 
-/** The members on the other side of a partition are found to be down within so many probe intervals of each other. */
+/** The members on the other side of a partition are found to be down within this many probe intervals of each other. */
 const TOGETHER_PROBES = 10;
 
 /** Interval between sweeps for members that have been gone long enough to be forgotten. */

@@ -128,7 +128,7 @@ export class View {
   }
 
   /**
-   * Takes what another node says of a member. "Down" counts as a suspicion here, unless the member has had time to
+   * Applies another node's report about a member. "Down" counts as a suspicion here, unless the member has had time to
    * refute it or its port is closed.
    */
   hear(said: Update, isSpread = true): void {
@@ -207,7 +207,7 @@ export class View {
     }
   }
 
-  /** Another node has sent a request over a connection of its own: so others can reach this one. */
+  /** Another node has sent a request over a connection of its own: this proves that others can reach this node. */
   reached(): void {
     this.#refutations = 0;
   }

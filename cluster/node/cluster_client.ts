@@ -1,5 +1,5 @@
 /**
- * Makes the addresses of actors and groups by their names, wherever in the cluster they run.
+ * Creates addresses for actors and groups by name, wherever in the cluster they run.
  * @module
  */
 

@@ -97,12 +97,20 @@ export class ClusterNode implements AsyncDisposable {
     this.#engine = new NodeEngine(id, address, { ...given, ...advertise });
   }
 
-  /** Used by `Entities` to communicate with the entities of other nodes. */
+  /**
+   * Used by `Entities` to communicate with the entities of other nodes.
+   *
+   * @ignore
+   */
   get "~peers"(): unknown {
     return peersOf(this.#engine.services, () => this.#engine.members.map(({ id }) => id));
   }
 
-  /** For `observer()`, which shows other nodes, too. */
+  /**
+   * For `observer()`, which shows other nodes, too.
+   *
+   * @ignore
+   */
   get "~observers"(): unknown {
     return this.#observers ??= new Observers(this.#engine.services);
   }
@@ -276,8 +284,8 @@ export class ClusterNode implements AsyncDisposable {
 
   /**
    * Unregisters all of this node's actors with the given name, or only the one that was registered with `addr`, which
-   * so leaves its group. The actors keep running, but watches of their cluster addresses end with `"stopped"`. Returns
-   * whether there were any.
+   * then leaves its group. The actors keep running, but watches of their cluster addresses end with `"stopped"`.
+   * Returns whether there were any.
    */
   unregisterActor(name: string, addr?: ActorRef<never>): boolean {
     const { own } = this.#engine;

@@ -155,7 +155,7 @@ export class Core {
     return this.#afterSwim(this.#swim.forget(id, now), now);
   }
 
-  /** Tells everybody that this node leaves. */
+  /** Announces to all members that this node is leaving. */
   leave(now: number): CoreEffect[] {
     return this.#afterSwim(this.#swim.leave(now), now);
   }
@@ -415,7 +415,7 @@ export type CoreEvent =
   | { readonly kind: "appeared"; readonly location: Location }
   /** An actor was removed from the directory. `reason` comes from its node, or is `"node-down"`. */
   | { readonly kind: "gone"; readonly location: Location; readonly reason: string }
-  /** A preamble has told of a change to a name, which the directory may not have yet. */
+  /** A preamble has announced a change to a name, which the directory may not have yet. */
   | { readonly kind: "handover"; readonly name: string }
   /** Another node has won the name of a local actor, so lookups return `winner`. */
   | { readonly kind: "name-lost"; readonly name: string; readonly winner: Location };

@@ -37,9 +37,9 @@ export interface Identity {
   readonly id: string;
   /** Identifies the run of the node. */
   readonly uid: () => number;
-  /** Takes gossip. */
+  /** Handles incoming gossip. */
   readonly channel: ChannelReceiver;
-  /** Reports what no reader of the events sees. */
+  /** Reports failures while nobody reads the events. */
   readonly losses: Losses;
   /** Tells other nodes about changes of names ahead of messages. */
   readonly preambles: Preambles;

@@ -17,7 +17,7 @@ import {
 } from "../../src/spi.ts";
 import type { NodeStart, Service, Services } from "./services.ts";
 
-/** A request of one type, as the wire has it. */
+/** A request of one type, in its wire format. */
 type Asked<K extends PeerRequest["type"]> = Message<PeerResponse> & Extract<PeerRequest, { type: K }>;
 type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"owns"> | Asked<"released">;
 
@@ -49,7 +49,7 @@ const FeedProtocol: Protocol<Pushed> = protocol<Pushed>({
   left: { name: "cinema.feed.Left", request: text() },
 });
 
-/** Gives the entities of a node their peers. */
+/** Connects the entities of a node to those of the other nodes. */
 export function peersOf(services: Services, members: () => readonly string[]): (listener: PeersListener) => Peers {
   return (listener) => new NodePeers(services, members, listener);
 }

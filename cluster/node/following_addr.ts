@@ -99,13 +99,13 @@ export interface UnknownNames {
 export interface Choice {
   /** Selects the actor, and goes with each message to another node. */
   readonly key: string | undefined;
-  /** Stands in for a missing key. */
+  /** Used in place of a key if there is none. */
   readonly chooser: string;
   /** The pool that uses the address while its group is unknown. Once the group is known, the pool chooses. */
   readonly pool?: () => ActorRef<AnyMessage>;
 }
 
-/** Why a message did not even leave its sender. */
+/** Why a message could not be sent. */
 type Unsent = NoActorError | NoRouteError | MessageRefusedError;
 
 /** Characters of the longest key that goes with a message. */

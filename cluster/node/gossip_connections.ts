@@ -173,7 +173,7 @@ export class GossipConnections {
     await this.#options.network.closed();
   }
 
-  /** Closes all connections for good: none is made after this. */
+  /** Closes all connections permanently: no new ones are opened. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.dropAll();

@@ -60,7 +60,7 @@ export const CHECKS_MAX = 64;
 /** How long an actor connection has to answer after a gossip connection to the same address was found dead. */
 export const CHECK_MS = 1_000;
 
-/** The same for connections to other places, whose nodes may only be busy. */
+/** The same for connections to other addresses, whose nodes may only be busy. */
 export const CHECK_OTHERS_MS = 2_000;
 
 /** Interval at which seed names are resolved again after the join, at the cost of a few DNS queries. */
@@ -75,7 +75,7 @@ export const SEED_ADDRESSES_MAX = 32;
  */
 export const UNREACHABLE_MS = 5_000;
 
-/** Bytes of news in one payload of a preamble. With the sender's record, it fits the smallest `frameBytesMax`. */
+/** Bytes of updates in one payload of a preamble. With the sender's record, it fits the smallest `frameBytesMax`. */
 export const PREAMBLE_BYTES_MAX = 2_048;
 
 /** How long a message waits for the names that this node lacks: as long as a join does, which allows for a retry. */
@@ -93,7 +93,7 @@ export const HELD_TRIES_MAX = 32;
 /** Interval at which a member is asked for its names again, as long as it has not answered. */
 export const ROLL_CALL_RETRY_MS = 1_000;
 
-/** How long it is asked. By then a member that hangs is usually down, and a thread that is blocked has failed. */
+/** For how long it is asked. By then a member that hangs is usually down, and a thread that is blocked has failed. */
 export const ROLL_CALL_MAX_MS = 60_000;
 
 /** Default timeout of a leave, the same as that of a shutdown. */

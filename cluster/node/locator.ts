@@ -70,7 +70,7 @@ export class Locator implements ClusterHome {
     this.unknownNames = { lookups, askTimeoutMs, isAnnounced: (name) => targets.isAnnounced(name) };
   }
 
-  /** Takes note of an event of the core, after which a name may lead elsewhere. */
+  /** Handles an event of the core, after which a name may lead elsewhere. */
   changed(event: CoreEvent): void {
     this.#changes++;
     if ("location" in event && !isOffer(event.location.name)) this.#groups.changed(event.location);
@@ -107,7 +107,7 @@ export class Locator implements ClusterHome {
     return this.#choose(name, "", this.#groups.hosts(name).filter((host) => !this.#isVacated(host))) !== undefined;
   }
 
-  /** Like `lookup`, but passes over an entry that its node is known to have given up. */
+  /** Like `lookup`, but skips an entry that its node is known to have given up. */
   #destination(name: string, key: string): Location | undefined {
     const found = this.lookup(name, key);
     if (found === undefined || !this.#isVacated(found)) return found;

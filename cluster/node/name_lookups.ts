@@ -1,9 +1,11 @@
 /**
- * A name can reach a node before gossip has brought it. Messages and watches for such a name wait here.
+ * A node can come across a name before gossip has delivered its registration. Messages and watches for such a name wait
+ * here.
  *
  * A message waits only if this node knows that it lacks some names, as it does when the name came in a message (see
  * `preamble` in `driver.ts`). Otherwise it fails at once, and its sender is told. A watcher could not recognize a false
- * notice, so a watch of an unknown name always waits for a {@linkcode RollCall}, however it came by the name.
+ * notice, so a watch of an unknown name always waits for a {@linkcode RollCall}, however the watcher has learned the
+ * name.
  * @module
  */
 
@@ -14,7 +16,7 @@ import { RollCall, type RollCallOptions } from "./roll_call.ts";
 
 /** What lookups need of their node. */
 export interface NameLookupsOptions extends RollCallOptions {
-  /** The members of which this node has heard a version of their names that it has not fetched yet. */
+  /** The members whose directory version, as this node has heard it, is ahead of what it has fetched. */
   readonly ahead: () => readonly Wanted[];
   /** Whether this node knows an actor of that name. */
   readonly has: (name: string) => boolean;

@@ -274,7 +274,7 @@ export class NodeEngine {
     return lookup ?? (transport === undefined ? systemLookup : undefined);
   }
 
-  /** Whether an address can lead to no node but this one: its own port on this very machine. */
+  /** Whether an address can only lead to this node, because it is the node's own port on this machine. */
   #isOwnPort(addr: string): boolean {
     const { hostname, port } = parseAddress(addr);
     return isLoopback(hostname) && port === this.#endpoint?.server.address.port;
@@ -359,8 +359,8 @@ export class NodeEngine {
   }
 
   /**
-   * Leaves: tells the others, finishes the messages that are being handled, which may ask other nodes, and closes. What
-   * is not done after `timeout` ms is cut off.
+   * Leaves the cluster: notifies the other nodes, finishes the messages that are being handled (their handlers may
+   * still ask other nodes), and closes. Work that is unfinished after `timeout` ms is aborted.
    */
   async leave(timeout: number): Promise<void> {
     this.#isLeaving = true;

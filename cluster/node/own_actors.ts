@@ -29,7 +29,10 @@ interface Members {
   readonly names: Map<string, ActorRef<AnyMessage>>;
   /** The name that each is registered under. */
   readonly addrs: Map<ActorRef<never>, string>;
-  /** Numbers of members that have gone. The next member takes one, and with it the keys of its predecessor. */
+  /**
+   * The numbers that departed members of the group have freed. The next member takes one, and with it the keys of its
+   * predecessor.
+   */
   readonly free: number[];
 }
 
@@ -150,7 +153,10 @@ export class OwnActors {
     return known?.addr === addr && known.protocol === protocol;
   }
 
-  /** Frees the name of an actor that takes no more messages, for a successor that comes before its end is noticed. */
+  /**
+   * Frees the name of an actor that takes no more messages, so that a successor can register before the actor's end is
+   * noticed.
+   */
   #withdrawIfStopping(name: string): void {
     const holder = this.#groups.has(name) ? undefined : this.#offers.get(name);
     const reason = holder && stopReasonOf(holder.addr);

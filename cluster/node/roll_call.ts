@@ -75,7 +75,10 @@ export class RollCall {
     if (question?.round === sequence - FIRST_SEQUENCE) question.answer ??= sender;
   }
 
-  /** Closes the questions that are answered, and repeats the others. With `isWanted`, asks those who are behind. */
+  /**
+   * Closes the questions that are answered, and repeats the others. With `isWanted`, it also asks the members that have
+   * not answered the latest round.
+   */
   advance(isWanted: boolean): void {
     const { clock, members } = this.#options;
     const now = clock.now();

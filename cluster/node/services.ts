@@ -175,7 +175,7 @@ export interface Service<in M extends AnyMessage> {
   tryTell(node: string, message: M, options: ServiceSendOptions): TrySendResult;
   /** Lets other nodes know that this one offers something: a role, a kind of entities. The version is 0 by default. */
   offer(what: string, version?: number): void;
-  /** Takes an offer back. */
+  /** Withdraws an offer. */
   withdraw(what: string): void;
   /** The live nodes with this offer, including this node. All nodes converge on the same list shortly. */
   offeredBy(what: string): readonly Offerer[];
@@ -234,7 +234,7 @@ class OpenService implements Service<AnyMessage>, Receiver {
 
   offeredBy(what: string): readonly Offerer[] {
     const entries = this.#home.hosts(offerName(this.options.name, what));
-    // Nodes that know no versions label their offers with a word.
+    // Nodes of earlier releases label their offers with a word instead of a version.
     return entries.map(({ node: id, uid, actorType }) => ({ id, uid, version: Number(actorType) || 0 }));
   }
 

@@ -1,5 +1,6 @@
 /**
- * The watches of one watcher on one address. However often it watches, each registration gives it one notice.
+ * The watches of one watcher on one address. The watcher gets one notice for each registration, however often it
+ * watches.
  * @module
  */
 

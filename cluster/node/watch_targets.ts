@@ -1,6 +1,7 @@
 /**
- * Finds the registration that a watch of a name is on: the one that is current according to all that this node had
- * heard when the watch began. If the node has heard of changes that it has not fetched, the answer waits for them.
+ * Finds the registration that a watch of a name refers to. That is the registration that was current when the watch
+ * began, as far as this node had heard. If the node has heard of changes that it has not fetched, the answer waits for
+ * them.
  * @module
  */
 
@@ -9,7 +10,7 @@ import type { Wanted } from "../directory/fetches.ts";
 import type { Handover, Handovers } from "../directory/handovers.ts";
 import type { NameLookups } from "./name_lookups.ts";
 
-/** What a watch is on. */
+/** The registration that a watch refers to. */
 export interface WatchTarget {
   /** Undefined if nobody has the name. */
   readonly location: Location | undefined;
@@ -40,7 +41,7 @@ interface Search {
   readonly missing: readonly Wanted[];
   /** The registrations that were known then, by `idOf`, and whether each still lasted. */
   readonly known: ReadonlyMap<string, boolean>;
-  /** The holder according to those. */
+  /** The holder of the name according to those registrations. */
   readonly expected: Location | undefined;
   /** The entries of the name that have been removed since. */
   readonly removed: { readonly location: Location; readonly reason: string }[];

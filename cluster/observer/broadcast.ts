@@ -57,7 +57,7 @@ class Viewer {
     this.#controller.close();
   }
 
-  /** Breaks the stream off. */
+  /** Aborts the stream. */
   fail(error: unknown): void {
     this.#controller.error(error);
   }
@@ -112,7 +112,7 @@ export class Broadcast {
     return viewer.readable;
   }
 
-  /** Sends everybody the state as it is now and a last event, and ends the streams. */
+  /** Sends the current state and a last event to all viewers, and ends the streams. */
   end(data: string): void {
     if (this.#viewers.size === 0) return;
     this.#tryAll(() => {
@@ -146,7 +146,7 @@ export class Broadcast {
     this.#timer = this.#options.clock.schedule(INTERVAL_MS, () => this.#tick());
   }
 
-  /** Takes a viewer out; undefined where it has gone already. */
+  /** Removes a viewer. Returns undefined if it has already gone. */
   #leave(viewer: Viewer): Viewer | undefined {
     if (!this.#viewers.delete(viewer)) return undefined;
     if (this.#viewers.size > 0) return viewer;

@@ -11,7 +11,7 @@ export class Causes<T extends { readonly at: number }> {
   /** Ordered by latest occurrence, oldest first. */
   readonly #causes: Map<string, CauseState<T>> = new Map();
 
-  /** Counts one. */
+  /** Counts one occurrence. */
   add(cause: string, latest: T): void {
     const { count = 0, firstAt = latest.at } = this.#causes.get(cause) ?? {};
     this.#causes.delete(cause);
@@ -19,18 +19,21 @@ export class Causes<T extends { readonly at: number }> {
     if (this.#causes.size > CAUSES_MAX) this.#causes.delete(this.#causes.keys().next().value!);
   }
 
-  /** The newest cause first. A repeat does not move one, so that rows stay still while they are read. */
+  /** The newest cause first. A repeated cause keeps its position, so that rows stay still while they are read. */
   list(): CauseState<T>[] {
     return [...this.#causes.values()].sort((a, b) => b.firstAt - a.firstAt || (a.cause < b.cause ? -1 : 1));
   }
 }
 
-/** Numbers that say what went wrong, known by the word before them: statuses of HTTP, and other codes of errors. */
+/** Matches HTTP statuses and other error codes, which are recognized by the word before the number. */
 const STATUS = /(?<=^|\b(?:http(?:\/\d\.?\d?)?|status|(?:status_?)?code|error|returned)\W{1,3})[45]\d\d(?![\w-]|\.\d)/;
 const OTHER_CODE = /(?<=\b(?:errno|sqlstate|(?:error|exit) code)\W{1,3})\w{1,5}\b/;
 const CODE = new RegExp(`(${STATUS.source}|${OTHER_CODE.source})`, "i");
 
-/** The text of an error without its other words that have digits, which are mostly ids, addresses and times. */
+/**
+ * The text of an error without the words that contain digits, except for error codes. Such words are mostly ids,
+ * addresses and times.
+ */
 export function causeOf(error: string): string {
   const masked = (text: string) => text.replaceAll(/[\w-]+/g, (word) => /\d/.test(word) ? "#" : word);
   return error.split(CODE).map((part, at) => at % 2 === 0 ? masked(part) : part).join("");

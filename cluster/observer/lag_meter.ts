@@ -23,7 +23,7 @@ export class LagMeter {
     return this.#timer !== undefined;
   }
 
-  /** Runs from now on. */
+  /** Starts measuring. */
   start(): void {
     if (this.#timer === undefined) this.#schedule();
   }

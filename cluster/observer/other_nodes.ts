@@ -18,7 +18,7 @@ export class OtherNodes implements Disposable {
   /** Identical concurrent requests share one ask, so that browsers cannot flood a node. */
   readonly #asks: Map<string, Promise<string | null>> = new Map();
 
-  /** With `show`, other nodes can look at this one, too. */
+  /** With `show`, other nodes can also fetch this node's state. */
   constructor(node: ClusterNode, show: ((route: string) => string | null) | undefined) {
     this.#node = node;
     this.#observers = node["~observers"] as Observers;
@@ -50,7 +50,7 @@ export class OtherNodes implements Disposable {
       .map(({ id }) => ({ id, answer: this.#ask(id, route) }));
   }
 
-  /** Other nodes cannot look at this one any more. */
+  /** Stops sharing this node's state with other nodes. */
   [Symbol.dispose](): void {
     this.#sharing?.[Symbol.dispose]();
   }

@@ -24,7 +24,7 @@ export interface TreeOptions {
   readonly rateOf: (view: ActorView) => number;
   /** The last failure of the actor of an id. */
   readonly lastFailureOf: (id: string) => FailureState | undefined;
-  /** Chooses among the actors of a family that does not fit. Without it, the oldest are shown. */
+  /** Chooses among siblings if there are too many to show. Without it, the oldest are shown. */
   readonly sweep?: ActivitySweep;
 }
 

@@ -10,7 +10,7 @@ import { Recent } from "./recent.ts";
 import { errorText, idText, nameText } from "./shown_text.ts";
 import type { DeadLetterState, FailureState } from "./state.ts";
 
-/** Listens for troubles and keeps them as text: no actor, message or error is kept alive by it. */
+/** Records failures and dead letters as text, so that it keeps no actor, message or error alive. */
 export class Troubles implements TroubleListener<Trouble> {
   /** The latest dead letters. */
   readonly deadLetters: Recent<DeadLetterState> = new Recent(DEAD_LETTERS_MAX);

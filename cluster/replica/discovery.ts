@@ -18,7 +18,7 @@ import { GIVE_UP_MS, JOIN_MS, PROBE_MS, RUNNING_LOOK_MS, SILENT_MS, STARTING_LOO
  * Adds the tables for replicas to a store that lacks them, once nobody uses it. A store that is refused must not have
  * been migrated, because the release that is using it could then not start again.
  *
- * @throws {StoreError} If a process is running that is no replica, or the tables cannot be created.
+ * @throws {StoreError} If a process that is not a replica is using the store, or the tables cannot be created.
  */
 export async function prepareForReplicas(table: ReplicaTable, clock: Clock): Promise<void> {
   let leases = await table.leases();
@@ -95,12 +95,15 @@ export class Discovery implements Disposable {
     const { id, addr, members } = this.#node;
     // The address is removed while the lease is missing, and a failover can lose it.
     if (holders.some((holder) => holder.name === id && holder.addr === undefined)) await this.#table.add(id, addr);
-    // The node itself keeps trying to reach the members that are down. Entities report those that stay strangers.
+    // The node itself keeps trying to reach the members that are down. Entities report replicas that never become
+    // members.
     const known = new Set(members.map(({ id }) => id));
     await this.#join(holders.filter(({ name, heardAt }) => !known.has(name) && heardAt > since));
   }
 
-  /** Throws if there is no point in waiting for a stranger that has renewed its lease after `since`. */
+  /**
+   * Throws if there is no point in waiting for a replica that is not a member, and has renewed its lease after `since`.
+   */
   #check(stranger: Leaseholder, since: number): void {
     const { addr, heardAt } = stranger;
     if (heardAt - since < GIVE_UP_MS) return;

@@ -12,7 +12,7 @@ import { parseAddress } from "../node/address.ts";
 const ONE_PROCESS = "Where instances cannot connect to each other, as on Cloud Run, stop the running one and use one " +
   "process with Entities.open(system, { store }): a new instance then replaces the old one";
 
-/** The error for a store that a process uses which is no replica. */
+/** The error for a store that is in use by a process that is not a replica. */
 export function notReplicaError(store: string, { name }: Leaseholder): StoreError {
   return new StoreError(
     "locked",

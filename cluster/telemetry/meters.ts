@@ -29,7 +29,7 @@ const TURNS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000];
 /** Every status is reported, so that one without members drops to 0. */
 const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 
-/** How a handler came to its end. */
+/** How a handler ended. */
 export type HandlingOutcome = "ok" | "failed" | "rejected" | "abandoned" | "unhandled";
 
 /** The counters of one actor class. They are updated incrementally, so that collection never iterates over actors. */
@@ -63,7 +63,7 @@ export class Meters implements Disposable {
   readonly failures: Counter;
   /** Restarts. */
   readonly restarts: Counter;
-  /** Messages that were not handled, or not to the end. */
+  /** Messages that were not fully handled. */
   readonly deadLetters: Counter;
   /** Asks that timed out. */
   readonly timeouts: Counter;
@@ -79,7 +79,7 @@ export class Meters implements Disposable {
   readonly commitTurns: Histogram;
   /** How long it took to read a durable actor from the store, in s. */
   readonly recoveries: Histogram;
-  /** Messages between durable actors, and timers of them, that are tried again. */
+  /** Messages between durable actors, and their timers, that are retried. */
   readonly retries: Counter;
   /** Failures of durable actors, workflows, projections and stores that have no caller. */
   readonly durableFailures: Counter;

@@ -93,7 +93,7 @@ export class Spans {
   readonly #names: Labels<string> = new Labels(MESSAGE_TYPES_MAX, (type) => type);
   readonly #steps: Labels<string> = new Labels(STEP_NAMES_MAX, (name) => name);
 
-  /** Takes the tracer that is registered, or will be. */
+  /** Uses the tracer that is registered now or later. */
   constructor(guard: Guard) {
     this.#guard = guard;
     this.#tracer = trace.getTracer("@cinema/cinema");

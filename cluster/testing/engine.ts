@@ -285,7 +285,7 @@ export class Engine {
     trace.add(this.now, () => `${from.name} ${fate} to ${to.addr}: ${this.#describe(bytes)} (${bytes.length} bytes)`);
   }
 
-  /** Whether a packet gets past firewalls and size limits. One that is too large blocks its sender for good. */
+  /** Whether a packet gets past firewalls and size limits. One that is too large blocks its sender permanently. */
   #passes(connection: Connection, host: SimulatedHost, bytes: number): boolean {
     const { network } = this.#parts;
     const { from, to, epoch, stuck } = connection;

@@ -38,7 +38,7 @@ export interface FalseDown {
 
 /** Fails the simulation when a node's view contradicts what really happened. */
 export class Judge {
-  /** Healthy members that were taken for down. */
+  /** Healthy members that were declared down. */
   readonly falseDowns: FalseDown[] = [];
   readonly #options: JudgeOptions;
   // By subject, status and observer: when the observer first said so since the last fault of the subject.
@@ -151,7 +151,7 @@ export class Judge {
     if (!countsFalseDowns) fail(`${observer.name} declared ${subject.name} down, although it is healthy and connected`);
   }
 
-  /** Whether no process that is alive takes this run of a node for alive, or can still come to do so. */
+  /** Whether no live process considers this run of a node alive, and none can start to do so later. */
   #isDeadToAll(id: string, uid: number): boolean {
     const { hosts, now } = this.#options;
     return [...hosts.values()].filter(({ isThere }) => isThere).every(({ pausedAt, core }) => {

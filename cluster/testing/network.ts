@@ -59,7 +59,7 @@ interface Forgotten {
   readonly epoch: number;
 }
 
-/** Other conditions for the packets from some hosts to others. */
+/** Overrides the network conditions for the packets from some hosts to others. */
 interface Override {
   readonly from: ReadonlySet<string>;
   readonly to: ReadonlySet<string>;
@@ -109,7 +109,7 @@ export class SimulatedNetwork {
     };
   }
 
-  /** Drops attempts to connect from some hosts to others; connections that are open go on. */
+  /** Drops attempts to connect from some hosts to others; open connections keep working. */
   close(from: Iterable<string>, to: Iterable<string>): NetworkFault {
     const rule = { from: new Set(from), to: new Set(to) };
     this.#closed.add(rule);

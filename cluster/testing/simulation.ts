@@ -235,7 +235,7 @@ export class Simulation {
     this.#network.forget(from, to);
   }
 
-  /** A firewall drops attempts to connect from some hosts to others. Connections that are open go on. */
+  /** A firewall drops attempts to connect from some hosts to others. Open connections keep working. */
   blockConnections(from: readonly string[], to: readonly string[]): NetworkFault {
     this.#note(`nobody of ${from} can connect to ${to}`);
     return this.#healing(`${from} can connect to ${to} again`, [this.#network.close(from, to)]);

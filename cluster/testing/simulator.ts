@@ -226,7 +226,7 @@ export class ClusterSimulator {
     this.#network.forget(from, to);
   }
 
-  /** A firewall drops attempts to connect from some hosts to others. Connections that are open go on. */
+  /** A firewall drops attempts to connect from some hosts to others. Open connections keep working. */
   blockConnections(from: readonly string[], to: readonly string[]): NetworkFault {
     this.#trace.add(this.now, () => `nobody of ${from} can connect to ${to}`);
     const fault = this.#network.close(from, to);

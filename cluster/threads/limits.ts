@@ -54,7 +54,7 @@ export const FETCH_RETRY_MS = 60_000;
 /** Ms between checks of whether a thread's event loop is running. */
 export const PING_MS = 1_000;
 
-/** Ms without a pong before a `blocked` event is emitted. It matches the default time-out of an ask. */
+/** Ms without a pong before a `blocked` event is emitted. It matches the default timeout of an ask. */
 export const BLOCKED_AFTER_MS = 5_000;
 
 /** Ms without a pong before a thread fails. It is generous, because threads are meant for long computations. */

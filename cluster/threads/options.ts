@@ -27,7 +27,7 @@ export interface ThreadsOptions {
    */
   readonly strategy?: SupervisorStrategy;
   /**
-   * The default time-out in ms for asks between threads and within a thread.
+   * The default timeout in ms for asks between threads and within a thread.
    *
    * @default {5_000}
    */
@@ -60,8 +60,7 @@ export interface ThreadsOptions {
    */
   readonly sharedMemory?: boolean;
   /**
-   * The clock for back-offs and for the start, blocked and shutdown time-outs. Nodes and actors always run in real
-   * time.
+   * The clock for back-offs and for the start, blocked and shutdown timeouts. Nodes and actors always run in real time.
    *
    * @default {systemClock}
    */

@@ -45,7 +45,7 @@ export class Thread {
   readonly #closed: PromiseWithResolvers<unknown> = Promise.withResolvers();
   readonly #worker: WorkerHandle | undefined;
   #state: "starting" | "running" | "stopping" | "ended" = "starting";
-  /** The start or shutdown time-out, or the next ping while the thread is running. */
+  /** The start or shutdown timeout, or the next ping while the thread is running. */
   #timer: ClockTimer | undefined;
   /** Checks since the last pong. Counting checks, not time, keeps a stalled main thread from failing healthy ones. */
   #unanswered = 0;

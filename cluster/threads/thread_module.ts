@@ -43,7 +43,11 @@ export interface ThreadContext<out D = undefined> {
  * @typeParam D The type of the `data` that its threads need.
  */
 export interface ThreadModule<in D = undefined> {
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~data"?: ((data: D) => void) | undefined;
   /** The URL of the module. */
   readonly url: string;

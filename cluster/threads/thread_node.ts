@@ -1,9 +1,9 @@
 /**
  * The cluster node of one thread, the main one included.
  *
- * Between machines, silence is the only sign of a failure. A silent thread is usually computing, and the main
- * thread knows for certain when one has ended. So these nodes send no probes and their connections have no time-outs:
- * the main thread tells them which threads have joined or ended.
+ * Between machines, silence is the only sign of a failure. A silent thread is usually computing, and the main thread
+ * knows for certain when one has ended. So these nodes send no probes and their connections have no timeouts: the main
+ * thread tells them which threads have joined or ended.
  * @module
  */
 

@@ -146,14 +146,14 @@ export class Threads implements AsyncDisposable {
    * `timeout`, and stops its actors. A thread that has not finished after `timeout` ms is terminated, with a `failed`
    * event. Further calls return the same promise.
    *
-   * @throws {RangeError} Synchronously, when the time-out is not a number >= 0.
+   * @throws {RangeError} Synchronously, when the timeout is not a number >= 0.
    */
   shutdown(options?: ShutdownOptions): Promise<void> {
     checkTimeout(options?.timeout);
     return this.#shutdown ??= this.#stopAll(options?.timeout ?? SHUTDOWN_TIMEOUT_MS, options?.drain ?? false);
   }
 
-  /** Shuts down, with the default time-out. */
+  /** Shuts down, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.shutdown();
   }
@@ -173,7 +173,7 @@ export class Threads implements AsyncDisposable {
   async #restart(index: number, history: RestartHistory): Promise<void> {
     const thread = this.#spawn(index, history);
     const members = [await thread.ready];
-    // The others are not waited for: they may be busy.
+    // Do not wait for the other threads, because they may be busy.
     for (const other of this.#threads.values()) other.post({ kind: "learn", members });
     await this.#main.learn(members);
     if (thread.run()) this.#events.emit({ kind: "restarted", thread: thread.id });

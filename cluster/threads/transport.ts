@@ -43,7 +43,10 @@ export class ThreadTransport implements Transport {
   readonly #connections: Set<Connection> = new Set();
   #lastAttempt = 0;
 
-  /** Creates the transport of the thread `id`. `post` brings a dial to {@linkcode receive} of its addressee. */
+  /**
+   * Creates the transport of the thread `id`. `post` delivers a dial to {@linkcode receive} in the thread that it is
+   * addressed to.
+   */
   constructor(id: string, post: (dial: Dial) => void, { sharedMemory }: { readonly sharedMemory: boolean }) {
     this.#id = id;
     this.#post = post;

@@ -14,7 +14,7 @@ import { MESSAGE_MAX, RECORDS_MAX } from "./limits.ts";
 import { checkAddress, decodeRecord, decodeUpdate, Embedded, encodeRecord, fixed32, text } from "./records.ts";
 import { Writer } from "./writer.ts";
 
-/** What comes over the wire. */
+/** A decoded cluster message. */
 export type ClusterMessage =
   | { readonly kind: "packet"; readonly packet: Packet }
   | { readonly kind: "directory"; readonly message: DirectoryMessage };

@@ -134,7 +134,11 @@ export interface KeysOptions {
  * @typeParam M The messages.
  */
 export interface Hostable<in out M extends AnyMessage> {
-  /** Only subclasses of {@linkcode DurableActor} have it. */
+  /**
+   * Only subclasses of {@linkcode DurableActor} have it.
+   *
+   * @ignore
+   */
   readonly "~durable": (m: M) => object;
 }
 

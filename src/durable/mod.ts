@@ -18,6 +18,15 @@
  * assertEquals(await ask(entities.at(Counters, "visits")).add(), 1); // stored before the reply is sent
  * ```
  *
+ * Where to begin:
+ *
+ * - {@linkcode Entities} opens a store, hosts kinds, and finds actors and workflows by key.
+ * - Durable actors: {@linkcode DurableMethodActor}, {@linkcode entity}, {@linkcode DurableContext} and {@linkcode
+ *   Collection}.
+ * - Workflows: {@linkcode workflow}, {@linkcode StrictContext} for their code, and {@linkcode WorkflowRef} for callers.
+ * - Stores: {@linkcode SqliteStore}, {@linkcode PostgresStore} and {@linkcode MemoryStore}. {@linkcode Caller} reaches
+ *   PostgreSQL from a process that hosts nothing.
+ *
  * @module
  */
 import "./opening/server_platform.ts";

@@ -8,7 +8,11 @@ import { cellOf } from "./sending.ts";
 
 /** The address of an actor in another process, which knows only what this process has sent there. */
 export interface Loaded {
-  /** Asks without an answer, and tells that the mailbox is not known to have. */
+  /**
+   * Asks without an answer, and tells that the mailbox is not known to have.
+   *
+   * @ignore
+   */
   readonly "~load": number;
 }
 

@@ -8,7 +8,7 @@ import type { Door } from "./door.ts";
 import { ClientFailure, refusal } from "./failure.ts";
 import { WAIT_MS } from "./limits.ts";
 
-/** Counts the bytes while it reads them, because a body need not say its length. */
+/** Counts the bytes while it reads them, because a body may have no `Content-Length`. */
 export async function readBody({ body, headers }: Request, door: Door, bytesMax: number): Promise<string> {
   const tooLarge = () => refusal(413, `The body must have at most ${bytesMax} bytes`);
   if (Number(headers.get("content-length")) > bytesMax) throw tooLarge();

@@ -1,5 +1,5 @@
 /**
- * What sockets and HTTP requests have in common: a place among a limited number, a user, and an end.
+ * What sockets and HTTP requests have in common: a slot within the connection limit, a user, and a way to end.
  * @module
  */
 
@@ -41,7 +41,7 @@ export class Connections {
     return load;
   }
 
-  /** @throws {ClientFailure} If there is no place for it. */
+  /** @throws {ClientFailure} If the gateway cannot take another connection. */
   add(connection: Connection): void {
     if (this.isClosing) throw unavailable("The gateway is closing");
     if (this.door.isCutOff) throw unavailable("The server is cut off from its cluster");
@@ -90,11 +90,14 @@ export abstract class Connection {
   protected calls = 0;
   #isOver = false;
   #expiry: ClockTimer | undefined;
-  /** The users that were disconnected during its sign-in, which may have read rights that have been revoked since. */
+  /**
+   * The users that were disconnected during its sign-in, because that sign-in may have read permissions that have since
+   * been revoked.
+   */
   #disconnected: string[] | undefined;
   #drained: (() => void) | undefined;
 
-  /** @throws {ClientFailure} If there is no place for it. */
+  /** @throws {ClientFailure} If the gateway cannot take another connection. */
   constructor(connections: Connections) {
     this.connections = connections;
     connections.add(this);
@@ -139,7 +142,7 @@ export abstract class Connection {
     if (--this.calls === 0) this.#drained?.();
   }
 
-  /** Gives up its place. */
+  /** Frees its slot. */
   protected release(): void {
     this.#isOver = true;
     this.#expiry?.cancel();

@@ -31,7 +31,7 @@ import { type Receiver, resultForPage, textForPage } from "./values.ts";
 /** The user's function that says who a token belongs to. */
 export type Authenticate = (token: string | undefined, request: Request) => unknown;
 
-/** It has no space, so it cannot reach into the user's id that follows it. */
+/** An idempotency key has no spaces, so it cannot be confused with the user's id that follows it. */
 const CALL_ID = new RegExp(`^[!-~]{1,${ID_LENGTH_MAX}}$`);
 
 /** Seconds since 1970, as in a JWT, are between these. As ms they would be days of the early 1970s. */
@@ -52,7 +52,7 @@ export const INVALID_USER = "The server's authenticate() has given an invalid us
 
 const NO_ROOM_FOR_OUTPUT = "The key is too long for a workflow with an output";
 
-/** Lets through what is listed, for those who may. */
+/** Admits the listed calls and subscriptions of users who are allowed to make them. */
 export class Door {
   readonly entities: Entities;
   readonly clock: Clock;
@@ -143,7 +143,7 @@ export class Door {
       isAllowed = await listed["~allow"](user, key) === true;
     } catch (error) {
       if (error instanceof Rejection) throw error;
-      // It may ask a database. A subscription must outlast a moment without that.
+      // It may ask a database. A subscription must survive a short outage of that database.
       this.report("check a user's rights", error, request);
       throw unavailable("The server has failed to check the user's rights; its log says why");
     }
@@ -203,7 +203,7 @@ export class Door {
       // The reply of a workflow may contain errors, like its result.
       return (call.op === "ask" ? resultForPage : textForPage)(reply, "the reply", call);
     } catch (error) {
-      // What goes wrong at the actor comes in other errors. An address throws these for a value that it cannot store.
+      // Failures at the actor have other error classes. An address throws these for a value that it cannot store.
       if (isSent && (error instanceof MessageRefusedError ? error.cause : error) instanceof RangeError) {
         this.report(actionOf(call), error, call);
         throw refusal(413, "The value is too large to be stored; the server's log says what the limit is");
@@ -229,7 +229,8 @@ export class Door {
     if (id !== undefined && !CALL_ID.test(id)) {
       throw refusal(400, `An idempotency key must have 1 to ${ID_LENGTH_MAX} visible ASCII characters`);
     }
-    // A retry is recognized by what the client has sent, since a schema or `make` may add a new id or time to each try.
+    // A retry is recognized by what the client has sent, since a schema or `make` may add a new id or time to each
+    // attempt.
     const content = id && hazardIn(value) === undefined ? contentHash([op, call.kind, value]) : undefined;
     const at = { idempotencyKey: idempotencyKeyOf(user, id), [CONTENT]: content };
     if (!listed.isWorkflow) {
@@ -251,7 +252,7 @@ export class Door {
     return (options) => workflow.start(input, { ...options, [CHECKS_INPUT]: true } as typeof options);
   }
 
-  /** Gives up waiting for the user's functions, or for a client, so that neither can hold a place for ever. */
+  /** Gives up waiting for the user's functions, or for a client, so that neither can occupy a slot for ever. */
   within<T>(timeoutMs: number, promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.clock.schedule(timeoutMs, () => reject(unavailable("The request has taken too long")));
@@ -259,12 +260,12 @@ export class Door {
     });
   }
 
-  /** What the client is told of an error. The operator hears of the rest. */
+  /** What the client is told of an error. The details are reported to the operator. */
   failure(error: unknown, request: (Call | Subscribe) & Receiver): ClientFailure {
     return failureOf(error, request, (error) => this.report(actionOf(request), error, request));
   }
 
-  /** Why a subscription has ended; undefined if it can go on at another node. */
+  /** Why a subscription has ended; undefined if it can resume on another node. */
   endOf(error: unknown, request: Subscribe & Receiver): ClientFailure | undefined {
     if (error === undefined || this.isClosed) return undefined;
     const failure = this.failure(error, request);
@@ -273,7 +274,7 @@ export class Door {
     return unavailable(request.op === "output" ? undefined : "The actor is held until it is repaired");
   }
 
-  /** Tells the operator what the gateway cannot do. */
+  /** Reports a failure of the gateway to the operator. */
   report(action: string, error: unknown, { kind = "", key = "" }: { kind?: string; key?: string } = {}): void {
     const entity = this.#kinds.get(kind)?.kind.name ?? "";
     this.#internals.emit({ kind: "gateway-failed", entity, key, action, error });

@@ -14,7 +14,7 @@ import type { GatewaySocket } from "./upgrade.ts";
 
 /** A subscription that waits until the link has room. */
 export interface Sender {
-  /** Writes at most one frame that has waited. It joins the line again if it has more. */
+  /** Writes at most one frame that has waited. It queues up again if it has more. */
   takeTurn(): void;
 }
 
@@ -39,7 +39,7 @@ export class Downlink {
   #line: Set<Sender> | undefined;
   /** An upper bound of the bytes that are unsent. Asking the socket each time would slow a broadcast down. */
   #unsentBytes = 0;
-  /** While the socket is full, it looks whether that has room again. */
+  /** While the socket is full, this timer polls for room. */
   #poll: ClockTimer | undefined;
   readonly #owed: Receipt[] = [];
   /** The characters that were written and are not confirmed, and those of them for which no receipt was asked yet. */
@@ -107,7 +107,7 @@ export class Downlink {
     this.#sendPart("", confirmed);
   }
 
-  /** Takes a receipt. Returns false if the page has owed none. */
+  /** Handles a receipt. Returns false if none was expected. */
   confirm(): boolean {
     const receipt = this.#owed.shift();
     if (receipt === undefined) return false;
@@ -126,7 +126,7 @@ export class Downlink {
     return true;
   }
 
-  /** Writes nothing any more. */
+  /** Stops writing. */
   close(): void {
     this.#isClosed = true;
     this.#poll?.cancel();

@@ -30,12 +30,12 @@ export function refusal(status: number, message: string, isTransient?: true): Cl
   return new ClientFailure(status, { outcome: "refused", message, isTransient });
 }
 
-/** Nothing has happened, and another try may succeed. */
+/** Nothing has happened, and a retry may succeed. */
 export function unavailable(message = "The server cannot take this now"): ClientFailure {
   return new ClientFailure(503, { outcome: "not-delivered", message, isTransient: true });
 }
 
-/** The server's code is at fault, and another try would not help. */
+/** The server's code is at fault, and a retry would not help. */
 export function failed(message = "The server has failed"): ClientFailure {
   return new ClientFailure(500, { outcome: "failed", message });
 }

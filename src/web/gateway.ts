@@ -1,5 +1,5 @@
 /**
- * The entrance of the gateway: its options, origins, and the choice between a socket and plain HTTP.
+ * The entry point of the gateway: its options, origins, and the choice between a socket and plain HTTP.
  * @module
  */
 
@@ -141,7 +141,11 @@ export interface Gateway<out A> extends AsyncDisposable {
   close(options?: { readonly timeout?: number | undefined }): Promise<void>;
   /** The limits that apply. */
   readonly limits: GatewayLimits;
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~kinds"?: A;
 }
 

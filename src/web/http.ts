@@ -14,7 +14,7 @@ import type { Opener, Source } from "./sources.ts";
 /** The methods that a gateway answers. */
 export const METHODS = "GET, POST, PUT, DELETE";
 
-/** They also ask proxies and middleware not to hold the events back. */
+/** The headers of an event stream. They also ask proxies and middleware not to buffer the events. */
 export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   "content-type": "text/event-stream",
   "cache-control": "no-store, no-transform",
@@ -31,7 +31,7 @@ export function responseOf({ status, failure: { outcome, message, detail } }: Cl
 
 /** Answers one request. */
 export class HttpExchange extends Connection {
-  /** Of an event stream. */
+  /** Set only for an event stream. */
   #out: ReadableStreamDefaultController<Uint8Array> | undefined;
   #source: Source | undefined;
   #isDismissed = false;
@@ -66,7 +66,7 @@ export class HttpExchange extends Connection {
   dismiss(): void {
     this.#isDismissed = true;
     this.#source?.close();
-    // It keeps its place for as long as it has bytes that the client has not read.
+    // It keeps its slot for as long as it has bytes that the client has not read.
     if (this.#out?.desiredSize !== UNSENT_BYTES_MAX) return;
     this.#out.close();
     this.#stop();

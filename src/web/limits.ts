@@ -3,7 +3,7 @@
  * @module
  */
 
-/** What a gateway takes from its clients. */
+/** The limits that a gateway imposes on its clients. */
 export interface GatewayLimits {
   /**
    * The size of a client's frame or body. Beyond it, the socket is closed, or the status is 413.
@@ -18,7 +18,7 @@ export interface GatewayLimits {
    */
   readonly sockets: number;
   /**
-   * Unanswered calls on one socket. Further ones are refused, and the client tries them again.
+   * Unanswered calls on one socket. Further ones are refused, and the client retries them.
    *
    * @default {64}
    */
@@ -37,7 +37,7 @@ export interface GatewayLimits {
   readonly framesPerSecond: number;
 }
 
-/** Enough for people who type and point, and little enough for one socket not to be felt by the others. */
+/** Enough for typing and pointer movements, and low enough that one socket cannot slow down the others. */
 export const DEFAULT_LIMITS: GatewayLimits = {
   frameBytes: 65_536,
   sockets: 10_000,
@@ -52,7 +52,7 @@ export const HELLO_MS = 5_000;
 /** How long a request may take to arrive, and `allow` and a schema to answer. Also the timeout of a call over HTTP. */
 export const WAIT_MS = 30_000;
 
-/** The longest timeout that a client gets for one try. It may try again. */
+/** The longest timeout that a client gets for one attempt. It may then retry. */
 export const CALL_MS_MAX = 60_000;
 
 /** How deep a client's value may be nested. Schemas and handlers recurse. */
@@ -64,7 +64,7 @@ export const ID_LENGTH_MAX = 128;
 /** The length of a user's id, which must fit into an idempotency key beside that of the client. */
 export const USER_ID_LENGTH_MAX = 800;
 
-/** How much of a schema's complaint is sent back. It may quote the value. */
+/** How much of a schema's error message is sent back. It may quote the value. */
 export const ISSUE_LENGTH_MAX = 200;
 
 /** The most credit that a subscription can have. */
@@ -76,7 +76,7 @@ export const UNSENT_BYTES_MAX = 1_048_576;
 /** Items are cut into frames of about this length, since the answer to a call cannot pass a frame on its way. */
 export const PAGE_LENGTH = 16_384;
 
-/** A page is asked for a receipt after what its link has lately carried in this time. */
+/** A page is asked for a receipt after as many characters as its link has recently carried in this time. */
 export const STRIDE_MS = 400;
 
 /** The most characters between two receipts. A link that turns slow must still carry them before it counts as dead. */
@@ -91,13 +91,13 @@ export const LIVE_REPLIES_MAX = 2;
 /** The receipts that a client may owe before its socket counts as full. The gateway remembers each. */
 export const RECEIPTS_MAX = 2_048;
 
-/** How often a full socket is looked at. No event says that it has room again. */
+/** The interval at which a full socket is polled. No event says that it has room again. */
 export const DRAIN_POLL_MS = 50;
 
 /** The frames that a client may send while it reads nothing. Their answers would pile up. */
 export const UNREAD_FRAMES_MAX = 1_000;
 
-/** The beat by which silent sockets are pinged and then closed, and event streams are kept open through proxies. */
+/** The interval at which silent sockets are pinged and then closed, and event streams are kept open through proxies. */
 export const BEAT_MS = 10_000;
 
 /** The least time between two asks of a live question. */

@@ -49,7 +49,10 @@ export class Listed {
     if (problem !== undefined) throw new TypeError(`Cannot expose "${kind.name}": ${problem}`);
   }
 
-  /** The server's message for a client's. It has the listed type, and only the fields that `accept` has made. */
+  /**
+   * Builds the server's message from a client's message. It has the listed type, and only the fields that `accept` has
+   * made.
+   */
   async message(op: "send" | "ask" | "live", value: unknown, user: GatewayUser): Promise<AnyMessage> {
     if (!isObject(value) || typeof value["type"] !== "string") throw refusal(400, "A message must have a type");
     const { type, ...fields } = value;
@@ -60,7 +63,7 @@ export class Listed {
     throw new TypeError(`Cannot make the message "${type}": accept() must give an object with its fields`);
   }
 
-  /** The server's value for a client's. */
+  /** Builds the server's value from a client's value. */
   async value(op: "start" | "setPresence", value: unknown, user: GatewayUser): Promise<unknown> {
     const made = await this.options[op]!["~make"](value, user);
     return made === NOTHING ? undefined : made;

@@ -1,9 +1,10 @@
 /**
  * A gateway through which pages reach durable actors and workflows, over HTTP, server-sent events and one WebSocket.
  * Nothing is reachable until it is listed. A page sees every stored event once and in order, and what it sends is
- * handled once, through reloads, slow readers, moves and kills. Its side is `@cinema/cinema/client`.
+ * handled once, through reloads, slow readers, moves and kills. Pages connect to it with `@cinema/cinema/client`.
  *
- * See {@linkcode gateway}.
+ * Begin with {@linkcode gateway}. {@linkcode GatewayTools} lists what can be exposed, and {@linkcode nodeHandlers} and
+ * {@linkcode bunHandlers} serve a gateway on Node.js and Bun.
  *
  * @module
  */

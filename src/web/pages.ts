@@ -14,10 +14,13 @@ export interface Item {
   readonly cursor?: string | undefined;
 }
 
-/** Items that travel together. Either all have tags or none, since a plain text does not escape names like `$Date`. */
+/**
+ * Items that travel together. Either all of them have tags or none has, since a plain text does not escape names like
+ * `$Date`.
+ */
 export class Page {
   readonly items: readonly Item[];
-  /** Where the subscription resumes after them. That may be behind events that are not listed. */
+  /** Where the subscription resumes after them. That position may be past events that are not listed. */
   readonly after: string | undefined;
   /** Whether a client that reads tags was found to read it. */
   #isReadable = false;

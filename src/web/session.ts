@@ -27,7 +27,7 @@ import type { GatewaySocket, SocketListener } from "./upgrade.ts";
 import { Uplink } from "./uplink.ts";
 import type { Receiver } from "./values.ts";
 
-/** Why a socket is closed. The codes are 4000 and the nearest status of HTTP. */
+/** Why a socket is closed. Each code is 4000 plus the nearest HTTP status. */
 const GOODBYES = {
   malformed: [4400, "The frame is not valid"],
   refused: [TOKEN_REFUSED, "The token is missing, wrong or expired"],
@@ -57,7 +57,7 @@ export class Session extends Connection implements SocketListener {
   /** Undefined until the socket is open. */
   #downlink: Downlink | undefined;
   #state: "open" | "closing" | "closed" = "open";
-  /** Until the user is known, it closes the socket. */
+  /** Closes the socket if the user is not known in time. */
   #timer: ClockTimer | undefined;
   #readsTags = false;
   #silentBeats = 0;
@@ -66,7 +66,7 @@ export class Session extends Connection implements SocketListener {
   /** The subscriptions that are being checked, including those that the client has ended meanwhile. */
   #checks = 0;
 
-  /** @throws {ClientFailure} If there is no place for it. */
+  /** @throws {ClientFailure} If the gateway cannot take another connection. */
   constructor(connections: Connections, request: Request) {
     super(connections);
     this.#uplink = new Uplink(connections.limits, connections.door.clock);
@@ -227,7 +227,7 @@ export class Session extends Connection implements SocketListener {
     try {
       const text = await door.within(WAIT_MS, sources.checkPresence(this.user!, call));
       const present = outlets.filter(({ request }) => request.op === "presence");
-      // The client's subscription waits for its next try.
+      // The client's subscription waits for its next attempt.
       if (present.length === 0 || !present.every((outlet) => outlet.setPresence(text))) throw unavailable();
       return undefined;
     } catch (error) {

@@ -7,10 +7,13 @@ import type { Page } from "./pages.ts";
 import type { Session } from "./session.ts";
 import type { Outlet, Source } from "./sources.ts";
 
-/** A subscription on a socket, with its credit. It writes at once while the link has room, and else in its turn. */
+/**
+ * A subscription on a socket, with its credit. It writes at once while the link has room, and otherwise waits for its
+ * turn.
+ */
 export class SocketOutlet implements Outlet, Sender {
   readonly request: Subscribe;
-  /** Until it is open, if a call that overtook it would be missed. */
+  /** Set while the subscription is opening, if it would miss a call that overtook it. */
   opening: PromiseWithResolvers<void> | undefined;
   readonly #session: Session;
   readonly #downlink: Downlink;
@@ -81,7 +84,7 @@ export class SocketOutlet implements Outlet, Sender {
 
   room(): number {
     if (this.#credit <= 0 || this.#waiting !== undefined) return 0;
-    // Items may be read while the link is busy. A source that needs time for them would else miss every turn.
+    // Items may be read while the link is busy. A source that needs time for them would otherwise miss every turn.
     const downlink = this.#downlink;
     const isFull = downlink.isFull() || (downlink.waitingLength >= UNSENT_BYTES_MAX && downlink.isBusy());
     return this.#waitsIf(isFull) ? 0 : this.#credit;

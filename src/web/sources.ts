@@ -35,19 +35,22 @@ export interface Outlet {
   latest(field: "reply" | "present", text: string | undefined): void;
   /** There are no more items. */
   finish(): void;
-  /** It cannot go on. Without a failure, the entities are closed, and the client should try another node. */
+  /**
+   * The subscription cannot continue. Without a failure, the entities are closed, and the client should try another
+   * node.
+   */
   ended(failure?: ClientFailure): void;
 }
 
-/** An open subscription. After `close` its outlet hears no more. */
+/** An open subscription. After `close`, its outlet is not called again. */
 export interface Source {
   wake(): void;
   close(): void;
-  /** Of a presence: shows another value. */
+  /** For a presence: changes the value that is shown. */
   set?(text: string): void;
 }
 
-/** Opens a subscription that has passed the checks. Its outlet hears nothing before this has returned. */
+/** Opens a subscription that has passed the checks. Its outlet is not called before this has returned. */
 export type Opener = (outlet: Outlet) => Source;
 
 /** Where a subscription is present, and the JSON that it shows there. */

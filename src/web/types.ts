@@ -1,5 +1,5 @@
 /**
- * How users say what a gateway lets through. The client's types are computed from it.
+ * The types with which users declare what a gateway exposes. The client's types are derived from them.
  * @module
  */
 
@@ -8,7 +8,7 @@ import type { Entity, EventOf, Followed, OutputItem, Workflow } from "../durable
 
 /** What `authenticate` returns. It may have any other fields. */
 export interface GatewayUser {
-  /** The same for each token of the user, on all nodes. Calls are told apart by it. */
+  /** The same for each token of the user, on all nodes. Idempotency keys are scoped to it. */
   readonly id: string;
   /** When the user's connections end, as a `Date` or in ms since 1970. The client then resumes with a fresh token. */
   readonly expiresAt?: Date | number | undefined;
@@ -17,8 +17,8 @@ export interface GatewayUser {
 /**
  * A schema of Zod, Valibot, ArkType, or any other library that follows [Standard Schema](https://standardschema.dev).
  *
- * @typeParam I What it takes.
- * @typeParam O What it gives.
+ * @typeParam I Its input.
+ * @typeParam O Its output.
  */
 export interface StandardSchema<I = unknown, O = I> {
   /** The part that such libraries have in common. */
@@ -47,12 +47,20 @@ export type SchemaResult<O> =
  *
  * @typeParam U The user.
  * @typeParam I What a client sends.
- * @typeParam F What is made of it.
+ * @typeParam F What the server builds from it.
  */
 export interface Accepted<in U, out I, out F> {
-  /** Checks a client's value, and makes the server's of it. */
+  /**
+   * Validates a client's value, and builds the server's value from it.
+   *
+   * @ignore
+   */
   readonly "~make": (value: unknown, user: U) => Promise<F>;
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~input"?: [I];
 }
 
@@ -87,7 +95,7 @@ export type OnlyMessages<D, M extends AnyMessage> =
  */
 export type ListedMessages<D, M> = {
   readonly [K in keyof D]-?: readonly [
-    // The type of an empty object in Zod has no room for `type`.
+    // The type of an empty object in Zod does not allow the field `type`.
     fields: D[K] extends { readonly "~input"?: [infer I] } ? I extends Record<string, never> | void ? unknown : I
       : never,
     reply: [M] extends [never] ? void : Reply<Extract<M, { readonly type: K }>>,
@@ -119,9 +127,17 @@ export type LiveQuestions<M extends AnyMessage, W> = [W] extends [never] ? M : M
  * @typeParam T What a client can do with it.
  */
 export interface Exposed<in U, out T> {
-  /** The rights of users. */
+  /**
+   * The rights of users.
+   *
+   * @ignore
+   */
   readonly "~allow": (user: U, key: string) => boolean | Promise<boolean>;
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~types"?: T;
 }
 
@@ -280,19 +296,19 @@ export interface GatewayTools<U> {
      * one question: `{ status: accept() }` lets clients watch its {@linkcode PageStatus}.
      */
     readonly live?: OnlyMessages<L, LiveQuestions<M, W>>;
-    /** Of an actor: the class of its state, and those of its events that every follower of a key sees. */
+    /** For an actor: the class of its state, and those of its events that every follower of a key sees. */
     readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
-    /** Of an actor: what other readers see of a user who is present. With `undefined` the user only watches. */
+    /** For an actor: what other readers see of a user who is present. With `undefined` the user only watches. */
     readonly presence?: (user: U) => P | undefined;
-    /** Of an actor: what a client may put in the place of that. */
+    /** For an actor: the values with which a client may replace its presence. */
     readonly setPresence?: Accepted<U, V, N>;
-    /** Of a workflow: the input with which clients may start it. */
+    /** For a workflow: the input with which clients may start it. */
     readonly start?: Accepted<U, V, NoInfer<I>>;
-    /** Of a workflow: the messages whose replies clients may wait for. */
+    /** For a workflow: the messages whose replies clients may wait for. */
     readonly ask?: OnlyMessages<Q, M>;
-    /** Of a workflow: whether clients may cancel it. */
+    /** For a workflow: whether clients may cancel it. */
     readonly cancel?: C;
-    /** Of a workflow: whether clients may read its output, which ends with its result or rejection. */
+    /** For a workflow: whether clients may read its output, which ends with its result or rejection. */
     readonly output?: O;
   }): NoInfer<
     Exposed<U, {

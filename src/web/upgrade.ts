@@ -1,5 +1,6 @@
 /**
- * The one step that differs between runtimes: turning a request into a WebSocket. Here is the way of Deno.
+ * The one step that differs between runtimes: turning a request into a WebSocket. This module has the implementation
+ * for Deno.
  * @module
  */
 

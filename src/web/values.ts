@@ -34,7 +34,7 @@ const SERVER_TYPES = new RegExp(`^(${CLASS_PREFIX}|\\w*Error$|DOMException$|Reje
 /**
  * The text of a value; undefined stays undefined. `what` names it in the error.
  *
- * @throws {TypeError} If the page would get something else than its type says.
+ * @throws {TypeError} If the page would get something other than what its type says.
  */
 export function textForPage(value: unknown, what: string, receiver: Receiver): string | undefined {
   return checked(encode(value, what), what, receiver);

@@ -1,5 +1,5 @@
 /**
- * The file of a backup. It is written under another name, and gets its own only once it is whole and on the disk.
+ * The file of a backup. It is written under a temporary name, and renamed once it is complete and on the disk.
  * @module
  */
 
@@ -18,7 +18,7 @@ const SIGNATURE = '{"format":"cinema-durable"';
 /** Enough of a compressed file to find the signature. */
 const HEAD_BYTES = 4_096;
 
-/** Disposing of it removes what was written under the other name. */
+/** Disposing of it removes the temporary file. */
 export class BackupFile implements Disposable {
   readonly #path: string;
   readonly #partial: string;
@@ -51,7 +51,7 @@ export class BackupFile implements Disposable {
     return fs.createWriteStream(this.#partial, { fd: fs.openSync(this.#partial, "wx", 0o600) });
   }
 
-  /** It does not wait, so an interruption comes either before all of it or after. */
+  /** It is synchronous, so an interruption cannot leave it half done. */
   #publish(signal: AbortSignal): number {
     signal.throwIfAborted();
     withFile(this.#partial, "r+", fs.fsyncSync);

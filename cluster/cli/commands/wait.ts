@@ -12,7 +12,10 @@ import { nameOf, noWorkflow, UnavailableError } from "../errors.ts";
 import { OUTAGE_MS, POLL } from "../limits.ts";
 import type { Address, Reader } from "../targets/target.ts";
 
-/** Resolves with the workflow once it is done or undone. It says why it takes long, if that is known. */
+/**
+ * Resolves with the workflow once it is done or undone. While it waits, it reports the reason for the delay, if that is
+ * known.
+ */
 export async function waitForEnd(reader: Reader, address: Address, context: Context): Promise<WorkflowDocument> {
   const { clock, signal, terminal } = context;
   const name = nameOf(address.kind, address.key);

@@ -1,5 +1,6 @@
 /**
- * The one way by which text leaves the command line. It makes each line printable, and censors the standard error.
+ * All output of the command line passes through here. Each line is made printable, and secrets are masked in the
+ * standard error.
  * @module
  */
 
@@ -11,7 +12,7 @@ import { clip, printable, widthOf } from "./text.ts";
 export interface Outlet {
   /** The width of the terminal; undefined for a pipe or a file. */
   readonly columns: number | undefined;
-  /** Resolves once the data was taken. */
+  /** Resolves once the data has been written. */
   write(data: string | Uint8Array): Promise<void>;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Text as a terminal shows it: which characters it must not get, and how wide the others are.
+ * Text for terminals: which characters are unsafe to print, and how wide the others are.
  * @module
  */
 
-/** Characters that command a terminal, break a line or reorder it, and halves of surrogate pairs. */
+/** Characters that control a terminal, break a line or reorder it, and halves of surrogate pairs. */
 const UNSAFE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029]/gu;
 
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
@@ -20,14 +20,14 @@ const WIDE = new RegExp(
 
 let segmenter: Intl.Segmenter | undefined;
 
-/** Writes unsafe characters as the escapes of JSON. So a line of JSON keeps its meaning. */
+/** Writes unsafe characters as JSON escapes, so that a line of JSON keeps its meaning. */
 export function printable(text: string): string {
   return text.replace(UNSAFE, (unsafe) => {
     return SHORT_ESCAPES[unsafe] ?? `\\u${unsafe.charCodeAt(0).toString(16).padStart(4, "0")}`;
   });
 }
 
-/** A key or a name. It is quoted if it could not otherwise be told from its surroundings, or from another one. */
+/** A key or a name. It is quoted if it could otherwise be confused with the text around it, or with another name. */
 export function label(name: string): string {
   return /^$|^[\s"]|\s$|\s\s|\\/.test(name) || printable(name) !== name ? JSON.stringify(name) : name;
 }

@@ -16,14 +16,14 @@ type Layout = string | {
   readonly length: number;
 };
 
-/** The types whose data is their usual notation. */
+/** The types whose data is printed as it is, without the name of the type. */
 const LITERALS: Readonly<Record<string, (data: unknown) => string>> = {
   undefined: () => "undefined",
   number: (data) => `${data}`,
   bigint: (data) => `${data}n`,
 };
 
-/** The lines of a value. Those that are longer than `width` have one text that is. */
+/** The lines of a value. A line exceeds `width` only if a single string in it does. */
 export function valueLines(excerpt: Value | undefined, width: number): string[] | undefined {
   return excerpt && linesOf(layoutOf(excerpt), width);
 }

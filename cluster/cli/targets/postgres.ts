@@ -27,7 +27,7 @@ export async function openPostgres(url: string, context: Pick<Context, "clock" |
   return { reader, writer: new InboxWriter(caller, reader), export: () => caller.export() };
 }
 
-/** Nobody answers a row of the inbox, so this looks first, and refuses what a service would refuse. */
+/** A row in the inbox gets no reply, so this checks the store first, and refuses what a service would refuse. */
 class InboxWriter implements Writer {
   readonly #caller: Caller;
   readonly #reader: Reader;
@@ -48,7 +48,7 @@ class InboxWriter implements Writer {
     if (await this.#typeOf(address) === "workflow") {
       const status = await this.#statusOf(address);
       if (status === "none") throw noWorkflow(address);
-      // With a key, this may repeat the very message that has ended the workflow.
+      // With an idempotency key, this may be a retry of the message that has ended the workflow.
       if (ENDED.includes(status) && idempotencyKey === undefined) throw refusal("send to", address, HAS_ENDED);
     }
     await this.#caller.tell(kindFor(address), address.key, message, { idempotencyKey });

@@ -131,7 +131,7 @@ export class Service implements Target, Reader, Writer {
     yield* this.#http.stream("export.jsonl");
   }
 
-  /** It comes before each change, so that no change is posted to a server that is not an observer. */
+  /** It is called before each change, so that no change is posted to a server that is not an observer. */
   async #describe(): Promise<StoredKinds> {
     const about = this.#about ??= await this.#http.get<StoredKinds>("kinds.json");
     if (!Array.isArray(about.kinds)) throw this.#http.notAnObserver("its response has no kinds");

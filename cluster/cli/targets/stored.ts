@@ -16,7 +16,7 @@ import type { Excerpt, WorkflowDocument, WorkflowsDocument } from "../../observe
 import { VALUE_CHARS } from "../limits.ts";
 import type { Actor, Address, Extent, Filter, Keys, KnownKind, Page, Reader } from "./target.ts";
 
-/** What a database of either sort knows over all of its shards. */
+/** Queries over all shards of a SQLite or PostgreSQL database. */
 export interface Catalog extends RunStore, Pick<ExclusiveStore, "keys" | "releases"> {
   kinds(): Promise<readonly string[]>;
 }
@@ -24,7 +24,7 @@ export interface Catalog extends RunStore, Pick<ExclusiveStore, "keys" | "releas
 /** Fields that the stored history of a workflow has had in every release. */
 const HISTORY_FIELDS = ["isStarted", "entries", "undone"];
 
-/** Gives what the routes of an observer would. */
+/** Returns the same documents as the routes of an observer. */
 export class StoredReader implements Reader {
   readonly #catalog: Catalog;
   readonly #source: ReadSource;

@@ -1,5 +1,5 @@
 /**
- * Puts together a value that an observer gives only in parts.
+ * Reassembles a value that an observer returns only in parts.
  * @module
  */
 

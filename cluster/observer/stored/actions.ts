@@ -17,7 +17,10 @@ interface Arguments {
   readonly kind: ReachedKind;
   readonly query: Query;
   readonly result: unknown;
-  /** The keys that match the filter, if there is one. Nobody has looked at each of them, so checks are stricter. */
+  /**
+   * The keys that match the filter, if there is one. The operator has not inspected each of them, so the checks are
+   * stricter.
+   */
   readonly matched: ReadonlySet<string> | undefined;
 }
 
@@ -31,7 +34,7 @@ export interface Action {
   readonly mustApply?: boolean;
   /** Whether it ends workflows, so that their order matters. */
   readonly stops?: boolean;
-  /** Checks the arguments, and returns what makes the change and says whether that has applied. */
+  /** Checks the arguments, and returns a function that makes the change and reports whether it applied. */
   prepare(given: Arguments): (ref: Ref) => Promise<boolean>;
 }
 
@@ -68,7 +71,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
         const isMeant = stuck?.some((name) => name === step || `${name}#1` === step) ?? true;
         if (isMeant && await ref.skip(step, result, { isUndo })) return true;
         const others = (stuck ?? await stuckSteps(ref)).filter((name) => name !== step);
-        // Among many, it is no mistake that some are stuck at a step of another name.
+        // In a bulk repair, it is not an error if some workflows are stuck at another step.
         const other = others.find((name) => name.startsWith(`${step}#`)) ?? (matched ? undefined : others[0]);
         if (other === undefined) return false;
         throw new RouteError(409, `Cannot skip ${quoted(step)}: the workflow is at ${quoted(other)}`);

@@ -37,7 +37,7 @@ export async function readActor(kind: ReachedKind, query: Query, shown: Disclosu
   const key = query.required("key");
   const actor = kind.view.entities.inspect(entity<{ type: "any" }>(kind.name), key);
   const [wanted, { limit }] = [query.text("value"), query];
-  // A state can be large, so its own node cuts it.
+  // A state can be large, so the node that has it truncates it.
   if (wanted === "state") return await shown.part(wanted, (at) => actor.state(at), query);
   const state = await actor.state({ maxLength: shown.isOn ? EXCERPT_CHARS : 1 });
   const { seq, collections, isLoaded, error } = state;

@@ -74,7 +74,7 @@ async function send(body: Body, census: Census, shown: Disclosure): Promise<Repa
     ? entities.at(entity<AnyMessage>(kind.name), key, { idempotencyKey }).send(message, TIMED)
     : entities.at(workflow<unknown, unknown, AnyMessage>(kind.name), key, { idempotencyKey }).send(message, TIMED);
   const reply: unknown = await sent.catch(async (error) => {
-    // The message may still be handled, so it belongs in the record.
+    // The message may still be handled, so the action is still reported for the audit trail.
     if (mayTakeEffect(error)) report(kind, "send", key, { ...details, outcome: "unknown" });
     if (kind.type === "actor" || !(error instanceof Rejection)) throw error;
     const status = await entities.at(workflow<unknown>(kind.name), key).status(TIMED);

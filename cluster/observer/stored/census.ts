@@ -1,6 +1,6 @@
 /**
- * What only a node's memory knows, gathered from all nodes: the kinds that it hosts, its projections, and what keeps
- * failing for its actors.
+ * Gathers from all nodes what is only in their memory: the kinds that it hosts, its projections, and what keeps failing
+ * for its actors.
  * @module
  */
 

@@ -1,6 +1,6 @@
 /**
- * The one way by which stored data leaves the observer: only if that is switched on, without the hidden fields, and cut
- * to a size that a browser draws at once.
+ * All stored data leaves the observer through this module. It checks that showing data is enabled, removes hidden
+ * fields, and truncates values to a size that a browser renders quickly.
  * @module
  */
 
@@ -28,7 +28,7 @@ interface Place {
 /** Reads a piece of a value. */
 export type ReadPiece = (at: Place & { readonly maxLength: number }) => Piece | Promise<Piece>;
 
-/** Reads a value that is at hand. */
+/** Reads a value that is already in memory. */
 export function piecesOf(whole: unknown): ReadPiece {
   return ({ path, from, maxLength }) => excerptOf(whole, path, from, maxLength);
 }

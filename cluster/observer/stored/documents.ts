@@ -6,10 +6,10 @@
 
 /** A stored value, or its beginning. Hidden fields have the value `"[hidden]"`. */
 export interface Excerpt {
-  /** The parameter `value` by which its route gives more of it. */
+  /** Pass this as the parameter `value` to read more of it from the same route. */
   readonly id: string;
   readonly value: unknown;
-  /** The part at `path` has `total` items, fields or characters, and goes on at `from`. */
+  /** The part at `path` has `total` items, fields or characters, and continues at `from`. */
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
   /** The parts of `value` that stand for something that JSON lacks, such as a `Date` or a `Map`. Absent if none do. */
   readonly types?: readonly { readonly path: readonly string[]; readonly type: string }[];
@@ -55,7 +55,10 @@ export interface TroubleGroup {
 
 /** `troubles.json`. */
 export interface TroublesDocument {
-  /** When it was read. Requests share a reading for a second; what it says of actors may be a second older. */
+  /**
+   * When it was read. The result is cached for a second, and its information about actors may be a second older than
+   * that.
+   */
   readonly at: number;
   /** A workflow whose steps fail for several causes counts once here, and is in each of their groups. */
   readonly total: number;

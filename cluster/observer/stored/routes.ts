@@ -32,7 +32,10 @@ export function isStoredRoute(segment: string): boolean {
   return segment.endsWith(".json") || segment === EXPORT_ROUTE;
 }
 
-/** These give stored keys, names, errors and stacks, also of what is in no trouble. Any of them can be a secret. */
+/**
+ * These routes return stored keys, names, errors and stacks, even of healthy workflows and actors. Any of them can be a
+ * secret.
+ */
 const STORE_ROUTES = ["workflows", "count", "workflow", "keys", "actor", "schedules"].map((name) => `${name}.json`);
 
 const READ_ONLY = "This observer is read-only: pass control: true to observer() to allow repairs, or admin: true to " +

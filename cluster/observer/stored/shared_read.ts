@@ -6,7 +6,7 @@
 import type { Clock } from "../../../src/spi.ts";
 import { SURVEY_GAP_MS } from "../limits.ts";
 
-/** Gives everybody the same result while it is being read, and for a moment afterwards. */
+/** Gives all callers the same result while it is being read, and for a moment afterwards. */
 export class SharedRead<T> {
   readonly #clock: Clock;
   readonly #read: () => Promise<T>;

@@ -17,7 +17,7 @@ type Troubled = Pick<TroubleGroup, "source" | "kind" | "name" | "error"> & Troub
 /** The troubles of one source. */
 type Part = Omit<TroublesDocument, "at">;
 
-/** How many of a group are named. */
+/** How many members of a group are listed by key. */
 const NAMED_MAX = 5;
 
 const TROUBLED = {

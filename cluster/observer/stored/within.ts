@@ -6,7 +6,7 @@
 import type { Clock } from "../../../src/spi.ts";
 import { RouteError } from "./query.ts";
 
-/** The result of a read, or an error after `timeoutMs`. The read itself goes on. */
+/** The result of a read, or an error after `timeoutMs`. The read itself continues. */
 export async function within<T>(clock: Clock, timeoutMs: number, read: Promise<T>): Promise<T> {
   const late = Promise.withResolvers<never>();
   const timer = clock.schedule(timeoutMs, () => {

@@ -388,9 +388,17 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
       actor.#state = state;
     };
   }
-  /** Phantom: required by `Entities.host`. */
+  /**
+   * Phantom: required by `Entities.host`.
+   *
+   * @ignore
+   */
   declare readonly "~durable": (m: M) => S;
-  /** Phantom: the compiler's message if a durable actor is passed to `spawn`, which stores nothing. */
+  /**
+   * Phantom: the compiler's message if a durable actor is passed to `spawn`, which stores nothing.
+   *
+   * @ignore
+   */
   declare readonly "~messages": "a durable actor is run by entities.host(), which keeps its state";
   #state: S;
   #hasReadState = false;

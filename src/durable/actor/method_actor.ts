@@ -40,7 +40,11 @@ export abstract class DurableMethodActor<S extends object> extends DurableActor<
     markTakesFields(this);
   }
 
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   declare readonly "~durable": (m: MethodMessages<this>) => S;
 }
 

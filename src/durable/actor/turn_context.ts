@@ -16,7 +16,11 @@ import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.
 /** How a durable actor tells the journal of a workflow to start it. */
 export interface StartByActor {
   readonly type: "start";
-  /** The stream that has sent it. It must follow `type`, where older nodes look for it in the stored text. */
+  /**
+   * The stream that has sent it. It must follow `type`, where older nodes look for it in the stored text.
+   *
+   * @ignore
+   */
   readonly "~from"?: string | undefined;
   readonly input?: string | undefined;
   /** The caller's trace context, if this message is delivered outside of that trace. */

@@ -128,7 +128,11 @@ export class Caller implements AsyncDisposable {
     return new Caller(engine, parts.move());
   }
 
-  /** For the command line. */
+  /**
+   * For the command line.
+   *
+   * @ignore
+   */
   get "~engine"(): unknown {
     return { name: this.#engine.name, shared: () => this.#engine } satisfies Backend;
   }

@@ -21,7 +21,11 @@ export interface Kind {
  * @typeParam M The messages.
  */
 export interface Entity<in out M extends AnyMessage> extends Kind {
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~messages"?: ((m: M) => M) | undefined;
 }
 
@@ -155,10 +159,22 @@ export function shown(value: unknown): string {
  * @typeParam M The messages that it takes while it runs.
  */
 export interface Workflow<in out I, in out R, in out M extends AnyMessage = never> extends Kind {
-  /** Distinguishes a workflow from a kind of actor. */
+  /**
+   * Distinguishes a workflow from a kind of actor.
+   *
+   * @ignore
+   */
   readonly "~workflow": true;
-  /** Phantom: makes the compiler reject a workflow where a kind of actor is expected. */
+  /**
+   * Phantom: makes the compiler reject a workflow where a kind of actor is expected.
+   *
+   * @ignore
+   */
   readonly "~messages"?: "this is a kind of workflow, but a kind of durable actor is expected" | undefined;
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~types"?: ((input: I, result: R, message: M) => [I, R, M]) | undefined;
 }

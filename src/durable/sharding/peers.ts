@@ -13,7 +13,11 @@ import type { PeerResponse } from "./peer_response.ts";
 
 /** The node for `Entities.open`: a `ClusterNode`. The interface between the two is internal. */
 export interface EntityNode {
-  /** Only the nodes of this package have it. */
+  /**
+   * Only the nodes of this package have it.
+   *
+   * @ignore
+   */
   readonly "~peers": unknown;
 }
 

@@ -18,7 +18,11 @@ import type { AnsweredRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts
  * tests. Its interface to `Entities` is internal.
  */
 export interface Store extends AsyncDisposable {
-  /** Only the stores of this package have it. */
+  /**
+   * Only the stores of this package have it.
+   *
+   * @ignore
+   */
   readonly "~engine": unknown;
 }
 

@@ -13,13 +13,15 @@ import { type Call, type Failure, nameOf } from "./wire.ts";
 
 const BEHIND_OTHERS = "Calls to one key go one at a time; send many items in one message";
 
-/** Makes a call, and promises its reply. */
+/** Makes a call, and resolves with its reply. */
 export type Caller = (call: Call, options?: CallOptions) => Promise<unknown>;
 
 /** Makes the function for the calls of one client. */
 export function callerOf(link: Link, openings: Openings): Caller {
   const prefix = link.platform.unique();
-  /** For each key, what starts its calls. Only the first is under way, so that none overtakes a retry. */
+  /**
+   * For each key, the functions that start its calls. Only the first call is in flight, so that none overtakes a retry.
+   */
   const lines = new Map<string, Set<() => void>>();
   let count = 0;
 
@@ -34,7 +36,7 @@ export function callerOf(link: Link, openings: Openings): Caller {
       let n = 0;
       let isUnderWay = false;
       let isOver = false;
-      /** Whether a try that is over may have been handled. */
+      /** Whether an earlier attempt may have been handled. */
       let isRepeat = false;
       let latest: Failure | undefined;
 
@@ -57,7 +59,8 @@ export function callerOf(link: Link, openings: Openings): Caller {
           "The gateway has given no answer";
         fail({ outcome: "not-delivered", message: `The call has timed out after ${timeout} ms. ${why}` });
         isOver = true;
-        // A try keeps its place in the line until the gateway has given it up too, so that no other runs beside it.
+        // An attempt keeps its place in the queue until the gateway has abandoned it too, so that no other call runs
+        // concurrently.
         if (!isUnderWay) finish();
       };
       const cancelTimer = link.platform.schedule(timeout, timeOut);

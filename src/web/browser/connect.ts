@@ -109,7 +109,7 @@ export function connectOn<A>(
         return latestValue((ending, put) => {
           const begin = () => ({ ...target, op: "live", value } as const);
           let latest: string | undefined;
-          // Each try begins with the present reply, which may be the one that the reader has.
+          // Each attempt begins with the present reply, which may be the one that the reader has.
           const receive = ({ reply }: ServerFrame, text: string) => {
             if (text !== latest) put(reply);
             latest = text;

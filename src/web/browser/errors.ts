@@ -28,5 +28,5 @@ export class CallError extends Error {
   }
 }
 
-/** Why a call or an output has ended with its client. */
+/** The failure of calls and outputs that are still open when their client is closed. */
 export const CLOSED = { outcome: "not-delivered", message: "The client is closed" } as const;

@@ -22,10 +22,10 @@ import { CLOSING, FINAL, TUNNEL_QUERY, type TunnelOpened, type TunnelRequest } f
 /** The part of `fetch` that is used. */
 export type Fetch = (url: URL, init: RequestInit) => Promise<Response>;
 
-/** The link shows the reason of a close code from this one on. */
+/** For this close code and higher ones, the link shows the reason to the user. */
 const EXPLAINED = 4000;
 
-/** What only a page has. */
+/** The globals that exist only in a browser. */
 interface Page extends Partial<EventTarget> {
   readonly location?: { readonly href: string };
 }
@@ -53,15 +53,15 @@ export class HttpSocket implements ClientSocket {
   /** How much the next request may write. The gateway sees none of it, and confirms none, before all has arrived. */
   #writeBytes: number = WRITE_BYTES.min;
   #received = 0;
-  /** The characters that the gateway does not know to have arrived, and so still keeps. */
+  /** The characters that have arrived but are not confirmed yet, so that the gateway still buffers them. */
   #unconfirmedLength = 0;
   /** The parts so far of a frame that is not complete. */
   #partial = "";
   /** Whether an event stream was held back, so that each response must end for its events to arrive. */
   #isBuffered = false;
-  /** Until then it keeps no request open, because the browser seems to have no connection to spare. */
+  /** Until this time it keeps no request open, because the browser seems to have no connection to spare. */
   #yieldsUntil = -Infinity;
-  /** Aborts the request that reads, unless that is brief. */
+  /** Aborts the reading request, unless that is a short poll. */
   #abortRead: (() => void) | undefined;
   #abortWrite: (() => void) | undefined;
   #endPause: (() => void) | undefined;

@@ -1,11 +1,11 @@
 /**
- * What a page sends. It is plain JSON, of which the schemas of the gateway make objects.
+ * What a page sends. It is plain JSON, which the gateway's schemas can turn into objects.
  * @module
  */
 
 /**
- * A replacer for `JSON.stringify`. A value with a `toJSON()`, such as a `Date`, goes as what that gives, and
- * `undefined` in an array as `null`.
+ * A replacer for `JSON.stringify`. A value with a `toJSON()`, such as a `Date`, is sent as the result of that method,
+ * and `undefined` in an array as `null`.
  *
  * @throws {TypeError} For anything else that would become `null` or `{}`, or be dropped.
  */

@@ -1,9 +1,9 @@
 /**
- * The numbers of the client. The limits of a gateway come with its `ready` frame.
+ * The limits and timings of the client. The limits of a gateway come with its `ready` frame.
  * @module
  */
 
-/** How long a call is tried by default: long enough for a silent node to be replaced. */
+/** How long a call is retried by default: long enough for a silent node to be replaced. */
 export const CALL_TIMEOUT_MS = 30_000;
 
 /**

@@ -1,5 +1,5 @@
 /**
- * The one socket of a client, and the next when that is lost.
+ * The socket of a client, which is replaced when it is lost.
  * @module
  */
 
@@ -29,19 +29,19 @@ export interface Exchange {
   /** Whether it acts in the name of its user, rather than only reads. */
   readonly isCall?: boolean;
   /**
-   * The frame that opens it. Called when that is written: on each socket, and after each transient failure. An exchange
-   * that has removed itself instead gives none.
+   * The frame that opens it. Called when that is written: on each socket, and after each transient failure. Returns
+   * nothing if the exchange has removed itself instead.
    */
   begin(): Call | Subscribe | void;
   /** Gets each frame with its number, except errors. */
   receive(frame: ServerFrame, text: string): void;
-  /** The try is over, for this reason or with its socket. Another one may follow. */
+  /** The attempt has ended, for this reason or because its socket was lost. Another one may follow. */
   interrupt(failure?: Failure): void;
   /** It is over, for this reason or because the client was closed. */
   end(failure?: Failure): void;
 }
 
-/** Where a link leads, and who hears how it is. */
+/** The URL and token of a link, and the callbacks for its status. */
 export interface LinkOptions {
   url(): string | URL;
   token(): Token;
@@ -63,15 +63,15 @@ export interface Link {
   readonly logins: Logins;
   /** Why the last socket was lost, until another is ready. */
   trouble?: Failure | undefined;
-  /** Opens an exchange, and returns its number. It hears nothing before this has returned. */
+  /** Opens an exchange, and returns its number. None of its callbacks is called before this has returned. */
   add(exchange: Exchange): number;
   /** Forgets an exchange. */
   remove(n: number): void;
-  /** Forgets a subscription, and tells the gateway if that knows of it. */
+  /** Forgets a subscription, and tells the gateway if it was opened there. */
   cancel(n: number): void;
   /** Lets the gateway send more items of a subscription on this socket. */
   grant(n: number, credit: number): void;
-  /** Says why, if frames wait to be sent. */
+  /** The reason why frames are waiting to be sent, if any are. */
   backlog(): string | undefined;
   close(): void;
 }
@@ -268,7 +268,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     });
   }
 
-  /** Goes before all that waits, so that neither side takes a busy client for a lost connection. */
+  /** Sends ahead of all waiting frames, so that neither side mistakes a busy client for a lost connection. */
   function signal(op: "ping" | "pong"): void {
     pacer?.add(() => send({ op }), true);
   }
@@ -277,7 +277,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     pacer!.send(JSON.stringify(frame));
   }
 
-  /** Takes another socket, because the token has changed. */
+  /** Opens another socket, because the token has changed. */
   function renew(): void {
     hangUp();
     dial();

@@ -1,12 +1,12 @@
 /**
- * Whose calls and subscriptions a client makes.
+ * Tracks the user on whose behalf a client makes its calls and subscriptions.
  * @module
  */
 
-/** What a page's function gives as its token. */
+/** What the page's token function returns. */
 export type Token = string | null | undefined | Promise<string | null | undefined>;
 
-/** The user of a token that was refused before any was accepted. No other user is the same. */
+/** The user of a token that was refused before any was accepted. It is equal to no other user. */
 export const NOBODY = "";
 
 /** A period in which the page has one user. Calls and subscriptions that begin in it continue only for that user. */
@@ -32,7 +32,10 @@ export interface Logins {
 /** Makes the logins of a client, from the page's function. */
 export function loginsOf(tokenOf: () => Token): Logins {
   let current: Login | undefined;
-  /** Whether the function only looks its token up. One that fetches or makes tokens is not asked for each call. */
+  /**
+   * Whether the token function is synchronous. An async one may fetch or create tokens, so it is not called for each
+   * call.
+   */
   let isLookup: boolean | undefined;
   return {
     now() {
@@ -43,7 +46,7 @@ export function loginsOf(tokenOf: () => Token): Logins {
         const isPromise = Object(token) === token;
         isLookup = !isPromise && (isLookup ?? token === tokenOf());
       } catch (error) {
-        // The failure is met when the token is to be sent.
+        // The error is handled later, when the token is about to be sent.
         token = Promise.reject(error);
       }
       // This keeps a rejection from counting as unhandled until the token is awaited.

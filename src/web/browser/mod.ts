@@ -1,6 +1,7 @@
 /**
  * The client of a gateway of `@cinema/cinema/web`, for pages and for any runtime with `WebSocket`. It takes its types
- * from the server's definition, and contains none of the server's code.
+ * from the server's definition, and contains none of the server's code. Begin with {@linkcode connect}. {@linkcode
+ * ClientRef} has the calls and streams, and {@linkcode streamStore} adapts a stream to React or Svelte.
  *
  * ```ts ignore
  * import { connect } from "@cinema/cinema/client";

@@ -9,13 +9,13 @@ import { PART, PART_LENGTH, type Ready } from "./wire.ts";
 
 /** Runs the writes of one socket in order, as fast as the gateway allows and receives them. */
 export interface Pacer {
-  /** Calls `write` when there is room for a frame. An urgent write goes before all that wait. */
+  /** Calls `write` when there is room for a frame. An urgent write goes ahead of all waiting ones. */
   add(write: () => void, isUrgent?: boolean): void;
   /** Sends a frame. A long one goes in parts, so that the gateway's receipts show that the link is alive. */
   send(text: string): void;
-  /** Takes a receipt of the gateway. */
+  /** Handles a receipt from the gateway. */
   receive(): void;
-  /** Says why, if writes are waiting. */
+  /** The reason why writes are waiting, if any are. */
   backlog(): string | undefined;
   /** Drops the writes that wait. */
   close(): void;
@@ -32,7 +32,7 @@ export function pacerOf(platform: Platform, socket: ClientSocket, { framesPerSec
   let spentUntil = 0;
   /** The characters that were sent, and for which no receipt has come. */
   let unconfirmed = 0;
-  /** What has last held the writes back, until none is left. */
+  /** The limit that has last delayed a write. It is cleared once no write is waiting. */
   let limit: string | undefined;
   let cancelFlush: (() => void) | undefined;
 

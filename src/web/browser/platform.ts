@@ -1,5 +1,5 @@
 /**
- * All that the client takes from where it runs. Tests pass virtual time and sockets in its place.
+ * Everything that the client needs from its runtime. Tests pass virtual time and sockets in its place.
  * @module
  */
 
@@ -21,13 +21,13 @@ export interface Platform {
   schedule(delayMs: number, callback: () => void): () => void;
   /** A number from 0 to 1. */
   random(): number;
-  /** A text that no other client has. */
+  /** A random id that no other client has. */
   unique(): string;
   /** Throws if the URL cannot be used. */
   open(url: string | URL): ClientSocket;
 }
 
-/** That of a browser, which Deno, Node.js and Bun have too. */
+/** The web platform, which Deno, Node.js and Bun also provide. */
 export const webPlatform: Platform = {
   now: () => performance.now(),
   schedule(delayMs, callback) {

@@ -12,7 +12,7 @@ import { nameOf, type Target } from "./wire.ts";
 
 /** What a client shows at one key, for as long as it has subscriptions there. */
 interface Place {
-  /** How many they are. */
+  /** The number of those subscriptions. */
   size: number;
   /** Aborts when the last of them has ended. */
   readonly left: AbortController;
@@ -85,7 +85,7 @@ export function presencesOf(link: Link, call: Caller): Presences {
           await call({ ...target, op: "setPresence", value: wanted }, { ordered: false, signal });
           place.accepted = wanted;
         } catch (error) {
-          // Whoever has left has nothing to show, which is no failure.
+          // A client that has left has nothing to show, so this is not a failure.
           if (!signal.aborted) throw error;
         }
       };

@@ -14,7 +14,9 @@ export interface Reader {
   begin(): Subscribe;
   receive(frame: ServerFrame, text: string): void;
   interrupt?(failure?: Failure): void;
-  /** Whether it has a last item. If the client closes before that, the stream fails, so that it does not seem whole. */
+  /**
+   * Whether it has a last item. If the client closes before that, the stream fails, so that it does not look complete.
+   */
   readonly isFinite?: boolean;
 }
 
@@ -25,7 +27,7 @@ export interface Subscription {
   cancel(): void;
 }
 
-/** Where the end of a subscription goes. */
+/** Receives the end of a subscription. */
 export type Ending = Pick<ReadableStreamDefaultController, "close" | "error">;
 
 let observer: ((reader: Reader, link: Link) => void) | undefined;
@@ -63,7 +65,7 @@ export function everyItem(
   beside?: (ending: Ending) => () => void,
 ): ReadableStream & { readonly ready: Promise<void> } {
   let { after } = target;
-  /** How many items the gateway may still send; undefined between tries. */
+  /** How many items the gateway may still send; undefined between attempts. */
   let credit: number | undefined;
   let subscription: Subscription;
   let cancelOther: (() => void) | undefined;

@@ -39,7 +39,8 @@ export const httpTransport: Transport = (url: string | URL, platform: never): un
 
 /**
  * Tries a WebSocket for each connection, and uses {@linkcode httpTransport} if that fails, or takes more than 2 s to
- * open or to answer. Choose it if some of your users are behind a proxy that drops WebSockets.
+ * open or to answer. The first to answer is kept, and `authenticate` may run for both. Choose it if some of your users
+ * are behind a proxy that drops WebSockets.
  *
  * Browsers hide why a handshake has failed, but the gateway can tell that a proxy has dropped the upgrade: it answers
  * 426, and reports the first such request as `gateway-failed`.

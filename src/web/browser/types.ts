@@ -69,7 +69,11 @@ export interface Listing {
  * @typeParam T What the gateway has listed.
  */
 export interface ClientRef<T extends Listing> {
-  /** Phantom for `ask`: never present at run time. */
+  /**
+   * Phantom for `ask`: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~send"?: T["send"];
   /**
    * Sends a message, and resolves with the reply. For a workflow, it resolves once the message is stored.

@@ -24,13 +24,13 @@ export const PART = "+";
 /** The message that confirms what has arrived. */
 export const RECEIPT = "-";
 
-/** The characters of a part on a slow link. At 10 kbit/s, they arrive before a client takes its link for dead. */
+/** The characters of a part on a slow link. At 10 kbit/s, they arrive before a client considers its link dead. */
 export const PART_LENGTH = 8_192;
 
 /** The close code for a token that was refused. */
 export const TOKEN_REFUSED = 4401;
 
-/** The close code for a fault in the server's code, which another try would meet again. */
+/** The close code for a fault in the server's code, which a retry would hit again. */
 export const SERVER_FAILED = 4500;
 
 /** What a client can ask for once. */
@@ -47,7 +47,7 @@ export interface Target {
   readonly value?: unknown;
 }
 
-/** A text that only the targets with this kind and key have. */
+/** A string that identifies a target by its kind and key. */
 export function nameOf({ kind, key }: Target): string {
   return JSON.stringify([kind, key]);
 }
@@ -55,11 +55,11 @@ export function nameOf({ kind, key }: Target): string {
 /** A call, without its number. */
 export interface Call extends Target {
   readonly op: CallName;
-  /** The same for all tries. */
+  /** The same for all attempts. */
   readonly id?: string | undefined;
   /** The ms that the client will still wait. */
   readonly timeout?: number | undefined;
-  /** Whether an earlier try may have been handled. */
+  /** Whether an earlier attempt may have been handled. */
   readonly isRepeat?: boolean | undefined;
 }
 
@@ -101,9 +101,9 @@ export interface Failure {
   readonly outcome: CallOutcome;
   readonly message: string;
   readonly detail?: unknown;
-  /** Whether another try may succeed. */
+  /** Whether a retry may succeed. */
   readonly isTransient?: boolean | undefined;
-  /** Whether it is the stored answer, and so also holds for all earlier tries. */
+  /** Whether it is the stored answer, and so also holds for all earlier attempts. */
   readonly isAnswer?: boolean | undefined;
 }
 

@@ -67,7 +67,11 @@ export class MemoryStore implements Store {
     this.#engine = new MemoryShard(this.#commons);
   }
 
-  /** For `Entities`. Nodes that share the store all use the clock of the first one. */
+  /**
+   * For `Entities`. Nodes that share the store all use the clock of the first one.
+   *
+   * @ignore
+   */
   get "~engine"(): unknown {
     const shared = (clock: Clock) => this.#shared ??= new SharedMemory(this.#commons, this.#shards, clock);
     return { name: this.#engine.name, exclusive: this.#engine, shared } satisfies Backend;

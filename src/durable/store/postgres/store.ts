@@ -112,7 +112,11 @@ export class PostgresStore implements Store {
     return scriptFor(options);
   }
 
-  /** For `Entities`. */
+  /**
+   * For `Entities`.
+   *
+   * @ignore
+   */
   get "~engine"(): unknown {
     return {
       name: this.#engine.name,

@@ -110,7 +110,11 @@ export class SqliteStore implements Store {
     }
   }
 
-  /** For `Entities`. */
+  /**
+   * For `Entities`.
+   *
+   * @ignore
+   */
   get "~engine"(): unknown {
     return { name: this.#engine.name, exclusive: this.#engine } satisfies Backend;
   }

@@ -37,7 +37,11 @@ type Flags = Readonly<Pick<History, SharedFlag | "result" | "earlyCancel">>;
 
 /** A history or a summary. It has flags, which its type hides. */
 export interface Life {
-  /** Phantom: never present at run time. */
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
   readonly "~flags": true;
 }
 

@@ -176,7 +176,11 @@ export interface NoteFork extends Message<true> {
 /** A workflow calls this one. The reply is that of a start. */
 export interface Call extends Message<StartReply> {
   readonly type: "call";
-  /** As in a start. */
+  /**
+   * As in a start.
+   *
+   * @ignore
+   */
   readonly "~from"?: string | undefined;
   readonly caller: Watcher;
   readonly start: StartFields;
