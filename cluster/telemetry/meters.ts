@@ -101,8 +101,8 @@ export class Meters implements Disposable {
     this.handling = meter.createHistogram("cinema.handler.duration", seconds("How long a handler took"));
     const count = (name: string, unit: string, description: string) => meter.createCounter(name, { unit, description });
     this.failures = count("cinema.actor.failures", "{failure}", "Failures of actors");
-    this.restarts = count("cinema.actor.restarts", "{restart}", "Actors that started again");
-    this.deadLetters = count("cinema.dead_letters", "{message}", "Messages not handled, or not to the end");
+    this.restarts = count("cinema.actor.restarts", "{restart}", "Actors that restarted");
+    this.deadLetters = count("cinema.dead_letters", "{message}", "Messages that were not fully handled");
     this.timeouts = count("cinema.ask.timeouts", "{ask}", "Asks that had no answer in time");
     this.frames = count("cinema.remote.frames", "{frame}", "Frames of connections to other processes");
     this.bytes = count("cinema.remote.io", "By", "Bytes of those frames, before encryption");
@@ -120,7 +120,7 @@ export class Meters implements Disposable {
       "cinema.durable.recovery.duration",
       seconds("How long it took to read a durable actor from the store"),
     );
-    this.retries = count("cinema.durable.delivery.retries", "{delivery}", "Messages and timers that are tried again");
+    this.retries = count("cinema.durable.delivery.retries", "{delivery}", "Messages and timers that are retried");
     this.durableFailures = count("cinema.durable.failures", "{failure}", "Durable failures that have no caller");
     this.#observe(meter);
     this.#observeStores(meter);
@@ -161,7 +161,7 @@ export class Meters implements Disposable {
     });
     const loaded = byKind("cinema.durable.kind", "loaded");
     count("cinema.durable.actor.count", "{actor}", "Durable actors that are in memory", loaded);
-    count("cinema.workflow.held", "{workflow}", "Workflows that cannot go on", byKind("cinema.workflow.name", "held"));
+    count("cinema.workflow.held", "{workflow}", "Workflows that cannot continue", byKind("cinema.workflow.name", "held"));
     const unfinished = byKind("cinema.workflow.name", "unfinished");
     count("cinema.workflow.unfinished", "{workflow}", "Workflows that have started and not ended", unfinished);
     const byQueue = (figure: (queue: { waiting: number; oldestMs: number }) => number) => {
@@ -179,7 +179,7 @@ export class Meters implements Disposable {
   }
 
   #observeSchedules(meter: Meter, which: "last" | "next"): void {
-    const description = `The instant of the ${which} run of a schedule, since 1970`;
+    const description = `The scheduled time of the ${which} run of a schedule, since 1970`;
     const gauge = meter.createObservableGauge(`cinema.schedule.${which}_run`, { unit: "s", description });
     this.#watch(gauge, async (result) => {
       const schedules = (await Promise.all([...this.#stores].map((store) => store.schedules()))).flat();

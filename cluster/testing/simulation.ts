@@ -237,7 +237,7 @@ export class Simulation {
 
   /** A firewall drops attempts to connect from some hosts to others. Open connections keep working. */
   blockConnections(from: readonly string[], to: readonly string[]): NetworkFault {
-    this.#note(`nobody of ${from} can connect to ${to}`);
+    this.#note(`${from} cannot connect to ${to}`);
     return this.#healing(`${from} can connect to ${to} again`, [this.#network.close(from, to)]);
   }
 

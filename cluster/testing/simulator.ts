@@ -228,7 +228,7 @@ export class ClusterSimulator {
 
   /** A firewall drops attempts to connect from some hosts to others. Open connections keep working. */
   blockConnections(from: readonly string[], to: readonly string[]): NetworkFault {
-    this.#trace.add(this.now, () => `nobody of ${from} can connect to ${to}`);
+    this.#trace.add(this.now, () => `${from} cannot connect to ${to}`);
     const fault = this.#network.close(from, to);
     this.#judge.looked();
     const heal = () => {

@@ -68,7 +68,7 @@ export class SimulationError extends CinemaError {
   /** Creates the error. */
   constructor(message: string, seed: number, trace: string) {
     const tail = trace.split("\n").slice(-40).join("\n");
-    super(`${message} (seed ${seed})\nThe last of the trace:\n${tail}`);
+    super(`${message} (seed ${seed})\nThe end of the trace:\n${tail}`);
     this.seed = seed;
     this.trace = trace;
   }

@@ -90,7 +90,7 @@ async function* checked(
     tally.add(chunk);
     yield chunk;
   }
-  if (!tally.isComplete) throw new Error(`The export broke off after ${tally.lines} lines`);
+  if (!tally.isComplete) throw new Error(`The export was cut off after ${tally.lines} lines`);
 }
 
 function reportProgress(tally: Tally, { clock, terminal, signal }: Context): Disposable {

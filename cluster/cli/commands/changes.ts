@@ -22,7 +22,7 @@ export const START: Command = {
   operands: ["<kind>", "<key>", "[input]"],
   summary: "Start a workflow",
   details: 'The input is JSON, or "-" to read it from stdin. A key is used only once, so it is safe to repeat the ' +
-    "command: a workflow that exists keeps its first input. With --service, the observer needs its option admin.",
+    "command: a workflow that exists keeps its first input. With --service, the observer needs admin: true.",
   options: WAIT,
   examples: [`order 17 '{"sku":"tea"}' --wait`, "order 18 - < order.json", "report 2026-12 --wait --timeout 5m --json"],
   async run(args, context) {
@@ -38,9 +38,9 @@ export const SEND: Command = {
   operands: ["<kind>", "<key>", "<message>"],
   summary: "Send a message to a workflow or an actor",
   details: 'The message is a JSON object with a "type", or "-" to read it from stdin. With --service, it prints the ' +
-    "reply of an actor, and the observer needs its option admin.",
+    "reply of an actor, and the observer needs admin: true.",
   options: {
-    "idempotency-key": { value: "text", help: "Makes it safe to repeat the command: for a day, it counts only once" },
+    "idempotency-key": { value: "text", help: "Makes it safe to repeat the command: a repeat within a day is ignored" },
     ...WAIT,
   },
   examples: [
@@ -66,7 +66,7 @@ export const CANCEL: Command = {
   operands: ["<kind>", "<key>"],
   summary: "Cancel a workflow, and undo its steps",
   details:
-    "It fails if the workflow does not exist or has ended. With --service, the observer needs its option control.",
+    "It fails if the workflow does not exist or has ended. With --service, the observer needs control: true.",
   options: {
     reason: { value: "text", help: "The reason, which becomes the workflow's error" },
     wait: { help: "Wait until its steps are undone; fail if it has finished first" },
@@ -147,5 +147,5 @@ async function change(request: Change, make: (writer: Writer) => Promise<Changed
   if (what === "cancel") {
     if (status === "done") throw new Error(`${name} has finished before the cancel arrived`);
   } else if (status === "undone") throw new Error(`${name} was undone: ${error}`);
-  else if (!await reader.showsData()) terminal.note("The result is left out: the observer lacks its option data.");
+  else if (!await reader.showsData()) terminal.note("The result is left out: the observer does not have data: true.");
 }

@@ -25,7 +25,7 @@ export const SHOW: Command = {
   options: {
     limit: { value: "n", help: `Show this many entries or events (default: the last ${ROWS_DEFAULT})` },
     from: { value: "index", help: "Begin the history at this entry" },
-    full: { help: "Show the whole history, and cut no value short; --json implies it" },
+    full: { help: "Show the whole history, and truncate no values; --json implies it" },
   },
   examples: ["order 17", "order 17 --from 0 --limit 20", "order 17 --json | jq .result", "account ada"],
   async run(args, context) {
@@ -47,7 +47,7 @@ export const SHOW: Command = {
       args.refuse(["from"], "for an actor");
       await showActor(await reader.actor(address, Math.min(limit ?? ROWS_DEFAULT, PAGE_ROWS), isFull), address, view);
     }
-    if (!await reader.showsData()) context.terminal.note("Values are left out: the observer lacks its option data.");
+    if (!await reader.showsData()) context.terminal.note("Values are left out: the observer does not have data: true.");
   },
 };
 
@@ -83,7 +83,7 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: Address
   const name = ["Workflow", pathOf(address)] as const;
   if (flow === "pending") {
     if (view.args.has("json")) return await terminal.printJson([{ ...address, status: "none", isPending: true }]);
-    return await terminal.print(fieldLines([name, ["Status", "pending: its start waits for a node to take it"]]));
+    return await terminal.print(fieldLines([name, ["Status", "pending: no node has picked up its start yet"]]));
   }
   const { input, result, shown, entries, total, startedAt, endedAt } = flow;
   if (view.args.has("json")) {
@@ -138,7 +138,7 @@ function entryColumns(view: View): Column<TimelineEntry>[] {
 }
 
 async function showActor(actor: Actor | undefined, address: Address, view: View): Promise<void> {
-  if (actor === undefined) throw new Error(`Nothing is stored of the actor ${nameOf(address.kind, address.key)}`);
+  if (actor === undefined) throw new Error(`Nothing is stored for the actor ${nameOf(address.kind, address.key)}`);
   const { terminal } = view.context;
   const { kind, key, status, error, state, isBeforeEvents, collections, pending, events } = actor;
   if (view.args.has("json")) {

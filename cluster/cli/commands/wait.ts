@@ -29,7 +29,7 @@ export async function waitForEnd(reader: Reader, address: Address, context: Cont
       if (flow === undefined) throw noWorkflow(address);
       if (flow !== "pending" && (flow.status === "done" || flow.status === "undone")) return flow;
       const isSlow = backoffMs(looks, POLL) === POLL.maxMs;
-      obstacle = flow !== "pending" ? obstacleOf(flow) : isSlow ? "no node has taken its start yet" : undefined;
+      obstacle = flow !== "pending" ? obstacleOf(flow) : isSlow ? "no node has picked up its start yet" : undefined;
       seenAt = clock.now();
     } catch (error) {
       if (!isOutage(error) || clock.now() - seenAt > OUTAGE_MS) throw error;
