@@ -161,7 +161,12 @@ export class Meters implements Disposable {
     });
     const loaded = byKind("cinema.durable.kind", "loaded");
     count("cinema.durable.actor.count", "{actor}", "Durable actors that are in memory", loaded);
-    count("cinema.workflow.held", "{workflow}", "Workflows that cannot continue", byKind("cinema.workflow.name", "held"));
+    count(
+      "cinema.workflow.held",
+      "{workflow}",
+      "Workflows that cannot continue",
+      byKind("cinema.workflow.name", "held"),
+    );
     const unfinished = byKind("cinema.workflow.name", "unfinished");
     count("cinema.workflow.unfinished", "{workflow}", "Workflows that have started and not ended", unfinished);
     const byQueue = (figure: (queue: { waiting: number; oldestMs: number }) => number) => {

@@ -79,7 +79,9 @@ function problemIn(options: ExposeOptions, isWorkflow: boolean): string | undefi
   const question = isWorkflow ? Object.keys(live ?? {}).find((type) => type !== "status") : undefined;
   if (question !== undefined) return `the only live question of a workflow is "status", but "${question}" is listed`;
   if (setPresence !== undefined && presence === undefined) return "setPresence needs presence too";
-  if (follow !== undefined && !Array.isArray(follow.events)) return "follow.events must list the event types that clients may see";
+  if (follow !== undefined && !Array.isArray(follow.events)) {
+    return "follow.events must list the event types that clients may see";
+  }
   const entries = [
     ...[send, ask, live].flatMap((list) => Object.entries(list ?? {})),
     ...Object.entries({ start, setPresence }).filter(([, accepted]) => accepted !== undefined),

@@ -65,8 +65,7 @@ export const CANCEL: Command = {
   name: "cancel",
   operands: ["<kind>", "<key>"],
   summary: "Cancel a workflow, and undo its steps",
-  details:
-    "It fails if the workflow does not exist or has ended. With --service, the observer needs control: true.",
+  details: "It fails if the workflow does not exist or has ended. With --service, the observer needs control: true.",
   options: {
     reason: { value: "text", help: "The reason, which becomes the workflow's error" },
     wait: { help: "Wait until its steps are undone; fail if it has finished first" },

@@ -86,7 +86,9 @@ function filterOf(args: Arguments): Filter {
   });
   if (new Map(tags).size < tags.length) throw new UsageError("Each tag can be given only once");
   const [since, until] = ["since", "until"].map((name) => args.time(name, unixMs()));
-  if (Number(since) >= Number(until)) throw new UsageError("--since must be earlier than --until, as in --since 2h --until 1h");
+  if (Number(since) >= Number(until)) {
+    throw new UsageError("--since must be earlier than --until, as in --since 2h --until 1h");
+  }
   return {
     status: status.length === 0 ? undefined : status,
     tags: Object.fromEntries(tags),

@@ -88,7 +88,7 @@ export interface Reader {
   keys(kind: string, prefix: string, page: Page): Promise<Keys>;
   /** `"pending"` while its start waits in the inbox; undefined if there is no such workflow. */
   workflow(address: Address, extent: Extent): Promise<WorkflowDocument | "pending" | undefined>;
-  /** With its last `limit` events. Undefined if nothing is stored of it. */
+  /** With its last `limit` events. Undefined if nothing is stored for it. */
   actor(address: Address, limit: number, isWhole: boolean): Promise<Actor | undefined>;
 }
 

@@ -46,7 +46,7 @@ Deno.test("an export that ends early, or lacks a line, leaves the earlier backup
   await Deno.writeTextFile(`${folder.path}/a`, WHOLE);
   for (const body of ["", START, WHOLE.slice(0, -1), WHOLE.replace('s":2', 's":3')]) {
     await using service = exporting(() => body);
-    await fails(service.cinema(`backup ${folder.path}/a --force`), /No backup was written: The export broke off/);
+    await fails(service.cinema(`backup ${folder.path}/a --force`), /No backup was written: The export was cut off/);
     await fails(service.cinema("backup -"), /The backup is incomplete/);
   }
   assertEquals([folder.names(), await Deno.readTextFile(`${folder.path}/a`)], [["a"], WHOLE]);

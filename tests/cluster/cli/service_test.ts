@@ -89,7 +89,7 @@ Deno.test("a wrong token, URL or observer option is named, and the token is not"
     await fails(shop.cinema(args), /option admin: true/);
   }
   await shop.entities.at(Orders, "1").start({});
-  assertMatch((await shop.cinema("show order 1")).err, /lacks its option data/);
+  assertMatch((await shop.cinema("show order 1")).err, /does not have data: true/);
 
   let answer = (request: Request) => Response.json({ error: request.headers.get("authorization") }, { status: 400 });
   const other = serve((request) => answer(request));
