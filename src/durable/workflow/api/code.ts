@@ -132,7 +132,12 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
     run:
       & ((tx: NoInfer<T>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>)
       & JsonSafe<NoInfer<R>>
-      & OnlyItems<NoInfer<R>>,
+      // A list of rows is refused, unless the type of the result is `any` or `never`.
+      & (0 extends 1 & NoInfer<R> ? unknown
+        : [NoInfer<R>] extends [never] ? unknown
+        : [NoInfer<R>] extends [readonly unknown[] & { readonly count: unknown }]
+          ? "a list of rows would lose its count: return [...rows], rows.count, or nothing"
+        : unknown),
     options?: TransactionOptions<NoInfer<T>, NoInfer<R>, S>,
   ) => Promise<R>;
   /**
@@ -573,18 +578,6 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    */
   readonly abortOnCancel?: A;
 }
-
-/**
- * A compile-time error message for a list of rows, whose `count` cannot be stored; otherwise `unknown`.
- *
- * @typeParam R The result of a transaction.
- * @ignore
- */
-type OnlyItems<R> = 0 extends 1 & R ? unknown
-  : [R] extends [never] ? unknown
-  : [R] extends [readonly unknown[] & { readonly count: unknown }]
-    ? "a list of rows would lose its count: return [...rows], rows.count, or nothing"
-  : unknown;
 
 /**
  * Options of {@linkcode WorkflowContext.transaction}.
