@@ -715,6 +715,8 @@ export class Entities implements AsyncDisposable {
    * The schedule of this name, which starts workflows of a kind. It exists from `set` until `delete`, and can run in
    * any process that hosts the kind.
    *
+   * The name can have 800 characters, and a cron expression 1,000.
+   *
    * @throws {TypeError | RangeError} If the name is invalid, or there is no `node` and the kind is not hosted here.
    *
    * @example

@@ -64,8 +64,8 @@ export interface Gateway<out A> extends AsyncDisposable {
    *
    * Besides the client's sockets, it serves plain HTTP at `.../KIND/KEY`: `POST` sends a message (with `?ask`, it waits
    * for a workflow's reply), `PUT` starts a workflow, and `DELETE` cancels it. The body must be `application/json`, and
-   * a call may take 30 s. Reusing an `Idempotency-Key` for another message gives 409. In the detail of a `Rejection`, a
-   * `Date` becomes text.
+   * a call may take 30 s. An `Idempotency-Key` can have 128 characters, and reusing it for another message gives 409.
+   * In the detail of a `Rejection`, a `Date` becomes text.
    *
    * `GET` streams events, output or `?live=` replies as server-sent events. Each has one item as its data and the
    * cursor as its id, and the first `id` line shows that the stream has begun. A reply of `undefined` comes as `null`.

@@ -8,7 +8,10 @@ import type { Entity, EventOf, Followed, OutputItem, Workflow } from "../durable
 
 /** What `authenticate` returns. It may have any other fields. */
 export interface GatewayUser {
-  /** The same for each token of the user, on all nodes. Idempotency keys are scoped to it. */
+  /**
+   * The same for each token of the user, on all nodes, and at most 800 characters long. Idempotency keys are scoped to
+   * it. On PostgreSQL, this id, a key, its kind and the idempotency key must fit into about 2,600 bytes together.
+   */
   readonly id: string;
   /** When the user's connections end, as a `Date` or in ms since 1970. The client then resumes with a fresh token. */
   readonly expiresAt?: Date | number | undefined;
@@ -298,7 +301,10 @@ export interface GatewayTools<U> {
     readonly live?: OnlyMessages<L, LiveQuestions<M, W>>;
     /** For an actor: the class of its state, and those of its events that every follower of a key sees. */
     readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
-    /** For an actor: what other readers see of a user who is present. With `undefined` the user only watches. */
+    /**
+     * For an actor: what other readers see of a user who is present, as plain JSON of up to 1,024 characters. With
+     * `undefined`, the user only watches. The key and the name of the kind can have 997 characters together.
+     */
     readonly presence?: (user: U) => P | undefined;
     /** For an actor: the values with which a client may replace its presence. */
     readonly setPresence?: Accepted<U, V, N>;

@@ -115,6 +115,8 @@ export interface DurableContext<in M extends AnyMessage> {
    * There is one timer per message `type` and `name`, so a later call replaces an earlier one. An actor can have 10,000
    * timers, and loads all of them when it starts.
    *
+   * The name of a timer can have 200 characters.
+   *
    * @throws {RangeError} If `ms` is not a finite number.
    *
    * @example

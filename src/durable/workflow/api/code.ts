@@ -647,6 +647,9 @@ export interface StepContext {
    * The next attempt must continue from `saved`, because messages that were sent through `at` before the call would be
    * handled again. A step that has saved progress is undone even if it then throws a `Rejection`.
    *
+   * The progress can have 1,048,576 characters as JSON, and a step that saves can send messages to 1,000 actors. Beyond
+   * that, the workflow is held.
+   *
    * @example
    * ```ts
    * import { workflow } from "@cinema/cinema/durable";
@@ -664,6 +667,9 @@ export interface StepContext {
   /**
    * Takes values, such as the tokens of a model, for the readers of {@linkcode WorkflowRef.output}. What an attempt
    * writes replaces what earlier attempts have written. It is stored before the result of the step.
+   *
+   * A value can have 1,048,576 characters as JSON, and the workflow's kind and key 999 together. Beyond that, the
+   * workflow is held. Writes wait while 131,072 characters are not stored yet.
    *
    * @example
    * ```ts

@@ -272,6 +272,8 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * The input, and each step, wait and child since the start or the last `again`, with times, attempts, results and
    * errors. Resolves with `undefined` if the workflow has not begun. It runs no code.
    *
+   * For each step and each undo, the history keeps five different errors, of up to 2,000 characters each.
+   *
    * @example
    * ```ts
    * import { Entities, workflow } from "@cinema/cinema/durable";
