@@ -3,11 +3,52 @@
  * @module
  */
 
+/** The properties that can be exchanged. */
+type Name =
+  | "race"
+  | "any"
+  | "all"
+  | "allSettled"
+  | "now"
+  | "random"
+  | "randomUUID"
+  | "getRandomValues"
+  | "Now"
+  | "Date"
+  | "constructor"
+  | "prototype";
+
+type Holder = Record<Name, unknown>;
+
+interface Property {
+  read(holder: Holder): unknown;
+  write(holder: Holder, value: unknown): void;
+}
+
+/** A runtime reads and writes a property much faster if the code spells out its name. */
+const PROPERTIES: Readonly<Record<Name, Property>> = {
+  race: { read: (holder) => holder.race, write: (holder, value) => holder.race = value },
+  any: { read: (holder) => holder.any, write: (holder, value) => holder.any = value },
+  all: { read: (holder) => holder.all, write: (holder, value) => holder.all = value },
+  allSettled: { read: (holder) => holder.allSettled, write: (holder, value) => holder.allSettled = value },
+  now: { read: (holder) => holder.now, write: (holder, value) => holder.now = value },
+  random: { read: (holder) => holder.random, write: (holder, value) => holder.random = value },
+  randomUUID: { read: (holder) => holder.randomUUID, write: (holder, value) => holder.randomUUID = value },
+  getRandomValues: {
+    read: (holder) => holder.getRandomValues,
+    write: (holder, value) => holder.getRandomValues = value,
+  },
+  Now: { read: (holder) => holder.Now, write: (holder, value) => holder.Now = value },
+  Date: { read: (holder) => holder.Date, write: (holder, value) => holder.Date = value },
+  constructor: { read: (holder) => holder.constructor, write: (holder, value) => holder.constructor = value },
+  prototype: { read: (holder) => holder.prototype, write: (holder, value) => holder.prototype = value },
+};
+
 /** A global that can be exchanged. */
 export interface Exchangeable {
   /** The object that has it. It is looked up each time, because fake timers replace `Date` itself. */
   readonly of: () => object;
-  readonly name: string;
+  readonly name: Name;
   /** Makes the wrapper. It is called again only if somebody has replaced the global, as a test may. */
   readonly wrap: (real: never) => object;
 }
@@ -21,13 +62,15 @@ let entered = 0;
 /** The state of one exchangeable global. */
 class Slot {
   readonly #global: Exchangeable;
+  readonly #property: Property;
   #real: unknown;
   #wrapper: object | undefined;
   /** The object that has the wrapper now. */
-  #holder: Record<string, unknown> | undefined;
+  #holder: Holder | undefined;
 
   constructor(global: Exchangeable) {
     this.#global = global;
+    this.#property = PROPERTIES[global.name];
   }
 
   get name(): string {
@@ -37,37 +80,36 @@ class Slot {
   /** Returns `false` if the global is read-only. */
   enter(): boolean {
     const { of, name, wrap } = this.#global;
-    let holder = of() as Record<string, unknown> | null;
+    let holder = of() as Holder | null;
     // Writing to an object that only inherits the property would leave it with one of its own.
     while (holder !== null && !Object.hasOwn(holder, name)) holder = Object.getPrototypeOf(holder);
     if (holder === null) return true;
-    const found = holder[name];
+    const found = this.#property.read(holder);
     if (found !== this.#real) {
       this.#real = reals.get(found as object) ?? found;
       this.#wrapper = wrap(this.#real as never);
       reals.set(this.#wrapper, this.#real);
     }
-    if (!write(holder, name, this.#wrapper)) return false;
+    if (!this.#write(holder, this.#wrapper)) return false;
     this.#holder = holder;
     return true;
   }
 
   leave(): void {
     const holder = this.#holder;
-    const { name } = this.#global;
     this.#holder = undefined;
     // If the program has replaced the wrapper meanwhile, keep the program's value.
-    if (holder !== undefined && holder[name] === this.#wrapper) write(holder, name, this.#real);
+    if (holder !== undefined && this.#property.read(holder) === this.#wrapper) this.#write(holder, this.#real);
   }
-}
 
-/** Returns `false` if the property is read-only. An assignment is several times as fast as `Reflect.set`. */
-function write(holder: Record<string, unknown>, name: string, value: unknown): boolean {
-  try {
-    holder[name] = value;
-    return true;
-  } catch {
-    return false;
+  /** Returns `false` if the property is read-only. */
+  #write(holder: Holder, value: unknown): boolean {
+    try {
+      this.#property.write(holder, value);
+      return true;
+    } catch {
+      return false;
+    }
   }
 }
 

@@ -186,8 +186,8 @@ export function combinators(active: typeof watcherOf): Exchangeable[] {
         entering = undefined;
       }
     };
-  return Object.entries({ race: true, any: true, all: false, allSettled: false }).map(([name, hasLosers]) => (
-    { of: () => Promise, name, wrap: (combine) => wrapper(combine, hasLosers) }
+  return (["race", "any", "all", "allSettled"] as const).map((name) => (
+    { of: () => Promise, name, wrap: (combine) => wrapper(combine, name === "race" || name === "any") }
   ));
 }
 
