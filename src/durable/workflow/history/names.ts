@@ -29,8 +29,10 @@ export function numbered(label: string, number: number): string {
 
 /** A name without its number, if it has one. */
 export function labelOf(name: string): string {
+  // Most names have no number, and V8 finds that out much faster with `includes` than with `lastIndexOf`.
+  if (!name.includes(NUMBER_MARK)) return name;
   const at = name.lastIndexOf(NUMBER_MARK);
-  const digits = at < 0 ? [] : [...name.slice(at + 1)];
+  const digits = [...name.slice(at + 1)];
   const hasNumber = digits.length > 0 && digits.every((digit) => digit >= "0" && digit <= "9");
   return hasNumber ? name.slice(0, at) : name;
 }
