@@ -1,5 +1,7 @@
 /**
  * The platform of Deno, Node.js and Bun. Loading this module plugs it in.
+ *
+ * Deno takes more than 10 ms to load `process` at its first use, so Deno's own functions are used where it has them.
  * @module
  */
 
@@ -23,10 +25,12 @@ setPlatform({
     if (connectTo !== undefined) return { connectTo };
     throw new Error(IN_BROWSER);
   },
-  absolutePath: (path) => process.getBuiltinModule("node:path").resolve(path),
+  absolutePath,
   isNextBuild() {
     const variable = "NEXT_PHASE";
-    return mayRead(variable) && globalThis.process?.env[variable] === "phase-production-build";
+    if (!mayRead(variable)) return false;
+    const phase = typeof Deno === "undefined" ? globalThis.process?.env[variable] : Deno.env.get(variable);
+    return phase === "phase-production-build";
   },
   isNextProduction() {
     // Next.js defines this global. Its variables alone would not do, because child processes inherit them.
@@ -41,9 +45,22 @@ setPlatform({
   },
 });
 
+function absolutePath(path: string): string {
+  if (typeof Deno === "undefined" || Deno.build.os === "windows") {
+    return process.getBuiltinModule("node:path").resolve(path);
+  }
+  const names: string[] = [];
+  for (const name of (path.startsWith("/") ? path : `${Deno.cwd()}/${path}`).split("/")) {
+    if (name === "..") names.pop();
+    else if (name !== "" && name !== ".") names.push(name);
+  }
+  return `/${names.join("/")}`;
+}
+
 /** Whether a tool may run modules again in this process. Next.js and Vite set this variable for their dev servers. */
 function isDevelopment(): boolean {
-  if (!mayRead("NODE_ENV") || globalThis.process === undefined) return false;
+  if (typeof Deno !== "undefined") return mayRead("NODE_ENV") && Deno.env.get("NODE_ENV") === "development";
+  if (globalThis.process === undefined) return false;
   return process.env["NODE_ENV"] === "development" || process.execArgv.includes("--hot");
 }
 
