@@ -76,13 +76,47 @@ export function checkWidth({ path, text }: SourceFile): string[] {
 }
 
 /** Finds relative links of a Markdown file that lead nowhere; `exists` takes a path from the root. */
-export function checkLinks({ path, text }: SourceFile, exists: (path: string) => boolean): string[] {
-  return [...text.matchAll(/\]\(([^)\s]+)\)/g)].flatMap((match) => {
-    const link = match[1] ?? "";
-    if (/^(?:[a-z]+:|#)/.test(link)) return [];
-    const target = new URL(link, `file:///${path}`).pathname.slice(1);
-    return exists(target) ? [] : [`${path}:${lineOf(text, match.index)} links to ${link}, which is not there`];
+export function checkLinks(file: SourceFile, exists: (path: string) => boolean): string[] {
+  return relativeLinks(file).filter(({ target }) => !exists(target)).map(({ where }) => `${where}, which is not there`);
+}
+
+/** Finds links to a heading that a Markdown file does not have; `pages` are all Markdown files. */
+export function checkAnchors(file: SourceFile, pages: readonly SourceFile[]): string[] {
+  return relativeLinks(file).flatMap(({ where, target, anchor }) => {
+    if (anchor === "") return [];
+    // GitHub shows a folder's README below its files.
+    const readme = `${target}/README.md`.replace(/^\/|(?<=\/)\//, "");
+    const page = [file, ...pages].find(({ path }) => path === target || path === readme);
+    if (page === undefined || anchorsOf(page.text).has(anchor)) return [];
+    return [`${where}, but ${page.path} has no such heading`];
   });
+}
+
+/** The relative links of a Markdown file, inline or defined by a label. `target` is a path from the root. */
+function relativeLinks({ path, text }: SourceFile): { where: string; target: string; anchor: string }[] {
+  return [...text.matchAll(/\]\(([^)\s]+)\)|^\[[^\]\n]+\]: (\S+)$/gm)].flatMap((match) => {
+    const link = match[1] ?? match[2]!;
+    if (/^[a-z]+:/.test(link)) return [];
+    const { pathname, hash } = new URL(link, `file:///${path}`);
+    const where = `${path}:${lineOf(text, match.index)} links to ${link}`;
+    return [{ where, target: pathname.slice(1), anchor: decodeURIComponent(hash.slice(1)) }];
+  });
+}
+
+/** The anchors that GitHub gives to the headings of a Markdown text. It numbers the repeats of a heading from 1. */
+function anchorsOf(text: string): Set<string> {
+  const lines = text.split("\n");
+  const anchors = new Set<string>();
+  for (const at of proseLines(lines)) {
+    const title = /^#{1,6} +(.+)/.exec(lines[at]!)?.[1];
+    if (title === undefined) continue;
+    const words = title.replace(/\]\([^)]*\)/g, "").trim().toLowerCase();
+    const plain = words.replace(/[^\p{L}\p{N}_ -]/gu, "").replaceAll(" ", "-");
+    let anchor = plain;
+    for (let repeat = 1; anchors.has(anchor); repeat++) anchor = `${plain}-${repeat}`;
+    anchors.add(anchor);
+  }
+  return anchors;
 }
 
 /** Whether a file is one of the doors of a layer. */

@@ -1,6 +1,7 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { needs } from "../support/permissions.ts";
 import {
+  checkAnchors,
   checkEntry,
   checkFirstDoc,
   checkLinks,
@@ -39,6 +40,7 @@ tidy("no test is switched off", sources.filter(({ path }) => !speaksOfRules(path
 tidy("work that is put off names its issue", [...sources, ...texts].filter((f) => !speaksOfRules(f.path)), checkPutOff);
 tidy(`no comment and no prose is wider than ${LINE_CHARS_MAX}`, [...sources, ...scripts, ...texts], checkWidth);
 tidy("links between files lead somewhere", texts, (file) => checkLinks(file, isThere));
+tidy("links to headings lead somewhere", texts, (file) => checkAnchors(file, texts));
 
 Deno.test("tidy: the layers know every name that deno.json exports", async () => {
   const { name, exports } = JSON.parse(await readText("deno.json"));
@@ -126,7 +128,28 @@ rule("checkWidth()", checkWidth, [
 rule("checkLinks()", (source) => checkLinks(source, (path) => path === "src/a.ts"), [
   file("README.md", "[a](src/b.ts)"),
   file(".github/A.md", "[a](src/a.ts)"),
+  file("README.md", "[a]: src/b.ts"),
 ], [
-  file("README.md", "[a](src/a.ts) [b](https://example.com/b) [c](#c)"),
+  file("README.md", "[a](src/a.ts) [b](https://example.com/b)"),
   file(".github/A.md", "[a](../src/a.ts#L3)"),
+]);
+
+const pages = [
+  file("README.md", "# Cinema"),
+  file("guide/README.md", "# The manual"),
+  file("guide/a.md", "# Next.js, `ask` and [more](b.md)\n\n## Steps\n\n## Steps\n\n```sh\n# a comment\n```"),
+];
+rule("checkAnchors()", (source) => checkAnchors(source, pages), [
+  file("guide/b.md", "[a](a.md#step)"),
+  file("guide/b.md", "[a](a.md#Steps)"),
+  file("guide/b.md", "[a](a.md#steps-2)"),
+  file("guide/b.md", "[a](a.md#a-comment)"),
+  file("guide/b.md", "[a]: a.md#step"),
+  file("guide/b.md", "# Here\n\n[a](#steps)"),
+  file("guide/b.md", "[a](../#the-manual)"),
+  file("b.md", "[a](guide#cinema)"),
+  file("b.md", "[a](guide/#cinema)"),
+], [
+  file("guide/b.md", "[a](a.md) [b](a.md#steps) [c](a.md#steps-1) [d](a.md#nextjs-ask-and-more) [e](../#cinema)"),
+  file("b.md", "# Here\n\n[a](#here) [b](guide#the-manual) [c](src/a.ts#L3) [d](https://example.com/a.md#b)"),
 ]);
