@@ -6,7 +6,6 @@
  */
 
 import { assertEquals } from "@std/assert";
-import { pathToFileURL } from "node:url";
 import { checkOut } from "../../support/check_out.ts";
 
 const COMMIT = "b955204";
@@ -16,7 +15,7 @@ const anything = { "~standard": { validate: (value: unknown) => ({ value }) } };
 async function packageIn(folder: string) {
   const { exports } = JSON.parse(await Deno.readTextFile(`${folder}/deno.json`));
   const entries = [".", "./durable", "./web", "./client"].map((entry) =>
-    pathToFileURL(`${folder}/${exports[entry]}`).href
+    new URL(exports[entry], `file://${folder}/`).href
   );
   return Object.assign({}, ...await Promise.all(entries.map((url) => import(url))));
 }
