@@ -161,7 +161,7 @@ export class Mailbox implements Resumable {
 
   /** Whether senders wait although there is room. They are admitted in batches, when half of the mailbox is free. */
   get owesRoom(): boolean {
-    return this.#used < this.#mark && this.#first !== undefined;
+    return this.#used < this.#mark && this.#firstWaiter() !== undefined;
   }
 
   /** The room left; less than zero when senders wait. */
@@ -190,7 +190,7 @@ export class Mailbox implements Resumable {
 
   /** Enqueues a runtime turn, behind any waiting senders. */
   push(envelope: LocalEnvelope): void {
-    if (this.#first === undefined) this.#enqueue(envelope);
+    if (this.#firstWaiter() === undefined) this.#enqueue(envelope);
     else this.#line!.add(new Waiter(envelope));
   }
 
@@ -218,12 +218,12 @@ export class Mailbox implements Resumable {
 
   /** Admits waiting senders above the bound. Returns whether one more message fits after them. */
   makeRoom(): boolean {
-    while (this.#first !== undefined && this.#hasSpareRoom) this.#admitFirst(this.#first);
-    return this.#first === undefined && this.#hasSpareRoom;
+    while (this.#firstWaiter() !== undefined && this.#hasSpareRoom()) this.#admitFirst(this.#firstWaiter()!);
+    return this.#firstWaiter() === undefined && this.#hasSpareRoom();
   }
 
   /** Whether fewer than `maxWaiting` messages are above the bound, estimated from their average size. */
-  get #hasSpareRoom(): boolean {
+  #hasSpareRoom(): boolean {
     return this.queued * (1 - this.#mark / this.#used) < (this.#waitingMax ?? WAITING_MAX);
   }
 
@@ -263,7 +263,7 @@ export class Mailbox implements Resumable {
 
   /** Refuses the waiting senders. Runtime turns that were waiting among them are queued. */
   turnAway(): void {
-    for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {
+    for (let waiter = this.#firstWaiter(); waiter !== undefined; waiter = this.#firstWaiter()) {
       if (waiter.isTurn) this.#enqueue(waiter.queued);
       waiter.leave("closed");
     }
@@ -285,8 +285,9 @@ export class Mailbox implements Resumable {
     return left;
   }
 
+  // It is a method, because V8 does not inline a private getter, and every message passes here.
   /** The waiter that is admitted next. */
-  get #first(): Waiter | undefined {
+  #firstWaiter(): Waiter | undefined {
     return this.#line === undefined ? undefined : this.#line.first;
   }
 
@@ -298,12 +299,12 @@ export class Mailbox implements Resumable {
   /** Admits the waiting senders first, so that a new message cannot overtake them. Returns whether room is left. */
   #hasRoomForMore(): boolean {
     this.#admit();
-    return this.#used < this.#mark && this.#first === undefined;
+    return this.#used < this.#mark && this.#firstWaiter() === undefined;
   }
 
   /** Moves waiting senders in while there is room. */
   #admit(): void {
-    for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {
+    for (let waiter = this.#firstWaiter(); waiter !== undefined; waiter = this.#firstWaiter()) {
       if (!waiter.isTurn && this.#used >= this.#mark) return;
       this.#admitFirst(waiter);
     }
