@@ -33,6 +33,29 @@ export function prolongedWarning(name: string, isStrict: boolean | undefined): W
 }
 
 /**
+ * The warning for a pending wait that the code now wants to end earlier than it will. Two deadlines are compared only
+ * in a strict kind: elsewhere, correct code such as `end - new Date().getTime()` asks for less in every replay.
+ */
+export function shortenedWarning(waits: Iterable<Pending>, isStrict: boolean | undefined): Warning | undefined {
+  for (const { name, timed, hasNewTimeout } of waits) {
+    if (!hasNewTimeout && !(isStrict && timed && isEarlier(timed.wanted, timed.stored))) continue;
+    const text = `The code now asks for an earlier deadline for "${shownName(name)}", but a wait that has begun is ` +
+      "never shortened: only new waits get that deadline. To end this one sooner, send the workflow a message that " +
+      "it waits for, or cancel it. If no deployment has changed the deadline, it depends on a value that changes in " +
+      "every replay: get that value from a step";
+    return { text, topic: "shortened", isAboutCode: true };
+  }
+  return undefined;
+}
+
+/** A duration and a point in time are not compared, because the duration counts from when the wait was stored. */
+function isEarlier(wanted: Deadline, stored: Deadline): boolean {
+  if (isEndless(stored)) return !isEndless(wanted);
+  const isComparable = wanted.ms === undefined ? stored.until !== undefined : stored.ms !== undefined;
+  return isComparable && !isEndless(wanted) && restOf(stored, wanted) !== undefined;
+}
+
+/**
  * The warning for a finished wait of a branch whose deadline the code has swapped with that of a pending wait. It does
  * not hold the workflow, because a correct deployment that swaps only the two times looks the same.
  */

@@ -55,6 +55,8 @@ export interface Pending {
   selector?: Selector;
   /** For a wait with a deadline: how long the code wants it, and how long the history has it. */
   timed?: { readonly wanted: Wait; readonly stored: Deadline };
+  /** Whether the code gives a timeout to a `receive` that the history has without one. */
+  hasNewTimeout?: true;
 }
 
 function released(): void {}

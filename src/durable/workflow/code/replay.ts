@@ -35,7 +35,7 @@ import type { Verdict } from "../journal/requests.ts";
 import { Activations } from "./activations.ts";
 import type { Branch, Completed } from "./branch.ts";
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
-import { faultOfSleep, isEndless, prolongedWarning, restOf, swappedWarning } from "./deadlines.ts";
+import { faultOfSleep, isEndless, prolongedWarning, restOf, shortenedWarning, swappedWarning } from "./deadlines.ts";
 import { Ending } from "./ending.ts";
 import { labelInFork } from "./fork_names.ts";
 import type { GroupCall } from "./group.ts";
@@ -359,6 +359,7 @@ export class Replay implements CommandSink {
       return true;
     }
     if (!isEndless(command)) pending.timed = { wanted: make(name) as Wait, stored: command };
+    else if (this.#isRepeating && !isEndless(make(name) as Wait)) pending.hasNewTimeout = true;
     if (command.kind === "receive") pending.selector = command;
     this.#pending.addWait(pending);
     return true;
@@ -458,6 +459,8 @@ export class Replay implements CommandSink {
   #stopRepeating(): void {
     this.#isRepeating = false;
     this.notes.forgetRepeated();
+    const shortened = shortenedWarning(this.#pending.waits.values(), this.#options.strict);
+    if (shortened !== undefined) this.warn(shortened);
     this.takeLateCalls();
     for (const settled of this.#unclosed?.values() ?? []) this.#append({ settled });
     this.#unclosed = undefined;

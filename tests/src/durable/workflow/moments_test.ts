@@ -289,3 +289,45 @@ test("a deployment that changes the number of draws at one place is reported, an
     }
   }
 });
+
+test("a wait that new code shortens keeps its deadline, and is reported once for its kind", async () => {
+  const waits: Record<string, (ms: number) => Code> = {
+    "sleep": (ms) => (_, { sleep }) => sleep(ms),
+    "sleepUntil": (ms) => (_, { sleepUntil }) => sleepUntil(START + ms),
+    "receive": (ms) => (_, { receive }) => receive("note", { timeout: ms }),
+    "the rest of a time": (ms) => async (_, { receive, sleep }) => {
+      const end = Date.now() + ms;
+      await sleep(10);
+      await receive("note", { timeout: end - Date.now() });
+    },
+  };
+  for (const [name, code] of Object.entries(waits)) {
+    for (const [ms, count] of [[1_000, 1], [DAY, 0]] as const) {
+      const failures: UnobservedFailure[] = [];
+      const world = { ...worldOfToday(), options: STRICT, failures };
+      await live(code(DAY), async (job, clock, entities) => {
+        await Promise.all([job.start(1), at(entities, "b").start(1)]);
+        await clock.advance(100);
+      }, world);
+      await live(code(ms), async (job, clock) => {
+        await clock.advance(DAY / 2);
+        await job.retry();
+        assertEquals((await job.status()).kind, "running", name);
+        await clock.advance(DAY);
+        assertEquals((await job.status()).kind, "done", name);
+      }, world);
+      assertEquals(textsOf(failures).map((text) => /never shortened/.test(text)), Array(count).fill(true), name);
+    }
+  }
+});
+
+test("a kind that is not strict is told of a new timeout, but not of one that it computes from the clock", async () => {
+  for (const [before, count] of [[Infinity, 1], [DAY, 0]] as const) {
+    const failures: UnobservedFailure[] = [];
+    const world = { ...worldOfToday(), failures };
+    const until = (end: number): Code => (_, { receive }) => receive("note", { timeout: end - world.clock.now() });
+    await live(until(START + before), (job, clock) => job.start(1).then(() => clock.advance(1_000)), world);
+    await live(until(START + DAY), (job) => job.send({ type: "note", text: "" }).then(() => job.result()), world);
+    assertEquals(textsOf(failures).map((text) => /never shortened/.test(text)), Array(count).fill(true));
+  }
+});
