@@ -204,6 +204,6 @@ async function limited(
 }
 
 function timeoutError(target: string, messageType: string, timeoutMs: number): AskTimeoutError {
-  const why = "the workflow has not reached that point yet, or has not begun; see its status()";
+  const why = "the workflow has not reached that point yet, is held or paused, or has not begun; see its status()";
   return new AskTimeoutError({ target, messageType, timeoutMs, started: true, queued: 0, busyMs: undefined, why });
 }

@@ -233,7 +233,7 @@ test("a cancel that overtakes the start by an actor is carried out, and that sta
 test("a wait that times out does not claim that the workflow has begun", async () => {
   await live(adder, async (job, clock) => {
     await Promise.all([
-      assertRejects(() => job.result({ timeout: 10 }), AskTimeoutError, "or has not begun"),
+      assertRejects(() => job.result({ timeout: 10 }), AskTimeoutError, "is held or paused, or has not begun"),
       clock.advance(10),
     ]);
   });
