@@ -143,6 +143,21 @@ export interface Hostable<in out M extends AnyMessage> {
 }
 
 /**
+ * The arguments of {@linkcode Entities.host} after the kind.
+ *
+ * @typeParam K The kind.
+ */
+// The first case is what `Parameters<Entities["host"]>` gives.
+export type HostArgs<K extends Kind> = Kind extends Required<K>
+  ? [code: WorkflowCode<unknown, unknown, AnyMessage>, options?: WorkflowOptions<unknown, unknown, AnyMessage>]
+  : [K] extends [WorkflowWithCode<infer I, infer R, infer M>]
+    ? [options?: WorkflowOptions<I, R, M> & { readonly strict?: true }]
+  : [K] extends [Workflow<infer I, infer R, infer M>]
+    ? [code: WorkflowCode<I, R, M>, options?: WorkflowOptions<I, R, M>]
+  : [K] extends [Entity<infer M>] ? [make: () => Hostable<M> & DurableHandlers<M>, options?: HostOptions]
+  : never;
+
+/**
  * Runs durable actors and workflows. It loads an actor when that is sent a message, and unloads it when it is idle.
  * Actors live in this process or, in a cluster, on any node that shares the store.
  *
@@ -491,6 +506,14 @@ export class Entities implements AsyncDisposable {
     kind: Workflow<I, R, M>,
     code: WorkflowCode<I, R, M>,
     options?: WorkflowOptions<I, R, M>,
+  ): void;
+  /**
+   * Any of the forms above, chosen by the kind. The compiler reports a mistake against the last signature only, so this
+   * one makes it name the argument that is wrong.
+   */
+  host<K extends Kind>(
+    kind: Kind extends Required<K> ? Workflow<unknown, unknown, AnyMessage> : K,
+    ...rest: HostArgs<K>
   ): void;
   host(kind: Kind, first?: unknown, second?: unknown): void {
     this.#check("host a kind");

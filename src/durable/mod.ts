@@ -47,7 +47,14 @@ export {
 export { type DurableContextOf, DurableMethodActor } from "./actor/method_actor.ts";
 export { Collection, type KeyPrefix, type RangeOptions } from "./collection/collection.ts";
 export type { CollectionKey } from "./store/row_keys.ts";
-export { type CloseOptions, Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
+export {
+  type CloseOptions,
+  Entities,
+  type EntitiesOptions,
+  type Hostable,
+  type HostArgs,
+  type KeysOptions,
+} from "./entities.ts";
 export type { OpenOptions } from "./opening/parts.ts";
 export type { ReplicaNode } from "./opening/replica_node.ts";
 export type { AtOptions, EntityRef } from "./host/entity_ref.ts";
@@ -103,6 +110,7 @@ export { workflow, type WorkflowWithCode } from "./workflow/api/declare.ts";
 export type {
   CallOptions,
   MapOptions,
+  OlderCode,
   Receive,
   ReplyArgs,
   StepContext,

@@ -4,8 +4,20 @@
  * @module
  */
 
-import type { Message } from "@cinema/cinema";
-import { DurableActor, type DurableContext, type Entities, entity, workflow } from "@cinema/cinema/durable";
+import type { AnyMessage, Message } from "@cinema/cinema";
+import {
+  DurableActor,
+  type DurableContext,
+  DurableMethodActor,
+  type Entities,
+  entity,
+  type HostArgs,
+  type StrictContext,
+  type Workflow,
+  workflow,
+  type WorkflowCode,
+  type WorkflowOptions,
+} from "@cinema/cinema/durable";
 import { same, types } from "./support.ts";
 
 interface Click extends Message {
@@ -175,4 +187,46 @@ types("a kind says what can be stored", () => {
   workflow<string, Set<RegExp>>("names");
   // @ts-expect-error: nor is a message
   workflow<string, void, Message & { type: "find"; like: RegExp }>("search");
+});
+
+types("older code may take fewer messages, but no others", (entities: Entities) => {
+  const none = (_: void, { sleep }: StrictContext<void>) => sleep(1);
+  const First = workflow("cart", (_: void, { sleep }: StrictContext<void, Add>) => sleep(1));
+  const Second = workflow("cart", (_: void, { sleep }: StrictContext<void, Add | Click>) => sleep(1));
+  entities.host(Second, { version: "2", older: { "0": none, "1": First.code } });
+  entities.host(workflow<void, void, Add | Click>("cart"), Second.code, { older: [First.code, none] });
+  entities.host(Second, {
+    older: [First.code, async (_, { receive }) => {
+      const click = await receive("click");
+      same<typeof click, Click>(true);
+    }],
+  });
+  // @ts-expect-error: a message that the kind does not take
+  entities.host(First, { older: [Second.code] });
+  const withField = (_: void, { sleep }: StrictContext<void, Add & { unit: string }>) => sleep(1);
+  // @ts-expect-error: a field that the message no longer has
+  entities.host(Second, { older: [withField] });
+  // @ts-expect-error: another result
+  entities.host(Second, { older: [(_: void, { step }: StrictContext<void, Add>) => step("count", () => 1)] });
+  // @ts-expect-error: another input
+  entities.host(Second, { older: [(ms: number, { sleep }: StrictContext<number, Add>) => sleep(ms)] });
+});
+
+types("a mistake is reported against the arguments that the kind needs", (entities: Entities) => {
+  const Naps = workflow("nap", (ms: number, { sleep }) => sleep(ms));
+  same<HostArgs<typeof Naps>, [options?: WorkflowOptions<number, void> & { readonly strict?: true }]>(true);
+  same<HostArgs<typeof Orders>[0], WorkflowCode<{ cents: number }, void>>(true);
+  (() => new Counter({ total: 0 })) satisfies HostArgs<typeof Counters>[0];
+  same<Parameters<Entities["host"]>[0], Workflow<unknown, unknown, AnyMessage>>(true);
+  same<Parameters<Entities["host"]>[1], WorkflowCode<unknown, unknown, AnyMessage>>(true);
+  // @ts-expect-error: a time is a number
+  entities.host(Naps, { timeout: "1d" });
+  // @ts-expect-error: without its code
+  entities.host(Orders);
+
+  class Room extends DurableMethodActor<{ guests: number }> {}
+  entity<Room>("this class takes no messages: give it a public method");
+  "name the workflow's messages, as in ctx: StrictContext<Input, Messages>" satisfies Parameters<
+    StrictContext<void>["receive"]
+  >[0];
 });

@@ -102,7 +102,12 @@ export function entity<M extends AnyMessage = never>(name: string & MessagesChec
  */
 // It takes messages too, so that `typeof entity<Add>` fits both signatures.
 export function entity<A extends { readonly "~messages": unknown } | AnyMessage>(
-  name: string & MessagesCheck<[A] extends [AnyMessage] ? A : MessagesOf<A>>,
+  name:
+    & string
+    & ([A] extends [AnyMessage] ? MessagesCheck<A>
+      : AnyMessage extends A ? MessagesCheck<never>
+      : [MessagesOf<A>] extends [never] ? "this class takes no messages: give it a public method"
+      : MessagesCheck<MessagesOf<A>>),
 ): Entity<[A] extends [AnyMessage] ? A : MessagesOf<A>>;
 export function entity(name: string): Kind {
   return declared({ name: checkKindName(name) });

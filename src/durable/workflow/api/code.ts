@@ -30,6 +30,22 @@ import type { Database } from "./database.ts";
 export type WorkflowCode<I, R, M extends AnyMessage = never> = (input: I, ctx: WorkflowContext<I, M>) => Promise<R>;
 
 /**
+ * An earlier version of {@linkcode WorkflowCode}, which may take only some of the messages.
+ *
+ * @typeParam I The input.
+ * @typeParam R The result.
+ * @typeParam M The messages that the current version takes.
+ */
+// The parameters of a method are compared in both directions, which admits a context with fewer messages. The generic
+// signature checks the input strictly, and leaves it to `WorkflowCode` to type the parameters of an inline function.
+export type OlderCode<I, R, M extends AnyMessage = never> =
+  | WorkflowCode<I, R, M>
+  | (
+    & { code(input: I, ctx: Pick<WorkflowContext<I, M>, "again" | "~messages">): Promise<R> }["code"]
+    & (<_>(input: I, ctx: never) => Promise<R>)
+  );
+
+/**
  * The context of a workflow that is declared with its code. Each `undo` must accept `undefined`, which it gets if its
  * step was given up without a result.
  *
@@ -46,6 +62,12 @@ export type StrictContext<I, M extends AnyMessage = never> = WorkflowContext<I, 
  * @typeParam U What an `undo` may get in place of its step's result; see {@linkcode StrictContext}.
  */
 export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = never> {
+  /**
+   * Phantom: never present at run time.
+   *
+   * @ignore
+   */
+  readonly "~messages"?: (M extends unknown ? (message: M) => M : never) | undefined;
   /** The key by which the workflow is reached. */
   readonly key: string;
   /**
@@ -502,12 +524,18 @@ export type ReplyArgs<R> = undefined extends R ? [reply?: R | Rejection<unknown>
 export interface Receive<in out M extends AnyMessage> {
   /** Waits as long as it takes. */
   <K extends M["type"]>(
-    type: K | readonly K[],
+    type:
+      | K
+      | readonly K[]
+      | ([M] extends [never] ? "name the workflow's messages, as in ctx: StrictContext<Input, Messages>" : never),
     options?: { readonly timeout?: undefined; readonly match?: Partial<MessageOfType<M, NoInfer<K>>> },
   ): Promise<MessageOfType<M, K>>;
   /** Waits for at most `timeout` ms. */
   <K extends M["type"]>(
-    type: K | readonly K[],
+    type:
+      | K
+      | readonly K[]
+      | ([M] extends [never] ? "name the workflow's messages, as in ctx: StrictContext<Input, Messages>" : never),
     options: { readonly timeout: number; readonly match?: Partial<MessageOfType<M, NoInfer<K>>> },
   ): Promise<MessageOfType<M, K> | undefined>;
 }

@@ -6,7 +6,7 @@
 import type { SendOptions } from "../../../addr.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../../message.ts";
 import type { QueueOptions } from "../../queue/options.ts";
-import type { WorkflowCode } from "./code.ts";
+import type { OlderCode } from "./code.ts";
 import type { OutputItem, OutputOptions } from "./output.ts";
 import type { HistoryOptions, WorkflowHistory } from "./timeline.ts";
 
@@ -123,6 +123,10 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   send(msg: M, options?: EarlyOptions): Promise<void>;
   /**
    * Sends it a message, and waits for the `reply` of its code, indefinitely unless a `timeout` is given.
+   *
+   * **A timeout or an abort ends only your wait.** The message stays in the inbox, and takes effect when the code
+   * receives it, however late. To reject a message that comes at the wrong stage, receive its type at every stage, and
+   * `reply` with a `Rejection`.
    *
    * @throws {Rejection} As `send` does, if the code replies with one, or if it ends or calls `again` without a reply.
    *
@@ -524,7 +528,8 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
   readonly version?: string;
   /**
    * Earlier versions of the code, by name. For an incompatible change, move the previous code here under its name, and
-   * remove it once no workflow needs it. If a version is missing, its workflows are held.
+   * remove it once no workflow needs it. If a version is missing, its workflows are held. Earlier code has the same
+   * input and result, but may take fewer types of messages.
    *
    * A list, newest first, names its versions by position: the last is `"0"`. Never remove an entry from it, because
    * that renames the others without any error; replace the entry with `undefined`. A workflow that does not match its
@@ -533,8 +538,8 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
    * @default {[]}
    */
   readonly older?:
-    | { readonly [version: string]: WorkflowCode<I, R, M> | undefined }
-    | readonly (WorkflowCode<I, R, M> | undefined)[];
+    | { readonly [version: string]: OlderCode<I, R, M> | undefined }
+    | readonly (OlderCode<I, R, M> | undefined)[];
   /**
    * The maximum number of concurrent steps for this kind in this process. Further steps wait, and a wide fan-out takes
    * turns with other workflows. Except in a browser, a step does not count while it waits for `result()` or `ask()` of
