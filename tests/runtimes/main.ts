@@ -16,7 +16,7 @@ import { testCommandLine } from "./command_line.ts";
 import { testFrameworks } from "./frameworks.ts";
 import { testGateway } from "./gateway.ts";
 import { testHotReload } from "./hot_reload.ts";
-import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
+import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand, TSCONFIG } from "./pages.ts";
 import { BUN, DENO, HOME, NODE, Project } from "./project.ts";
 import { Registry } from "./registries.ts";
 import { addStd, addTests, filesOf, internalModules, SUITES, SUITES_OF_NODE } from "./suites.ts";
@@ -277,6 +277,7 @@ for (const runtime of isShort ? [NODE] : ALL) {
 long("the types of the archive take all entries, and refuse a wrong message, in tsc and in Deno", async () => {
   await archive();
   const project = await follow(await Project.create(NODE, FIRST_FILES), "Node.js, from the archive");
+  await project.write({ "tsconfig.json": TSCONFIG });
   for (const check of [commands("Check the types"), "deno check hello.ts"]) await assertTyped(project, check);
 });
 
@@ -286,6 +287,7 @@ for (const [runtime, check] of [[NODE, commands("Check the types")], [BUN, "bunx
     const project = await Project.create(runtime, FIRST_FILES);
     project.env["URL"] = `file://${HOME}/cinema`;
     await assertCounts(await follow(project, `${runtime.name}, from the URL`));
+    if (runtime === NODE) await project.write({ "tsconfig.json": TSCONFIG });
     await assertTyped(project, check);
   });
 }

@@ -30,6 +30,9 @@ export function commands(heading: string): string {
   return blocks(section, "sh").join("");
 }
 
+/** The `tsconfig.json` for Node.js. */
+export const TSCONFIG: string = blocks(install, "json")[0]!;
+
 /** The command that installs the package on a runtime once it is published. */
 export function registryCommand(runtime: string): string {
   return new RegExp(`^\\| ${runtime} +\\| \`(.*)\``, "m").exec(install)![1]!;

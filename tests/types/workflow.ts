@@ -226,6 +226,9 @@ types("a mistake is reported against the arguments that the kind needs", (entiti
 
   class Room extends DurableMethodActor<{ guests: number }> {}
   entity<Room>("this class takes no messages: give it a public method");
+  // @ts-expect-error: it has no methods
+  entity<Room>("room");
+  new Room({ guests: 0 });
   "name the workflow's messages, as in ctx: StrictContext<Input, Messages>" satisfies Parameters<
     StrictContext<void>["receive"]
   >[0];
