@@ -237,7 +237,7 @@ test("a finally that no cancel can reach is reported", async () => {
     await new Promise((resolve) => receive("note").then(resolve));
   }, cancel);
   assertEquals(kind, "undone");
-  assertMatch(reports, /a finally or a shield\(\) has not run/);
+  assertMatch(reports, /a finally or a shield\(\) has not finished/);
 });
 
 test("without the option, a step after a cancel runs and is reported; with strict: false it only runs", async () => {
