@@ -21,7 +21,9 @@ export function answer(
   headers: Readonly<Record<string, string>>,
 ): Response {
   // Compression would hold the parts of a stream back.
-  const streaming = body instanceof ReadableStream ? { "cache-control": "no-store, no-transform" } : {};
+  const streaming: Record<string, string> = body instanceof ReadableStream
+    ? { "cache-control": "no-store, no-transform" }
+    : {};
   return new Response(body, { status, headers: { ...HEADERS, ...streaming, ...headers } });
 }
 
