@@ -23,13 +23,14 @@ import type { ServerFrame } from "./wire.ts";
  * `"refused"`, or as `"unknown"` if the call may have been handled. A new token of the same user disturbs nothing. If
  * the very first token is refused, calls fail as `"refused"`, and streams begin with the next token.
  *
- * The client cannot see a change of user behind an async `token` function or in a cookie, and a socket keeps its user.
- * So when the user logs out or changes, call `client.close()` and connect again.
+ * When the user logs out or changes, call `client.close()` and connect again. An open socket keeps its user, and the
+ * client does not notice when a cookie or the result of an async `token` function changes.
  *
  * @typeParam G The type of the gateway: `typeof api`, imported with `import type`.
  * @param url Where the gateway is served. On a page it may be relative. A function is called for each socket.
  * @param token What the gateway's `authenticate` gets. A function is called for each socket. A synchronous one is also
- * called for each call and subscription, and a changed token opens a new socket first.
+ * called for each call and subscription, and a changed token opens a new socket first. If the function throws, or its
+ * promise is still pending when the gateway closes the socket after 5 s, `onRetry` says so and it is called again.
  *
  * @example
  * ```ts

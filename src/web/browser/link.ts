@@ -91,6 +91,8 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
   let failures = 0;
   let wasRefused = false;
   let heardAt = 0;
+  /** Set while the current socket has no token to send. It is the reason for whatever fails meanwhile. */
+  let noToken: string | undefined;
   /** Cancels the timer of the next ping, or of the next dial. */
   let cancelTimer: (() => void) | undefined;
 
@@ -119,7 +121,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
       if (socket === current) pacer?.add(() => send({ op: "end", n }));
     },
     grant: (n, credit) => pacer?.add(() => opens.has(n) && send({ op: "more", n, credit })),
-    backlog: () => pacer?.backlog(),
+    backlog: () => noToken ?? pacer?.backlog(),
     close() {
       isClosed = true;
       endAll();
@@ -146,12 +148,19 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
       why = "The connection was lost";
       // An earlier token is tried first, to learn which user the waiting calls belong to.
       login = [...opens.values()].find(({ exchange }) => !exchange.login.isChecked)?.exchange.login ?? logins.now();
+      // A promise may never settle, so one that an earlier socket is still waiting for is not awaited again.
+      const needsAnother = login.isChecked || login.isPending;
+      login.isPending = true;
+      noToken = "Cannot get a token: the function has given no answer";
       try {
-        const token = await (login.isChecked ? tokenOf() : login.token) ?? undefined;
-        if (socket === current) socket.send(JSON.stringify({ op: "hello", token, tags: 1, parts: 1 }));
+        const token = await (needsAnother ? tokenOf() : login.token) ?? undefined;
+        login.isPending = false;
+        if (socket !== current) return;
+        noToken = undefined;
+        socket.send(JSON.stringify({ op: "hello", token, tags: 1, parts: 1 }));
       } catch (error) {
         login.isChecked = true;
-        if (socket === current) redial(`Cannot get a token: ${error}`);
+        if (socket === current) redial(noToken = `Cannot get a token: ${error}`);
       }
     };
     let parts = "";
@@ -283,7 +292,8 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     dial();
   }
 
-  function redial(message: string): void {
+  function redial(reason: string): void {
+    const message = noToken ?? reason;
     hangUp();
     noteRetry(link.trouble = { outcome: "not-delivered", message });
     setStatus("connecting");
@@ -296,7 +306,11 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
       current.close();
     }
     pacer?.close();
-    current = terms = pacer = undefined;
+    current =
+      terms =
+      pacer =
+      noToken =
+        undefined;
     cancelTimer?.();
     for (const { exchange, cancelRetry } of opens.values()) {
       cancelRetry?.();

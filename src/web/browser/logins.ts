@@ -15,6 +15,8 @@ export interface Login {
   readonly token: Token;
   /** Whether that token has been tried. */
   isChecked?: boolean;
+  /** Whether a socket has asked for its token, and none has arrived since. */
+  isPending?: boolean;
   /** The gateway's hash of the user. Until the token is accepted, it is the user of the previous login, if any. */
   user?: string | undefined;
 }
