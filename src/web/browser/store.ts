@@ -4,6 +4,7 @@
  */
 
 import { CallError } from "./errors.ts";
+import { freeze, type Reduce, reduceFrozen } from "./frozen.ts";
 import type { Link } from "./link.ts";
 import { webPlatform } from "./platform.ts";
 import { observing, type Reader } from "./streams.ts";
@@ -25,7 +26,7 @@ export interface StreamState<V> {
 }
 
 /**
- * A stream as a store. It is a readable store of Svelte, and its three functions are the arguments of React's
+ * A stream as a store. It is a readable store of Svelte, and its first three functions are the arguments of React's
  * `useSyncExternalStore`. See {@linkcode streamStore} for an example.
  *
  * @typeParam V The value.
@@ -71,6 +72,24 @@ export interface StreamStore<V> {
    * ```
    */
   getServerSnapshot(this: void): StreamState<V>;
+  /**
+   * Opens the stream of a failed store again, and starts from the initial state. It does nothing unless the store has
+   * failed. Call it when the cause may be gone, for example after the user has signed in again.
+   *
+   * @example
+   * ```ts
+   * import { streamStore } from "@cinema/cinema/client";
+   * import { assertEquals } from "@std/assert";
+   *
+   * let attempts = 0;
+   * const store = streamStore(() => ReadableStream.from([++attempts === 1 ? Promise.reject(new Error("No")) : 7]));
+   * await new Promise((resolve) => {
+   *   store.subscribe(({ status }) => status === "ended" ? resolve(status) : store.retry());
+   * });
+   * assertEquals(store.getSnapshot().value, 7);
+   * ```
+   */
+  retry(this: void): void;
 }
 
 /**
@@ -78,8 +97,8 @@ export interface StreamStore<V> {
  * first.
  *
  * `open` is called when the store gets its first subscriber. After the last one has left, the stream is cancelled and
- * the store returns to its initial state, which is also how a failed store starts again. React's StrictMode opens one
- * stream, and rendering on a server opens none.
+ * the store returns to its initial state. React's StrictMode opens one stream, and rendering on a server opens none.
+ * A store that has failed starts again with {@linkcode StreamStore.retry}.
  *
  * @example
  * ```ts
@@ -97,8 +116,12 @@ export function streamStore<T>(
 ): StreamStore<T | undefined>;
 /**
  * Makes a store whose value is built from all items of a stream, such as `follow()` or `output()`. `reduce` returns the
- * next value, and must not change the previous one. It never gets a reset: the value then returns to `initial`.
- * If it throws, the store fails with that error.
+ * next value. It never gets a reset: the value then returns to `initial`. If it throws, the store fails with that
+ * error.
+ *
+ * `reduce` must not change the previous value. The store freezes the arrays, plain objects, maps and sets in `initial`
+ * and in each value that it publishes, so a reducer that changes one fails the store with a `TypeError`. Objects of
+ * other classes are not frozen.
  *
  * @example
  * ```ts
@@ -121,6 +144,7 @@ export function streamStore(
   reduce?: (value: unknown, item: unknown) => unknown,
   initial?: unknown,
 ): StreamStore<unknown> {
+  freeze(initial);
   const first: State = { value: initial, status: "connecting", error: undefined, isTruncated: false };
   /** A listener that subscribes twice has two entries. */
   const subscribers = new Set<{ readonly listener: (state: State) => void }>();
@@ -135,6 +159,7 @@ export function streamStore(
     cancelTimer ??= webPlatform.schedule(0, () => {
       cancelTimer = undefined;
       published = latest;
+      if (reduce) freeze(published.value);
       for (const subscriber of [...subscribers]) if (subscribers.has(subscriber)) subscriber.listener(published);
     });
   }
@@ -163,11 +188,16 @@ export function streamStore(
     },
     getSnapshot: () => published,
     getServerSnapshot: () => first,
+    retry() {
+      if (latest.status !== "failed") return;
+      stop = undefined;
+      change(first);
+      queueMicrotask(adjust);
+    },
   };
 }
 
 type State = StreamState<unknown>;
-type Reduce = (value: unknown, item: unknown) => unknown;
 
 /** Opens a stream, and reports how its state changes until the returned function is called. */
 function read(
@@ -203,7 +233,7 @@ function read(
       if (done || isOver) return;
       if (hasResets && (item.kind ?? item.type) === "reset") {
         report({ value: value = initial, isTruncated: item.isTruncated === true });
-      } else report({ value: value = reduce ? reduce(value, item) : item });
+      } else report({ value: value = reduce ? reduceFrozen(reduce, value, item) : item });
     }
   };
   pump().then(() => end({ status: "ended", error: undefined }), (error) => end({ status: "failed", error }));

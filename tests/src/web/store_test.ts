@@ -111,3 +111,54 @@ Deno.test("a refusal, a reducer that throws and a missing reducer fail the store
   // @ts-expect-error It would drop events.
   await fails(streamStore(() => page.at("room", "r").follow()), "pass a reducer");
 });
+
+Deno.test("a reducer that changes its value fails the store, and leaves the initial value as it was", async () => {
+  // deno-lint-ignore no-explicit-any
+  const cases: [() => unknown, (value: any, item: number) => unknown][] = [
+    [() => [], (list, item) => (list.push(item), list)],
+    [() => ({ list: [] }), (state, item) => (state.list.push(item), { ...state })],
+    [() => new Map(), (map, item) => map.set(item, item)],
+    [() => new Map([[0, new Set()]]), (map, item) => (map.get(0).add(item), new Map(map))],
+  ];
+  for (const [make, reduce] of cases) {
+    const initial = make();
+    using states = watch(streamStore(() => ReadableStream.from([1, 2]), reduce, initial));
+    await settle();
+    assertStringIncludes(states.at(-1)!.error!.message, "Cannot change the value of a store");
+    assertEquals(structuredClone(initial), make());
+  }
+
+  const { readable, writable } = new TransformStream<number, number>();
+  const writer = writable.getWriter();
+  using states = watch(streamStore(() => readable, (list, n) => n > 1 ? (list.push(n), list) : [n], [] as number[]));
+  for (const n of [1, 2]) await Promise.all([writer.write(n), settle()]);
+  assertEquals([states.at(-1)!.value, states.at(-1)!.status], [[1], "failed"]);
+});
+
+Deno.test("retry() starts a store again whose token was refused, and leaves a working one alone", async () => {
+  await using site = await Site.open();
+  let token = "ada";
+  const page = site.page(() => Promise.resolve(token));
+  const room = page.at("room", "r");
+  let opened = 0;
+  const store = streamStore(() => (opened++, room.follow()), (count) => count + 1, 0);
+  using _ = watch(store);
+  await site.run(room.send(say("one")));
+  await settle(site);
+  store.retry();
+  token = "wrong";
+  page.wires.at(-1)!.cut();
+  await site.clock.advance(2_000);
+  await settle(site);
+  assertEquals([store.getSnapshot().status, store.getSnapshot().value], ["failed", 1]);
+
+  token = "ada";
+  await site.run(room.send(say("two")));
+  store.retry();
+  store.retry();
+  await settle(site);
+  assertEquals([store.getSnapshot(), opened], [
+    { value: 2, status: "connected", error: undefined, isTruncated: false },
+    2,
+  ]);
+});
