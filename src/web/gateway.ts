@@ -109,7 +109,7 @@ export interface Gateway<out A> extends AsyncDisposable {
   fetch(this: void, request: Request, upgrade: Upgrade): Promise<Response>;
   /**
    * Ends a user's sockets and event streams on this node. The clients reconnect, and pass `authenticate` and `allow`
-   * again, so call it on each node when you revoke access.
+   * again, so this revokes nothing by itself. First make one of those two refuse the user, then call it on each node.
    *
    * @example
    * ```ts

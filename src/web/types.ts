@@ -111,7 +111,7 @@ export interface PageStatus {
   readonly kind: "none" | "running" | "done" | "undone";
   /** Whether it waits for a message, a `sleep`, a child workflow or its queue. */
   readonly isWaiting: boolean;
-  /** What its code has last passed to `show`. */
+  /** What its code has last passed to `show`. Its type is not known here, so cast it to a type that you share. */
   readonly shown?: unknown;
 }
 
@@ -299,7 +299,10 @@ export interface GatewayTools<U> {
      * one question: `{ status: accept() }` lets clients watch its {@linkcode PageStatus}.
      */
     readonly live?: OnlyMessages<L, LiveQuestions<M, W>>;
-    /** For an actor: the class of its state, and those of its events that every follower of a key sees. */
+    /**
+     * For an actor: those of its events that every follower of a key sees. `state` is the class that declares the
+     * events. The state itself is never sent.
+     */
     readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
     /**
      * For an actor: what other readers see of a user who is present, as plain JSON of up to 1,024 characters. With

@@ -197,6 +197,7 @@ export interface ClientRef<T extends Listing> {
    * The gateway asks again after each turn that a durable actor stores, and after each message or timer of an in-memory
    * actor. It does so at most every 50 ms, and once for all readers of an equal message. Elapsed time does not trigger
    * an update: return a deadline and let the page count down, or set a timer whose handler changes the state.
+   * A call usually resolves before its change appears here.
    *
    * The handler must only read. If it writes, its turn is rolled back and the stream fails. A `Rejection` also fails
    * the stream, so answer "not yet" with a value. While the actor is held, the stream waits, and `onRetry` says so.
