@@ -80,8 +80,15 @@ export async function findTables(
   if (mayRead !== null && Number(mayRead) === 0) return options.shards ?? SHARDS;
   const found = await look(database, schema);
   if (found.format === 0) {
-    if (create) return await prepareTables(database, options, {});
-    throw database.refusal("unreadable", "there is no store. Check the name of the database and of the schema");
+    if (!create) {
+      throw database.refusal("unreadable", "there is no store. Check the name of the database and of the schema");
+    }
+    const shards = await prepareTables(database, options, {});
+    console.warn(
+      `${database.name}: there was no store, so Caller.open() has created one. Its calls wait until a worker opens ` +
+        "this database and schema. If you expected a store here, check the URL; pass { create: false } to fail instead",
+    );
+    return shards;
   }
   if (found.format < FORMAT_NEEDED) {
     const why = `it has format ${found.format}, and a Caller upgrades no tables. Update Cinema on its nodes first`;

@@ -7,7 +7,11 @@ import { inSchema } from "./tables.ts";
 
 /**
  * An open transaction of the program: the argument of `sql.begin()` of `npm:postgres`, a client of `npm:pg` after
- * `begin`, or a function that runs SQL in the transaction and returns the result, such as `(sql) => tx.execute(sql)`.
+ * `begin`, or a function that runs SQL in the transaction and returns the result. The `tx` of a query builder
+ * must be wrapped in such a function:
+ *
+ * - Drizzle: `(text) => tx.execute(text)`
+ * - Kysely: `(text) => sql.raw(text).execute(tx)`
  */
 export type Transaction =
   | { unsafe(sql: string): PromiseLike<unknown> }
