@@ -39,6 +39,10 @@ Deno.test("The command line reads, changes and backs up a store, also while no n
   const cinema = withEnv({ CINEMA_DB: urlOf(schema) });
   assertMatch((await cinema("start report 1")).err, /Nothing of the kind "report" is stored yet/);
   assertMatch(await ok(cinema("show report 1")), /Status +pending/);
+  assertEquals(await json(cinema("list --json")), [{ kind: "report", type: "unknown", waiting: 1 }]);
+  assertMatch(await ok(cinema("list")), /WAITING IN INBOX\nreport +unknown +1/);
+  assertMatch((await cinema("list report")).err, /its rows wait in the inbox/);
+  await client.run(`delete from "${schema}".inbox where kind = 'report'`);
   await withWorker(store, fillShop);
   await assertReads(cinema);
 

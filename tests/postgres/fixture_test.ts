@@ -2,7 +2,7 @@
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, ask, Rejection } from "@cinema/cinema";
-import { Caller, Entities, PostgresStore } from "@cinema/cinema/durable";
+import { Caller, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { replicaTableOf } from "../../src/durable/store/postgres/replica_table.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import {
@@ -78,5 +78,11 @@ for (const format of RELEASED) {
     const log = ask(entities.at(Logs, "a"));
     await until(async () => (await log.read()).includes("new"));
     assertEquals(await log.read(), ["taken", new Date(5), "new"]);
+    const Retried = entity<Log>("retried");
+    entities.host(Retried, () => new Log());
+    const retried = ask(entities.at(Retried, "a"));
+    await until(async () => (await retried.read()).length > 0);
+    await ask(entities.at(Retried, "a", { idempotencyKey: "once" })).note({ value: "keyed" });
+    assertEquals(await retried.read(), ["keyed"]);
   });
 }

@@ -23,6 +23,9 @@ import {
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { newSchema, serverUrl } from "./clients.ts";
 
+/** The values for which the async handler `noteLater` was called. */
+export const effects: unknown[] = [];
+
 /** Keeps the values that it is told. */
 export class Log extends DurableMethodActor<{ values: unknown[] }> {
   readonly #unblocked: Promise<void>;
@@ -33,6 +36,10 @@ export class Log extends DurableMethodActor<{ values: unknown[] }> {
   }
   note({ value }: { value: unknown }): void {
     this.state.values.push(value);
+  }
+  async noteLater({ value }: { value: unknown }): Promise<number> {
+    effects.push(await Promise.resolve(value));
+    return this.state.values.push(value);
   }
   read(): unknown[] {
     return this.state.values;

@@ -11,6 +11,7 @@ import {
   PostgresStore,
   SqliteStore,
   StoreError,
+  type StrictContext,
   workflow,
 } from "@cinema/cinema/durable";
 import { observer } from "../../cluster/observer/mod.ts";
@@ -18,8 +19,8 @@ import type { Forward } from "../../src/durable/inbox/forwarder.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
 import { isLong, newDatabase, newSchema, postgresJs, serverUrl } from "./clients.ts";
-import { Echoes, Logs, Shop, until } from "./inbox_shop.ts";
-import { warningsOf } from "./sample_store.ts";
+import { Echoes, effects, type Go, Logs, Shop, type ShopNode, until } from "./inbox_shop.ts";
+import { Warnings, warningsOf } from "./sample_store.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const HOSTILE = "cinema.inbox '; $1 ? \\ 🎬 \n";
@@ -39,8 +40,6 @@ Deno.test("A caller writes while no node runs, and reads after the last has gone
   await shop.run(`select cinema.tell('log', 'once', '{"value": 1, "type": "note"}', 'hook')`);
   const other = () => caller.tell(Logs, "once", { type: "note", value: 2 }, { idempotencyKey: "hook" });
   await assertRejects(other, StoreError, "other content");
-  await shop.run("update cinema.answered set until = 0");
-  await other();
 
   assertEquals(await caller.status(Echoes, "waiting"), { kind: "none", done: 0, isPending: true });
   assertEquals(await caller.status(Echoes, "unknown"), { kind: "none", done: 0 });
@@ -52,7 +51,7 @@ Deno.test("A caller writes while no node runs, and reads after the last has gone
     await shop.drained();
     await until(async () => await caller.count(Echoes, { status: "undone" }) === 1);
     await until(async () => (await caller.status(Echoes, "waiting")).waits === "receive go");
-    assertEquals([await node.log("typed"), await node.log("once")], [[input], [1, 2]]);
+    assertEquals([await node.log("typed"), await node.log("once")], [[input], [1]]);
     for (const key of [HOSTILE, "cancelled", "waiting"]) {
       assertEquals(await caller.status(Echoes, key), await node.entities.at(Echoes, key).status());
       assertEquals(await caller.history(Echoes, key), await node.entities.at(Echoes, key).history());
@@ -250,10 +249,89 @@ Deno.test("An export has each waiting row once, and in order; SQLite refuses it"
   const folder = await Deno.makeTempDir();
   try {
     await using file = await SqliteStore.open(`${folder}/shop.db`);
-    await assertRejects(() => file.import(new Response(lines).body!), StoreError, "which only PostgreSQL has");
+    await assertRejects(
+      () => file.import(new Response(lines).body!),
+      StoreError,
+      "delete from cinema.inbox where kind = 'echo'",
+    );
+    await assertRejects(
+      () => file.import(new Response(lines).body!),
+      StoreError,
+      `${JSON.stringify(HOSTILE)} of the kind "echo"`,
+    );
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
+});
+
+Deno.test("An idempotency key counts once, whether its messages come through the inbox or directly", async () => {
+  const once = { idempotencyKey: `refund ${HOSTILE}` };
+  const Counts = workflow("count", async (_: void, { receive }: StrictContext<void, Go>) => {
+    const values = [];
+    for (let value; (value = (await receive("go")).value) !== "end";) values.push(value);
+    return values;
+  });
+  const [note, later, go] = [
+    { type: "note", value: new Date(5) },
+    { type: "noteLater", value: { long: 1, b: 2 } },
+    { type: "go", value: { long: 1, b: 2 } },
+  ] as const;
+  const tell = async ({ caller, sql, schema }: Shop, key: string) => {
+    await caller.tell(Logs, key, note, once);
+    await sql`select ${sql(schema)}.tell('log', ${key}, ${sql.json(later)}, ${once.idempotencyKey})`;
+    await sql`select ${sql(schema)}.tell('count', ${key}, ${sql.json(go)}, ${once.idempotencyKey})`;
+  };
+  const send = async ({ entities }: ShopNode, key: string) => {
+    await entities.at(Logs, key, once).send(note);
+    assertEquals(await entities.at(Logs, key, once).send(later), 2);
+    await entities.at(Counts, key).start();
+    await entities.at(Counts, key, once).send(go, { early: key.endsWith("early") });
+  };
+  const [told, sent] = [["told", "told early"], ["sent", "sent early"]];
+
+  // The keys of waiting rows survive an export, and the receivers are loaded again before the repeats.
+  await using first = await Shop.open({ shards: 2 });
+  {
+    await using node = await first.node();
+    node.entities.host(Counts);
+    for (const key of sent) await send(node, key);
+    await node.entities.at(Logs, "other", once).send(note);
+  }
+  for (const key of [...told, ...sent]) await tell(first, key);
+  await first.caller.tell(Logs, "other", { type: "note", value: "other" }, once);
+  await using shop = await Shop.open({ shards: 2 });
+  await using store = await PostgresStore.open(shop.sql, { schema: shop.schema });
+  await store.import(first.caller.export());
+  await using node = await shop.node();
+  node.entities.host(Counts);
+  await send(node, "loaded");
+  await tell(shop, "loaded");
+  await shop.drained();
+  for (const key of told) await send(node, key);
+
+  for (const key of [...told, ...sent, "loaded"]) {
+    assertEquals(await node.log(key), [note.value, later.value], key);
+    await node.entities.at(Counts, key).send({ type: "go", value: "end" });
+    assertEquals(await node.entities.at(Counts, key).result(), [go.value], key);
+  }
+  assertEquals(effects.length, 5);
+  assertEquals(await node.log("other"), [note.value]);
+  assertEquals(node.failures.map(({ key, isRetried }) => [key, isRetried]), [["other", false]]);
+  assertMatch(`${node.failures[0]!.error}`, /other content/);
+  await shop.run("update cinema.answered set until = 0");
+  await shop.caller.tell(Logs, "other", { type: "note", value: "a day later" }, once);
+  await shop.drained();
+  assertEquals(await node.log("other"), [note.value, "a day later"]);
+  const long = `select cinema.tell('log', 'a', '{"type":"note"}', repeat('k', 2500))`;
+  await assertRejects(() => shop.run(long), Error, "the limit is 2500");
+});
+
+Deno.test("A caller warns if it creates the store, and only then", async () => {
+  using warnings = new Warnings();
+  await using shop = await Shop.open({ shards: 2 });
+  await using _again = await Caller.open(shop.sql, { schema: shop.schema });
+  assertEquals(warnings.texts.length, 1);
+  assertMatch(warnings.texts[0]!, new RegExp(`${shop.schema}: there was no store.*create: false`));
 });
 
 Deno.test("A caller never upgrades a store, and running nodes notice when a script has", async () => {

@@ -59,7 +59,7 @@ export async function warningsOf(...args: Parameters<typeof PostgresStore.open>)
 }
 
 /** Collects what goes to `console.warn`. */
-class Warnings implements Disposable {
+export class Warnings implements Disposable {
   readonly texts: string[] = [];
   readonly #warn = console.warn;
 

@@ -12,7 +12,7 @@ import { UsageError } from "../errors.ts";
 import { PAGE_ROWS, ROWS_DEFAULT } from "../limits.ts";
 import { type Column, Table } from "../output/table.ts";
 import { durationText, label, tagsText, timeText } from "../output/text.ts";
-import type { Filter, KnownKind, Page, Reader } from "../targets/target.ts";
+import type { Filter, Page, Reader } from "../targets/target.ts";
 import { typeOfKind } from "./lookup.ts";
 
 const FILTERS = ["status", "tag", "since", "until", "failing", "paused"];
@@ -52,9 +52,13 @@ export const LIST: Command = {
     if (args.has("count")) args.refuse(PAGING, "with --count");
     if (args.has("all")) args.refuse(["limit"], "with --all");
     const limit = args.has("all") ? Infinity : args.integer("limit", 1) ?? ROWS_DEFAULT;
-    const { reader } = await context.connect();
+    const { reader, waiting } = await context.connect();
+    const kinds = await reader.kinds();
+    if (!kinds.some(({ name }) => name === kind) && (await waiting?.())?.has(kind)) {
+      throw new Error(`No node has hosted the kind ${JSON.stringify(kind)} yet, so its rows wait in the inbox`);
+    }
     const listing = { kind, limit, args, context };
-    if (typeOfKind(await reader.kinds(), kind) === "actor") return await listActors(reader, listing);
+    if (typeOfKind(kinds, kind) === "actor") return await listActors(reader, listing);
     args.refuse(["prefix"], "for workflows, which are listed by time: filter them by --tag");
     await (args.has("count") ? countWorkflows : listWorkflows)(reader, filter, listing);
   },
@@ -101,13 +105,18 @@ function filterOf(args: Arguments): Filter {
 
 async function listKinds(args: Arguments, { connect, terminal }: Context): Promise<void> {
   args.refuse(Object.keys(LIST.options), "without a kind");
-  const kinds = (await (await connect()).reader.kinds()).toSorted((a, b) => a.name < b.name ? -1 : 1);
+  const target = await connect();
+  const waiting = await target.waiting?.() ?? new Map<string, number>();
+  const types = new Map((await target.reader.kinds()).map(({ name, type }) => [name, type]));
+  const kinds = [...new Set([...types.keys(), ...waiting.keys()])].sort()
+    .map((kind) => ({ kind, type: types.get(kind) ?? "unknown", waiting: waiting.get(kind) }));
   if (kinds.length === 0) terminal.note("There are no kinds yet.");
-  if (args.has("json")) return await terminal.printJson(kinds.map(({ name, type }) => ({ kind: name, type })));
-  const columns: Column<KnownKind>[] = [
-    { title: "KIND", cell: ({ name }) => label(name) },
+  if (args.has("json")) return await terminal.printJson(kinds);
+  const columns: Column<typeof kinds[number]>[] = [
+    { title: "KIND", cell: ({ kind }) => label(kind) },
     { title: "TYPE", cell: ({ type }) => type },
   ];
+  if (waiting.size > 0) columns.push({ title: "WAITING IN INBOX", cell: ({ waiting = 0 }) => `${waiting}` });
   await terminal.print(new Table(columns, undefined).lines(kinds));
 }
 

@@ -24,7 +24,8 @@ export async function openPostgres(url: string, context: Pick<Context, "clock" |
     shardOf: (stream) => engine.shard(kindOf(stream), shardOf(keyOf(stream), engine.shards)),
     hasStart: (stream) => engine.inbox.hasStart(stream),
   });
-  return { reader, writer: new InboxWriter(caller, reader), export: () => caller.export() };
+  const writer = new InboxWriter(caller, reader);
+  return { reader, writer, export: () => caller.export(), waiting: () => engine.inbox.counts() };
 }
 
 /** A row in the inbox gets no reply, so this checks the store first, and refuses what a service would refuse. */

@@ -105,6 +105,8 @@ export interface Target {
   readonly reader: Reader;
   /** A SQLite file has none. */
   readonly writer?: Writer;
+  /** How many rows wait in the inbox, by kind. Only a PostgreSQL database has this. */
+  readonly waiting?: () => Promise<ReadonlyMap<string, number>>;
   /** The lines of an export. */
   export(): AsyncIterable<Uint8Array>;
 }

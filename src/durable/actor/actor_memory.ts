@@ -12,7 +12,7 @@ import { AT_START, idOf, type TellId, type TimerRow, Turn } from "../store/turn.
 import { adviseOfLargeState, adviseOfLoads, adviseOfReruns, reportRenamed, reportUnmoved } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { encodeAnswer, isTemporary, type TurnResult, wrapRead } from "./answers.ts";
-import { isQuery, type Origin } from "./delivery.ts";
+import { isQuery, type Origin, type TellKey } from "./delivery.ts";
 import type { EntityHost } from "./entity_host.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { type ActorOwner, LoadedActor } from "./loaded_actor.ts";
@@ -183,6 +183,8 @@ export class ActorMemory {
     const isRead = origin?.kind === "key" && origin.marksReads === true && this.actor.hasOnlyRead;
     if (origin?.kind === "key" && !isTemporary(result)) {
       this.#keepAnswer(context, origin, encodeAnswer(result, message, isRead));
+    } else if (origin?.kind === "tell" && origin.key !== undefined && !isTemporary(result)) {
+      this.#keepAnswer(context, origin.key, encodeAnswer(result, origin.key.direct));
     }
     const turn = this.finishedTurn(context);
     context.close();
@@ -206,7 +208,7 @@ export class ActorMemory {
   }
 
   /** Adds the answer to a message with an idempotency key to its turn. */
-  #keepAnswer(context: TurnContext, { id, content, keptMs }: Extract<Origin, { kind: "key" }>, answer: string): void {
+  #keepAnswer(context: TurnContext, { id, content, keptMs }: Omit<TellKey, "direct">, answer: string): void {
     const at = Math.floor(context.now);
     const row = { id, content, answer, at, until: at + keptMs };
     context.open("answer").answered = row;

@@ -11,7 +11,7 @@ import { codeOf, withCode } from "../common/error_codes.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "../value/rejections.ts";
 import { decode, hasTags, uncheckedText } from "../value/storable.ts";
-import type { Origin } from "./delivery.ts";
+import type { Origin, TellKey } from "./delivery.ts";
 
 /** What a handler has answered. */
 export type TurnResult =
@@ -86,11 +86,8 @@ export function answerAgain(
   origin: Extract<Origin, { kind: "key" }>,
 ): TurnResult {
   const stored: StoredAnswer = JSON.parse(known.answer);
-  if (known.content !== origin.content && stored.content !== contentHash(message)) {
-    const why = "its idempotency key was used before for a message with other content";
-    const text = `Cannot handle "${message.type}": ${why}; use a new key for a new message`;
-    return { kind: "rejection", error: withCode("key-conflict", new Rejection<unknown>(text, undefined)) };
-  }
+  const conflict = conflictOf([known.content, stored.content], message, origin.content);
+  if (conflict !== undefined) return conflict;
   const { reply, rejection, detail, of, cause, isRead } = stored.isWrapped
     ? decode<StoredAnswer>(stored.reply)
     : stored;
@@ -99,6 +96,24 @@ export function answerAgain(
   }
   const result = { kind: "reply", value: decode(reply) } as const;
   return isRead && origin.marksReads ? wrapRead(result) : result;
+}
+
+/** The answer to a tell whose key is known. Nobody waits for its reply, so only a conflict matters. */
+export function answerTellAgain(known: AnsweredRow, { direct, content }: TellKey): TurnResult {
+  const stored: StoredAnswer = JSON.parse(known.answer);
+  return conflictOf([known.content, stored.content], direct, content) ?? NOTHING;
+}
+
+/** Rejects a message unless one of its two hashes is among those of the message that first had its key. */
+function conflictOf(
+  hashes: readonly (string | undefined)[],
+  message: AnyMessage,
+  content: string,
+): TurnResult | undefined {
+  if (hashes.includes(content) || hashes.includes(contentHash(message))) return undefined;
+  const why = "its idempotency key was used before for a message with other content";
+  const text = `Cannot handle "${message.type}": ${why}; use a new key for a new message`;
+  return { kind: "rejection", error: withCode("key-conflict", new Rejection<unknown>(text, undefined)) };
 }
 
 /** A 64-bit hash that detects accidental reuse of a key. It is not cryptographic. Stored rows depend on it. */

@@ -36,6 +36,14 @@ export interface TellOrigin {
   readonly after?: string | undefined;
   /** Whether it has used up its attempts, and is only deleted. */
   readonly isGivenUp?: boolean | undefined;
+  /** Set by the receiver, once it has found that the key is new. */
+  readonly key?: TellKey;
+}
+
+/** The idempotency key of a tell. */
+export interface TellKey extends Pick<Extract<Origin, { kind: "key" }>, "id" | "content" | "keptMs"> {
+  /** The message as it would arrive if it were sent directly. */
+  readonly direct: AnyMessage;
 }
 
 /** The reply to a tell that has arrived before an earlier one. */

@@ -15,14 +15,15 @@ import { type TimerRow, UNKNOWN_VERSION } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
 import { adviseOfLateRow, adviseOfLateUse, adviseOfStaleField } from "./advice.ts";
 import { ActorMemory, type Ran, type Stopped } from "./actor_memory.ts";
-import { answerAgain, NOTHING, type TurnResult } from "./answers.ts";
+import { answerAgain, answerTellAgain, NOTHING, type TurnResult } from "./answers.ts";
 import { AsyncTurn, repeatedAnswer } from "./async_turn.ts";
 import { Reminder } from "./backlog.ts";
-import { Delivery, isQuery, markBegun, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
+import { Delivery, isQuery, markBegun, type Origin, SEND_AGAIN, type TellKey, type TellOrigin } from "./delivery.ts";
 import type { EntityHost } from "./entity_host.ts";
 import { ShardLostError } from "./gate.ts";
 import type { Hook } from "./handlers.ts";
 import type { HostedKind } from "./hosted_kind.ts";
+import { KEYED_VERSION, readKeyedTell } from "./keyed_tells.ts";
 import type { ActorOwner } from "./loaded_actor.ts";
 import { Replies } from "./replies.ts";
 import type { Timers } from "./timers.ts";
@@ -221,24 +222,48 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   #deliverTell(delivery: Delivery, origin: TellOrigin): unknown {
     let message: AnyMessage | undefined;
+    let keyed: ReturnType<typeof readKeyedTell> | undefined;
     try {
-      message = this.#kind.messages.read(delivery.message, origin.version ?? UNKNOWN_VERSION);
+      if (origin.version === KEYED_VERSION) keyed = readKeyedTell(delivery.message);
+      message = this.#kind.messages.read((keyed ?? delivery).message, (keyed ?? origin).version ?? UNKNOWN_VERSION);
     } catch (cause) {
       throw this.#replies.recoveryError(new HeldBy("the stored message", cause), delivery);
     }
     this.#memory.tookTell(origin.id);
     // Catches a duplicate whose first turn is not stored yet. The store rejects later ones: their row is gone.
     if (this.#replies.isHandling(origin.id)) return this.#replies.whenStored(undefined, NOTHING, delivery);
-    return message === undefined || origin.isGivenUp
-      ? this.#discard(delivery)
-      : this.#handle(message, origin, delivery);
+    if (message === undefined || origin.isGivenUp) return this.#discard(delivery);
+    return keyed === undefined
+      ? this.#handle(message, origin, delivery)
+      : this.#handleUnlessAnswered(message, { ...origin, key: keyed.key }, delivery);
+  }
+
+  /**
+   * Handles a tell that has an idempotency key. The key is looked up first, because the store would not say whether it
+   * has rejected a turn for the key or for the tell.
+   */
+  async #handleUnlessAnswered(
+    message: AnyMessage,
+    origin: TellOrigin & { readonly key: TellKey },
+    delivery: Delivery,
+  ): Promise<unknown> {
+    let known = this.#memory.answered?.get(origin.key.id);
+    try {
+      known ??= await this.#host.store.answered(this.#stream, origin.key.id);
+    } catch (cause) {
+      return this.#replies.notRead(cause, delivery);
+    }
+    if (this.#memory.isOutdated) return this.#startOver(delivery);
+    return known === undefined || known.until <= this.#host.now()
+      ? this.#handle(message, origin, delivery)
+      : this.#discard(delivery, answerTellAgain(known, origin.key));
   }
 
   /** Deletes the row of a timer or a tell without handling it. */
-  #discard(delivery: Delivery): unknown {
+  #discard(delivery: Delivery, answer: TurnResult = NOTHING): unknown {
     return this.#replies.whenStored(
       this.#memory.finishedTurn(this.#memory.newContext(delivery.origin)),
-      NOTHING,
+      answer,
       delivery,
     );
   }

@@ -164,8 +164,8 @@ export class Replies {
       return this.needBacklog().refuse({ late, received }, importError());
     }
     if (outcome.kind === "duplicate") {
-      // A duplicate tell needs no answer.
-      if (turn?.answered === undefined) return late.resolve(undefined);
+      // A duplicate tell needs no answer. If it has a key, that was looked up before it was handled.
+      if (turn?.answered === undefined || turn.handled !== undefined) return late.resolve(undefined);
       this.#memory.answered!.doubt();
     }
     this.needBacklog().rollBack({ late, received });

@@ -34,6 +34,11 @@ export interface CallerOptions {
   /**
    * The call commits or rolls back with this transaction. Without one, it commits by itself. A pool, a transaction that
    * has ended, and a transaction in another database are refused before anything is written.
+   *
+   * Pass a transaction of `npm:postgres` or a client of `npm:pg` as it is. Wrap any other in a function that runs SQL:
+   *
+   * - Drizzle: `{ transaction: (text) => tx.execute(text) }`
+   * - Kysely: `{ transaction: (text) => sql.raw(text).execute(tx) }`
    */
   readonly transaction?: Transaction | undefined;
 }
@@ -52,9 +57,9 @@ const ONLY_POSTGRES = "it needs PostgreSQL, because only one process can use a S
  *   taken as fast as its receivers handle it, and delays only later rows of its own kind.
  * - **A lost connection.** Without `transaction`, the call fails with the reason `"unreachable"`, and may have
  *   committed. It is safe to repeat a start, a cancel, or a tell that has an idempotency key.
- * - **Invalid calls**, also from SQL, fail their statement: malformed JSON, a message without a `type`, a kind and key
- *   of more than 2,500 bytes, a value of more than 1,048,576 characters, JSON more than 990 levels deep, or a number
- *   that JavaScript would round. Cast such a number to `text`, or round it.
+ * - **Invalid calls**, also from SQL, fail their statement: malformed JSON, a message without a `type`, a kind, key and
+ *   idempotency key of more than 2,500 bytes, a value of more than 1,048,576 characters, JSON more than 990 levels
+ *   deep, or a number that JavaScript would round. Cast such a number to `text`, or round it.
  * - **Undeliverable rows** are dropped and reported as `"delivery-failed"`: a start or a cancel for a kind of actor,
  *   and any row for a kind of `hostInMemory`.
  * - **Rows for a kind that nobody hosts** wait. After 5 s they are reported, and listed by `entities.troubles()`. To
@@ -99,8 +104,9 @@ export class Caller implements AsyncDisposable {
 
   /**
    * Connects by a `postgres://` URL, or uses a client of `npm:postgres` or a `Pool` of `npm:pg`, which stays open
-   * afterwards. It creates the tables if there are none, unless `create` is `false`. It never upgrades them, because
-   * nodes of an earlier version could then not start again.
+   * afterwards. If there is no store, it creates one and warns on the console, because the URL may be wrong; with
+   * `create: false` it fails instead. It never upgrades the tables, because nodes of an earlier version could then not
+   * start again.
    *
    * A caller that was opened by a URL keeps the process alive only while a call is pending.
    *
@@ -165,8 +171,12 @@ export class Caller implements AsyncDisposable {
    * Sends a message to a durable actor or a workflow, without a reply. For a `DurableMethodActor`, `type` is the name
    * of the method.
    *
-   * A repeated `idempotencyKey` is ignored for a day. It counts for one receiver and one type of message, and only for
-   * calls through the inbox. Reusing it with other content fails the statement.
+   * A repeated `idempotencyKey` is ignored until a day after the receiver has handled the first message. It counts for
+   * one receiver and one type of message, also if the other message comes from SQL or from a `send` through
+   * {@linkcode Entities.at}. Reusing it with other content fails the statement; if the first use was such a `send`, the
+   * tell is dropped and reported as `"delivery-failed"` instead. A node of a version without the inbox cannot check the
+   * key, so the tell waits until that node is updated.
+   * Meanwhile it is reported and retried like a tell whose handler fails, so later messages pass it.
    *
    * @example
    * ```ts ignore
@@ -361,8 +371,8 @@ export class Caller implements AsyncDisposable {
     { transaction, idempotencyKey }: CallerOptions & { readonly idempotencyKey?: string | undefined },
   ): Promise<void> {
     this.#closed.signal.throwIfAborted();
-    const posted = { verb, kind: kindOf(stream), key: keyOf(stream), text };
-    return this.#engine.inbox.post(posted, { transaction, idempotencyKey });
+    const posted = { verb, kind: kindOf(stream), key: keyOf(stream), text, idempotencyKey };
+    return this.#engine.inbox.post(posted, transaction);
   }
 
   #listOf(kind: Kind): WorkflowList {

@@ -16,7 +16,7 @@ import type { Routes } from "../host/routes.ts";
 import { type Inbox, INBOX_KIND, type InboxHead, type InboxRow } from "../store/inbox.ts";
 import { streamOf } from "../store/turn.ts";
 import type { Forward, Forwarded } from "./forwarder.ts";
-import { messageTypeOf, tellTextOf } from "./tells.ts";
+import { messageTypeOf, tellTextOf, withKeyOf } from "./tells.ts";
 
 /** A forwarder takes at most half of what a shard delivers at a time. */
 const PAGE = { min: 16, max: DELIVERIES_MAX / 2 } as const;
@@ -155,7 +155,8 @@ export class InboxReader {
     const { mark, kind, key } = row;
     const target = streamOf(kind, key);
     try {
-      return { mark, tell: { target, text: tellTextOf(row, hosting, now()), version: messageVersion(kind) } };
+      const tell = { text: tellTextOf(row, hosting, now()), version: messageVersion(kind) };
+      return { mark, tell: { target, ...withKeyOf(row, hosting, tell) } };
     } catch (error) {
       const about = { source: "tell", messageType: messageTypeOf(row), tries: 1, isRetried: false, error } as const;
       if (!reported.has(mark)) emit(deliveryFailed(target, about));

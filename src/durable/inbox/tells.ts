@@ -6,12 +6,13 @@
 
 import { within } from "../../values/encode.ts";
 import { OLDER_FORM } from "../../values/older_form.ts";
+import { keyedTell } from "../actor/keyed_tells.ts";
 import type { StartByActor } from "../actor/turn_context.ts";
 import { checkKey, shown, typeIn } from "../common/kind.ts";
 import { type Hosting, isHostedWorkflow } from "../host/features.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import { INBOX_KIND, type Posted } from "../store/inbox.ts";
-import { streamOf } from "../store/turn.ts";
+import { streamOf, type TellRow } from "../store/turn.ts";
 import { decode, encodeMessage, hasTags, typeOfMessage } from "../value/storable.ts";
 import { encodeValue, reasonOf } from "../value/values.ts";
 
@@ -45,6 +46,21 @@ export function tellTextOf({ verb, kind, key, text }: Posted, hosting: Hosting |
     default:
       throw new TypeError(`The verb must be start, tell or cancel, but is ${shown(verb)}`);
   }
+}
+
+/** Adds the idempotency key of a row to its tell. The id is the one that `entities.at()` gives the same message. */
+export function withKeyOf(
+  row: Posted,
+  hosting: Hosting | KeyedKind,
+  tell: Required<Pick<TellRow, "text" | "version">>,
+): typeof tell {
+  const { verb, idempotencyKey: id } = row;
+  const { text, version } = tell;
+  if (verb !== "tell" || id === undefined) return tell;
+  if (hosting instanceof KeyedKind || !isHostedWorkflow(hosting)) return keyedTell(text, { id, version });
+  const type = messageTypeOf(row);
+  const ofWorkflow = `deliver ${JSON.stringify(type)}${id.slice(type.length)}`;
+  return keyedTell(text, { id: ofWorkflow, version, isForWorkflow: true });
 }
 
 /** What a report calls a row: the type of its message, or else its verb. */

@@ -96,8 +96,9 @@ export class ExportWriter {
   }
 
   /** A row of the inbox. Rows are delivered in the order of their lines. */
-  inbox(stream: string, verb: string, text: string): string {
-    return this.#orderedLine(`${about(stream)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}`);
+  inbox(stream: string, verb: string, text: string, idempotencyKey: string | null): string {
+    const key = idempotencyKey === null ? "" : `,"idempotencyKey":${JSON.stringify(idempotencyKey)}`;
+    return this.#orderedLine(`${about(stream)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}${key}`);
   }
 
   /** A row of a collection. */

@@ -240,7 +240,8 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
     if (fields.has("inbox")) {
       const verb = VERBS.find((verb) => verb === fields.values["inbox"]);
       if (verb === undefined) throw fields.error("inbox", '"start", "tell" or "cancel"');
-      return [line, "inbox", stream, verb, 0, null, null, null, fields.string("text", VALUE_LENGTH_MAX), null, null, 0];
+      const key = fields.has("idempotencyKey") ? fields.string("idempotencyKey", NAME_LENGTH_MAX) : null;
+      return [line, "inbox", stream, verb, 0, null, null, null, fields.string("text", VALUE_LENGTH_MAX), key, null, 0];
     }
     const known = '"state", "snapshot", "event", "answered", "timer", "tell" and "collection"';
     throw lineError(line, `it has none of the fields ${known}`);

@@ -16,6 +16,8 @@ export interface Posted {
   readonly key: string;
   /** The encoded input, message or reason. */
   readonly text: string | undefined;
+  /** Only for a tell: the type of its message, a space, and its idempotency key. */
+  readonly idempotencyKey?: string | undefined;
 }
 
 /** A row that waits. */
@@ -25,7 +27,7 @@ export interface InboxRow extends Posted {
 }
 
 /** The oldest row of a kind. */
-export type InboxHead = Omit<InboxRow, "text">;
+export type InboxHead = Omit<InboxRow, "text" | "idempotencyKey">;
 
 /** The oldest rows that a forwarder has not taken. */
 export interface InboxPage {

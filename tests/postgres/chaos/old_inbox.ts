@@ -50,4 +50,19 @@ for (const [round, name] of NAMES.entries()) {
   assertEquals(await count("cinema.event where starts_with(stream, 'chat/')"), KEYS * (round + 1));
   const [ms, shards] = [Math.round(performance.now() - start), await count("cinema.shard where owner = 'old'")];
   console.log(`${name}: ${3 * KEYS} rows arrived once within ${ms} ms; the old node has ${shards} shards`);
+  if (name !== NAMES.at(-1)) continue;
+
+  // The old node cannot check an idempotency key, so it holds such a tell. The other node ignores the repeat.
+  const once = { idempotencyKey: "once" };
+  for (let n = 0; n < KEYS; n++) {
+    await entities.at(Chats, `${n}`, once).send({ type: "post" });
+    await caller.tell(Chats, `${n}`, { type: "post" }, once);
+  }
+  const held = new Set<string>();
+  entities.events.pipeTo(
+    new WritableStream({ write: (event) => void (event.kind === "delivery-failed" && held.add(event.key)) }),
+  );
+  await until(async () => await count("cinema.inbox") === 0 && await count("cinema.tell") === held.size);
+  assertEquals(await count("cinema.event where starts_with(stream, 'chat/')"), KEYS * (round + 2));
+  console.log(`${KEYS} repeats had no effect; the old node holds ${held.size} of them`);
 }

@@ -76,12 +76,12 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
       writer.tell({ target, version, tries, at, text }, kindOf(shard) === INBOX_KIND),
   );
   if (inbox.hasWaiting) {
-    const fields = `kind || '/' || key, verb, ${INBOX_MARK}`;
+    const fields = `kind || '/' || key, verb, ${INBOX_MARK}, idempotency_key`;
     const from = "cinema.inbox as t, lateral (select t.id, t.at) as i order by t.kind, t.id";
-    yield* linesOf<[string, string, string]>(
+    yield* linesOf<[string, string, string, string | null]>(
       session,
       { table: "inbox", fields, text: "coalesce(text, '')", from },
-      ([stream, verb, mark], text) => inbox.taken.has(mark) ? "" : writer.inbox(stream, verb, text),
+      ([stream, verb, mark, key], text) => inbox.taken.has(mark) ? "" : writer.inbox(stream, verb, text, key),
     );
   }
   yield* rowsOf(session, writer);

@@ -28,7 +28,7 @@ const INVALID = "using errcode = 'invalid_parameter_value'";
 const TABLE = `-- Starts, messages and cancels from outside the cluster, until a node that hosts their kind takes them.
 create table if not exists cinema.inbox(kind text collate "C" not null, id bigint generated always as identity,
   at timestamptz not null default clock_timestamp(), verb text not null, key text collate "C" not null, text text,
-  primary key (kind, id))
+  idempotency_key text, primary key (kind, id))
   with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, vacuum_truncate = false);
 create index if not exists inbox_start on cinema.inbox(${startHash("kind || '/' || key")}) where verb = 'start';`;
 
@@ -58,6 +58,10 @@ begin
     raise exception 'Cannot use a kind and a key of % bytes together: the limit is 2500', octet_length(kind || key)
       ${INVALID};
   end if;
+  if octet_length(kind || key || to_json(idempotency_key)::text) > 2500 then
+    raise exception 'Cannot use a kind, a key and an idempotency key of % bytes together: the limit is 2500',
+      octet_length(kind || key || to_json(idempotency_key)::text) ${INVALID};
+  end if;
   if octet_length(value) > 1048576 and ${lengthOf("value")} > 1048576 then
     raise exception 'Cannot store a value of % characters: the limit is 1048576', ${lengthOf("value")} ${INVALID};
   end if;
@@ -78,7 +82,7 @@ begin
       raise exception 'The idempotency key was used before for a message with other content' ${INVALID};
     end if;
   end if;
-  insert into cinema.inbox(kind, verb, key, text) values (kind, verb, key, value);
+  insert into cinema.inbox(kind, verb, key, text, idempotency_key) values (kind, verb, key, value, idempotency_key);
   return 'added';
 end $post$;`;
 
@@ -161,7 +165,8 @@ end $heads$;
 
 -- Deletes the rows that the stored state of a forwarder has taken, and reads the next ones.
 create or replace function cinema.inbox_page_5(of_kind text, forwarder text, rows_max int, bytes_max int)
-returns table(round text, mark text, verb text, key text, value text) language plpgsql ${FIXED_PLANS} as $page$
+returns table(round text, mark text, verb text, key text, value text, idempotency_key text)
+language plpgsql ${FIXED_PLANS} as $page$
 declare
   stored jsonb := (select nullif(s.text, '')::jsonb from cinema.state as s where s.stream = forwarder);
   bytes bigint := 0;
@@ -171,7 +176,8 @@ begin
       where i.kind = of_kind and i.id = split_part(mark, '@', 1)::bigint and ${INBOX_MARK} = mark;
   end loop;
   round := coalesce(stored ->> 'round', '0');
-  for mark, verb, key, value in select ${INBOX_MARK}, i.verb, i.key, i.text from cinema.inbox as i
+  for mark, verb, key, value, idempotency_key in
+    select ${INBOX_MARK}, i.verb, i.key, i.text, i.idempotency_key from cinema.inbox as i
     where i.kind = of_kind order by i.id limit rows_max
   loop
     return next;
@@ -197,8 +203,9 @@ begin
   -- Who gives the import up waits here, and finds no line where this has succeeded.
   perform from cinema.incoming where import = this_import order by line limit 1 for update;
   with lines as (delete from cinema.incoming where import = this_import and part = 'inbox' returning *)
-  insert into cinema.inbox(kind, verb, key, text)
-    select split_part(stream, '/', 1), name, substr(stream, strpos(stream, '/') + 1), nullif(text, '')
+  insert into cinema.inbox(kind, verb, key, text, idempotency_key)
+    select split_part(stream, '/', 1), name, substr(stream, strpos(stream, '/') + 1), nullif(text, ''),
+      nullif(more, '')
     from lines order by line;
   perform cinema.take_in_3(this_import);
 end $take_in$;`;

@@ -36,12 +36,7 @@ const PENDING_START = `select 1 where exists (select from cinema.inbox
     where verb = 'start' and ${startHash("kind || '/' || key")} = ${startHash("$1::text")} and kind || '/' || key = $1)
   or exists (select from cinema.tell where shard = $2 and target = $1 and starts_with(text, '{"type":"start"'))`;
 
-/** How a row is added. */
-export interface PostOptions {
-  readonly transaction: Transaction | undefined;
-  /** Together with the type of the message. */
-  readonly idempotencyKey: string | undefined;
-}
+const COUNTS = "select kind, count(*) from cinema.inbox group by kind";
 
 /** Adds and reads the rows of the inbox. A store of an earlier format has none, but may get one at any time. */
 export class PostgresInbox implements Inbox {
@@ -65,8 +60,16 @@ export class PostgresInbox implements Inbox {
 
   async page(kind: string, limit: number): Promise<InboxPage> {
     const found = await this.#read(PAGE, kind, streamOf(INBOX_KIND, kind), limit, PAGE_LENGTH);
-    const rows = found.map(([, mark, verb, key, text]) => ({ kind, mark, verb, key, text: text ?? undefined }));
+    const rows = found.map(([, mark, verb, key, text, idempotencyKey]) => {
+      return { kind, mark, verb, key, text: text ?? undefined, idempotencyKey: idempotencyKey ?? undefined };
+    });
     return { round: Number(found[0]?.[0] ?? 0), rows: rows as InboxRow[] };
+  }
+
+  /** How many rows wait, by kind. */
+  async counts(): Promise<ReadonlyMap<string, number>> {
+    const rows = await this.exists() ? await this.#engine.ask("read the inbox", COUNTS) : [];
+    return new Map(rows.map(([kind, count]) => [`${kind}`, Number(count)]));
   }
 
   /** Whether the tables have an inbox. */
@@ -93,7 +96,7 @@ export class PostgresInbox implements Inbox {
   }
 
   /** Adds a row, by itself or within a transaction of the program. */
-  async post({ verb, kind, key, text }: Posted, { transaction, idempotencyKey }: PostOptions): Promise<void> {
+  async post({ verb, kind, key, text, idempotencyKey }: Posted, transaction: Transaction | undefined): Promise<void> {
     const action = `${verb} /${streamOf(kind, key)}`;
     const values = [verb, kind, key, text, idempotencyKey];
     const tx = transaction === undefined ? undefined : new ProgramTransaction(transaction, this.#engine.schema);

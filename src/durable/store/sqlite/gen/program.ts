@@ -1246,8 +1246,9 @@ tries,
 at
 })}\${via}\`);
 }
-inbox(stream, verb, text) {
-return this.#orderedLine(\`\${about(stream)},"inbox":\${JSON.stringify(verb)},"text":\${JSON.stringify(text)}\`);
+inbox(stream, verb, text, idempotencyKey) {
+const key = idempotencyKey === null ? "" : \`,"idempotencyKey":\${JSON.stringify(idempotencyKey)}\`;
+return this.#orderedLine(\`\${about(stream)},"inbox":\${JSON.stringify(verb)},"text":\${JSON.stringify(text)}\${key}\`);
 }
 row(stream, collection, { key, version, text }) {
 const place = \`"collection":\${JSON.stringify(collection)},"row":\${JSON.stringify(decodeKey(key))}\`;
@@ -1710,6 +1711,7 @@ tries
 if (fields.has("inbox")) {
 const verb = VERBS.find((verb)=>verb === fields.values["inbox"]);
 if (verb === undefined) throw fields.error("inbox", '"start", "tell" or "cancel"');
+const key = fields.has("idempotencyKey") ? fields.string("idempotencyKey", NAME_LENGTH_MAX) : null;
 return [
 line,
 "inbox",
@@ -1720,7 +1722,7 @@ null,
 null,
 null,
 fields.string("text", VALUE_LENGTH_MAX),
-null,
+key,
 null,
 0
 ];
@@ -1888,7 +1890,14 @@ const { hasCode, SQLITE_CONSTRAINT } = modules["src/durable/store/sqlite/result_
 const { CREATE_STAGING, EXISTING_ACTORS, INCONSISTENT_LINES, moveStaged } = modules["src/durable/store/sqlite/worker/import_sql.ts"];
 const { prepareRows } = modules["src/durable/store/sqlite/worker/pages.ts"];
 const { textOfRows } = modules["src/durable/store/sqlite/worker/prepared.ts"];
-const NO_INBOX = "it is a row of the inbox, which only PostgreSQL has. Stop the programs that add rows, let the nodes " + "take those that wait, and export again";
+function noInbox(stream, verb) {
+const at = stream.indexOf("/");
+const [kind, key] = [
+stream.slice(0, at),
+stream.slice(at + 1)
+];
+return \`a \${verb} for the key \${JSON.stringify(key)} of the kind \${JSON.stringify(kind)} waits in the inbox, which \` + "only PostgreSQL has. Let a node that hosts this kind take its rows, and export again. If the kind is a mistake, " + \`first drop its rows in PostgreSQL: delete from cinema.inbox where kind = '\${kind.replaceAll("'", "''")}'\`;
+}
 class Import {
 #connection;
 #reader;
@@ -1897,7 +1906,7 @@ constructor(connection){
 this.#connection = connection;
 connection.run(CREATE_STAGING);
 this.#reader = newLineReader((row)=>{
-if (row[1] === "inbox") throw lineError(row[0], NO_INBOX);
+if (row[1] === "inbox") throw lineError(row[0], noInbox(row[2], row[3]));
 try {
 this.#insert.run(...row);
 } catch (error) {

@@ -13,9 +13,14 @@ import { CREATE_STAGING, EXISTING_ACTORS, INCONSISTENT_LINES, moveStaged } from 
 import { prepareRows, type Row } from "./pages.ts";
 import { textOfRows } from "./prepared.ts";
 
-const NO_INBOX =
-  "it is a row of the inbox, which only PostgreSQL has. Stop the programs that add rows, let the nodes " +
-  "take those that wait, and export again";
+/** Why a row of the inbox cannot be imported, and how to get an export without it. */
+function noInbox(stream: string, verb: string): string {
+  const at = stream.indexOf("/");
+  const [kind, key] = [stream.slice(0, at), stream.slice(at + 1)];
+  return `a ${verb} for the key ${JSON.stringify(key)} of the kind ${JSON.stringify(kind)} waits in the inbox, which ` +
+    "only PostgreSQL has. Let a node that hosts this kind take its rows, and export again. If the kind is a mistake, " +
+    `first drop its rows in PostgreSQL: delete from cinema.inbox where kind = '${kind.replaceAll("'", "''")}'`;
+}
 
 /**
  * Stages lines in a table, and moves them into the store once all have arrived and are valid. Errors are named
@@ -31,7 +36,7 @@ export class Import {
     this.#connection = connection;
     connection.run(CREATE_STAGING);
     this.#reader = newLineReader((row) => {
-      if (row[1] === "inbox") throw lineError(row[0], NO_INBOX);
+      if (row[1] === "inbox") throw lineError(row[0], noInbox(row[2], row[3]));
       try {
         this.#insert!.run(...(row as Row));
       } catch (error) {
