@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PART, RECEIPT, type ServerFrame } from "../../src/web/browser/wire.ts";
+import { LAST_PART, PART, RECEIPT, type ServerFrame } from "../../src/web/browser/wire.ts";
 
 /** A socket on which a user has signed in. */
 export interface Peer {
@@ -60,8 +60,8 @@ export class Side implements AsyncDisposable {
           begun += data.slice(1);
           return socket.send(RECEIPT);
         }
-        const frame: ServerFrame = JSON.parse(begun + data);
-        begun = "";
+        const frame: ServerFrame = JSON.parse(data[0] === LAST_PART ? begun + data.slice(1) : data);
+        if (data[0] === LAST_PART) begun = "";
         if (frame.ready) resolve(peer);
         else if (frame.ping) peer.write({ op: "pong" });
         else receive?.(frame, peer);

@@ -3,14 +3,29 @@
  *
  * The buffers of kernels and proxies hide megabytes, so only the page can say what has arrived. Its receipts set a
  * window. Subscriptions take turns within that window, and the answers to calls do not wait for it.
+ * A long frame goes in parts even on a fast link, because that may turn slow at any time, and a page cannot see that
+ * half a message has arrived.
  * @module
  */
 
 import type { Clock, ClockTimer } from "../spi.ts";
-import { PART, PART_LENGTH } from "./browser/wire.ts";
+import { LAST_PART, PART, PART_LENGTH } from "./browser/wire.ts";
 import type { Connection } from "./connections.ts";
-import { DRAIN_POLL_MS, QUEUE_MS, RECEIPTS_MAX, STRIDE_MAX, STRIDE_MS, UNSENT_BYTES_MAX } from "./limits.ts";
+import {
+  ANNOUNCED_LENGTH,
+  DRAIN_POLL_MS,
+  PAUSE_MS,
+  QUEUE_MS,
+  RECEIPTS_MAX,
+  STRIDE_MAX,
+  STRIDE_MS,
+  UNSENT_BYTES_MAX,
+  WHOLE_MAX,
+} from "./limits.ts";
 import type { GatewaySocket } from "./upgrade.ts";
+
+/** A frame without fields, which only tells the page that the link is alive. */
+const SIGN_OF_LIFE = "{}";
 
 /** A subscription that waits until the link has room. */
 export interface Sender {
@@ -41,6 +56,12 @@ export class Downlink {
   #unsentBytes = 0;
   /** While the socket is full, this timer polls for room. */
   #poll: ClockTimer | undefined;
+  /** The frames and requests for receipts that wait behind a long frame, which is the first. */
+  readonly #queue: (string | (() => void))[] = [];
+  /** How many characters of that frame have been sent. */
+  #offset = 0;
+  /** The characters of the frames behind it. */
+  #queuedLength = 0;
   readonly #owed: Receipt[] = [];
   /** The characters that were written and are not confirmed, and those of them for which no receipt was asked yet. */
   #unconfirmed = 0;
@@ -48,8 +69,9 @@ export class Downlink {
   /** The characters that were confirmed recently, as of `#confirmedAt`. Earlier ones count less and less. */
   #recent = 0;
   #confirmedAt = 0;
+  #sentAt = 0;
   #roundTripMs = Infinity;
-  /** The characters of a part, and between two receipts. It grows on a fast link, because receipts cost time. */
+  /** The characters between two receipts. It grows on a fast link, because receipts cost time. */
   #stride = PART_LENGTH;
 
   constructor(socket: GatewaySocket, clock: Clock, connection: Connection) {
@@ -63,7 +85,8 @@ export class Downlink {
     if (this.#poll !== undefined) return true;
     if (this.#isClosed) return false;
     if (this.#unsentBytes >= UNSENT_BYTES_MAX) this.#unsentBytes = this.#socket.bufferedAmount;
-    if (this.#unsentBytes < UNSENT_BYTES_MAX && this.#owed.length < RECEIPTS_MAX) return false;
+    const held = Math.max(this.#unsentBytes, this.#queuedLength);
+    if (held < UNSENT_BYTES_MAX && this.#owed.length < RECEIPTS_MAX) return false;
     this.#poll = this.#clock.schedule(DRAIN_POLL_MS, () => {
       this.#poll = undefined;
       this.#serve();
@@ -75,7 +98,7 @@ export class Downlink {
   isBusy(): boolean {
     // With two strides, one can travel while the other is confirmed.
     const isAhead = this.#unconfirmed >= 2 * this.#stride && this.#unconfirmed >= 2 * PART_LENGTH + this.#recentNow();
-    return this.isFull() || isAhead;
+    return this.isFull() || isAhead || this.#queue.length > 0;
   }
 
   /** Gives a subscription a turn, after those that already wait. */
@@ -87,24 +110,24 @@ export class Downlink {
     this.#line?.delete(sender);
   }
 
-  /** Writes a frame at once. A long one goes in parts, because a page cannot see that half a message has arrived. */
+  /** Writes a frame at once. A short one passes what is queued; a long one cannot, and takes that along. */
   write(text: string): void {
-    if (!this.hasReceipts) return this.#send(text);
-    while (text.length > this.#stride || text[0] === PART) {
-      // No part ends within a surrogate pair, and the last character of a frame is never that of a part.
-      const length = Math.min(this.#stride, text.length - 1);
-      const end = text.codePointAt(length - 1)! > 0xffff ? length + 1 : length;
-      this.#sendPart(text.slice(0, end));
-      text = text.slice(end);
-    }
-    this.#count(text);
-    this.#send(text);
-    this.#askIfDue();
+    if (!this.#needsParts(text)) return this.#sendWhole(text);
+    this.#push(text);
+    while (this.#queue.length > 0) this.#sendNext();
   }
 
-  /** Calls back when the page has received all that was written so far. Only for a client that sends receipts. */
+  /** Writes the frames of subscriptions in order. The parts of a long one leave only as fast as they are confirmed. */
+  enqueue(text: string): void {
+    if (this.#queue.length === 0 && !this.#needsParts(text)) return this.#sendWhole(text);
+    this.#push(text);
+    this.#drain();
+  }
+
+  /** Calls back when the page has received all frames so far. Only for a client that sends receipts. */
   askReceipt(confirmed: () => void): void {
-    this.#sendPart("", confirmed);
+    this.#queue.push(confirmed);
+    this.#drain();
   }
 
   /** Handles a receipt. Returns false if none was expected. */
@@ -121,6 +144,7 @@ export class Downlink {
       this.#stride = Math.min(Math.max(carried, PART_LENGTH), STRIDE_MAX);
       this.#askIfDue();
     }
+    this.#drain();
     this.#serve();
     receipt.confirmed?.();
     return true;
@@ -129,6 +153,7 @@ export class Downlink {
   /** Stops writing. */
   close(): void {
     this.#isClosed = true;
+    this.#queue.length = this.#offset = this.#queuedLength = 0;
     this.#poll?.cancel();
     this.#poll = undefined;
   }
@@ -150,6 +175,44 @@ export class Downlink {
     }
   }
 
+  #needsParts(text: string): boolean {
+    return this.hasReceipts && text.length > Math.min(this.#stride, WHOLE_MAX);
+  }
+
+  #push(frame: string): void {
+    if (this.#queue.push(frame) > 1) this.#queuedLength += frame.length;
+  }
+
+  /** Sends from the queue until the window is used up and a receipt is owed, which will continue it. */
+  #drain(): void {
+    for (let next; (next = this.#queue[0]) !== undefined; this.#sendNext()) {
+      const isPart = typeof next === "string" && next.length > PART_LENGTH;
+      if (isPart && this.#owed.length > 0 && this.#unconfirmed >= 2 * PART_LENGTH + this.#recentNow()) return;
+    }
+  }
+
+  /** Sends one part of the first entry of the queue, or all of it if it is short. */
+  #sendNext(): void {
+    const [next, start] = [this.#queue[0]!, this.#offset];
+    if (typeof next === "string" && next.length - start > PART_LENGTH) {
+      // No part ends within a surrogate pair.
+      const end = this.#offset = start + PART_LENGTH + Number(next.codePointAt(start + PART_LENGTH - 1)! > 0xffff);
+      return this.#sendPart(next.slice(start, end));
+    }
+    this.#queue.shift();
+    if (typeof this.#queue[0] === "string") this.#queuedLength -= this.#queue[0].length;
+    this.#offset = 0;
+    if (typeof next === "string") this.#sendWhole(start === 0 ? next : LAST_PART + next.slice(start));
+    else this.#sendPart("", next);
+  }
+
+  #sendWhole(message: string): void {
+    this.#send(message);
+    if (!this.hasReceipts) return;
+    this.#count(message);
+    this.#askIfDue();
+  }
+
   #askIfDue(): void {
     if (this.#unasked >= this.#stride) this.#sendPart("");
   }
@@ -169,7 +232,11 @@ export class Downlink {
   #send(message: string): void {
     if (this.#isClosed) return;
     this.#unsentBytes += 3 * message.length;
+    const now = this.#clock.now();
+    const isAnnounced = this.hasReceipts && message.length > ANNOUNCED_LENGTH && now - this.#sentAt > PAUSE_MS;
+    this.#sentAt = now;
     try {
+      if (isAnnounced) this.#socket.send(SIGN_OF_LIFE);
       this.#socket.send(message);
     } catch {
       // The peer has gone, and the runtime is about to say so. Other readers of the same event must not notice.

@@ -73,14 +73,26 @@ export const CREDIT_MAX = 256;
 /** With this much unsent, a connection gets no more items, and falls behind. */
 export const UNSENT_BYTES_MAX = 1_048_576;
 
-/** Items are cut into frames of about this length, since the answer to a call cannot pass a frame on its way. */
+/** Items are cut into frames of about this length, since subscriptions take turns frame by frame. */
 export const PAGE_LENGTH = 16_384;
 
 /** A page is asked for a receipt after as many characters as its link has recently carried in this time. */
 export const STRIDE_MS = 400;
 
-/** The most characters between two receipts. A link that turns slow must still carry them before it counts as dead. */
+/** The most characters between two receipts. On a link that turns slow, a call may wait behind twice as many. */
 export const STRIDE_MAX = 65_536;
+
+/**
+ * The longest frame that goes in one message, on a fast link. Parts would slow down the broadcast of a burst of events.
+ * If the link drops to 32 kbit/s, this still arrives before the client gives up.
+ */
+export const WHOLE_MAX = 24_576;
+
+/** After this pause, a page may be about to ping. So a sign of life goes ahead of a message that may take long. */
+export const PAUSE_MS = 1_000;
+
+/** Such a message has more characters than these. */
+export const ANNOUNCED_LENGTH = 1_024;
 
 /** About how long subscriptions may delay a call, besides a round trip. Less would let jitter slow a fast link down. */
 export const QUEUE_MS = 200;

@@ -92,6 +92,7 @@ export class Session extends Connection implements SocketListener {
       const isPart = data[0] === PART;
       if (isPart && !uplink.addPart(data.slice(1))) return this.#close("large");
       for (let due = uplink.receiptsFor(data.length - Number(isPart)); due > 0; due--) downlink.write(RECEIPT);
+      if (data === PART) this.#send({});
       if (isPart) return;
     }
     const text = uplink.frameOf(data);
@@ -129,11 +130,7 @@ export class Session extends Connection implements SocketListener {
   /** Ends a subscription. */
   unsubscribe(n: number, failure?: ClientFailure): void {
     this.#subscriptions.get(n)?.close();
-    if (this.#subscriptions.delete(n) && failure !== undefined) this.#fail(n, failure);
-  }
-
-  #fail(n: number, { failure, hasTags }: ClientFailure): void {
-    this.#downlink!.write(frameOf(n, "error", (hasTags ? TAGGED : "") + JSON.stringify(failure)));
+    if (this.#subscriptions.delete(n) && failure !== undefined) this.#downlink!.enqueue(errorFrameOf(n, failure));
   }
 
   #send(frame: ServerFrame): void {
@@ -196,7 +193,7 @@ export class Session extends Connection implements SocketListener {
 
   #call(n: number, call: Call & Receiver): void {
     const { limits, isClosing } = this.connections;
-    const fail = (failure: ClientFailure) => this.#fail(n, failure);
+    const fail = (failure: ClientFailure) => this.#downlink!.write(errorFrameOf(n, failure));
     if (isClosing || this.#downlink!.isFull()) {
       fail(unavailable());
       if (isClosing && this.calls === 0) this.#close("closing");
@@ -266,4 +263,8 @@ export class Session extends Connection implements SocketListener {
     this.#timer?.cancel();
     for (const n of this.#subscriptions.keys()) this.unsubscribe(n);
   }
+}
+
+function errorFrameOf(n: number, { failure, hasTags }: ClientFailure): string {
+  return frameOf(n, "error", (hasTags ? TAGGED : "") + JSON.stringify(failure));
 }

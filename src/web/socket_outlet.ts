@@ -58,7 +58,7 @@ export class SocketOutlet implements Outlet, Sender {
     const frame = this.#waiting?.shift();
     if (frame !== undefined) {
       this.#downlink.waitingLength -= frame.length;
-      this.#downlink.write(frame);
+      this.#downlink.enqueue(frame);
     }
     if (this.#waiting?.length) return this.#downlink.join(this);
     this.#waiting = undefined;
@@ -93,13 +93,13 @@ export class SocketOutlet implements Outlet, Sender {
   page(page: Page): void {
     this.#credit -= page.items.length;
     const frame = page.frameFor(this.#n);
-    if (this.#waiting === undefined && !this.#waitsIf(this.#downlink.isBusy())) return this.#downlink.write(frame);
+    if (this.#waiting === undefined && !this.#waitsIf(this.#downlink.isBusy())) return this.#downlink.enqueue(frame);
     (this.#waiting ??= []).push(frame);
     this.#downlink.waitingLength += frame.length;
   }
 
   latest(name: string, text: string | undefined): void {
-    this.#downlink.write(frameOf(this.#n, name, text));
+    this.#downlink.enqueue(frameOf(this.#n, name, text));
     if (name !== "reply" || !this.#downlink.hasReceipts) return;
     this.#repliesUnderWay++;
     this.#downlink.askReceipt(() => {
@@ -128,7 +128,7 @@ export class SocketOutlet implements Outlet, Sender {
 
   /** The end of a subscription must not overtake its items. */
   #flush(): void {
-    for (const frame of this.#takeWaiting()) this.#downlink.write(frame);
+    for (const frame of this.#takeWaiting()) this.#downlink.enqueue(frame);
   }
 
   #takeWaiting(): readonly string[] {

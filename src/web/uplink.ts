@@ -25,12 +25,12 @@ export class Uplink {
     this.#clock = clock;
   }
 
-  /** Keeps a part. Returns false if its frame is too large. */
+  /** Keeps a part, or the empty one that announces a frame. Returns false if its frame is too large. */
   addPart(part: string): boolean {
     const begun = this.#begun ??= { text: "", parts: 0, at: this.#clock.now() };
     begun.text += part;
     const { frameBytes } = this.#limits;
-    return begun.text.length <= frameBytes && ++begun.parts <= Math.ceil(frameBytes / PART_LENGTH);
+    return begun.text.length <= frameBytes && ++begun.parts <= 1 + Math.ceil(frameBytes / PART_LENGTH);
   }
 
   /** The frame that a message ends; undefined if that is too large. */

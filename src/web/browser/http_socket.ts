@@ -18,6 +18,7 @@ import {
 } from "./limits.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
 import { CLOSING, FINAL, TUNNEL_QUERY, type TunnelOpened, type TunnelRequest } from "./tunnel_wire.ts";
+import { PART } from "./wire.ts";
 
 /** The part of `fetch` that is used. */
 export type Fetch = (url: URL, init: RequestInit) => Promise<Response>;
@@ -177,12 +178,16 @@ export class HttpSocket implements ClientSocket {
         const total = bytes + new TextEncoder().encode(JSON.stringify(frame)).length + 1;
         if (count > 0 && total > Math.min(this.#writeBytes, frameBytes)) break;
         [count, bytes] = [count + 1, total];
+        // The announcement of a long frame goes ahead of its parts, so that they begin with a small request.
+        if (frame === PART) break;
       }
       const frames = this.#unsent.splice(0, count);
       const request = { op: "write", tunnel, received: this.#received, sent: this.#sent, frames } as const;
       this.#unconfirmedLength = 0;
       const startedAt = this.#platform.now();
-      await this.#repeat(() => this.#promptly(this.#postInTime(request)));
+      // Parts are expected to take long. Their announcement has already shown whether a connection is free.
+      const hasParts = frames.some((frame) => frame[0] === PART && frame !== PART);
+      await this.#repeat(() => hasParts ? this.#postInTime(request) : this.#promptly(this.#postInTime(request)));
       const carried = bytes * WRITE_AIM_MS / Math.max(1, this.#platform.now() - startedAt);
       this.#writeBytes = Math.min(Math.max(carried, WRITE_BYTES.min), WRITE_BYTES.max);
       this.#sent += count;

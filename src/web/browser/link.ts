@@ -14,6 +14,7 @@ import {
   type Call,
   type ClientFrame,
   type Failure,
+  LAST_PART,
   PART,
   type Ready,
   RECEIPT,
@@ -171,8 +172,10 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
         parts += data.slice(1);
         return socket.send(RECEIPT);
       }
-      data = parts + data;
-      parts = "";
+      if (data[0] === LAST_PART) {
+        data = parts + data.slice(1);
+        parts = "";
+      }
       receive(data, login!);
     };
     socket.onclose = ({ code, reason }: { code: number; reason: string }) => {

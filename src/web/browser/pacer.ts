@@ -65,6 +65,7 @@ export function pacerOf(platform: Platform, socket: ClientSocket, { framesPerSec
       spentUntil = Math.max(spentUntil, platform.now()) + frameMs;
       if (parts) unconfirmed += text.length;
       if (parts && text.length > PART_LENGTH) {
+        socket.send(PART);
         // These are `PART_LENGTH` code points, so no part ends within a surrogate pair.
         for (const part of text.slice(0, -1).match(/.{1,8192}/gsu)!) socket.send(PART + part);
         text = "}";

@@ -8,7 +8,10 @@
  *
  * If `hello` and `ready` both have `parts`, each side learns what the other has received:
  *
- * - A message that begins with `+` is a part of the next frame, which ends with the next message that does not.
+ * - A long frame travels in parts, which begin with `+`. A client's frame ends with its next message that is neither a
+ *   part nor a receipt. The gateway's ends with a message that begins with `=`, so whole frames can pass between parts.
+ * - A part may take seconds on a slow link, and a `ping` would wait behind it. So the gateway sends a frame without
+ *   fields ahead of a long message that follows a pause, and when a client announces a long frame with an empty part.
  * - The message `-` is a receipt. The client sends one for each part, so the gateway can ask for one with an empty
  *   part. The gateway sends one for each `PART_LENGTH` characters of the client's frames after `hello`.
  * - Neither parts nor receipts count against `framesPerSecond`.
@@ -21,10 +24,13 @@ export const SUBPROTOCOL = "cinema.1";
 /** Begins a message that is a part of a frame. */
 export const PART = "+";
 
+/** Begins the message with the last part of a gateway's frame. */
+export const LAST_PART = "=";
+
 /** The message that confirms what has arrived. */
 export const RECEIPT = "-";
 
-/** The characters of a part on a slow link. At 10 kbit/s, they arrive before a client considers its link dead. */
+/** The characters of a part. At 10 kbit/s, they arrive before a client considers its link dead. */
 export const PART_LENGTH = 8_192;
 
 /** The close code for a token that was refused. */

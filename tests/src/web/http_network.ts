@@ -8,6 +8,9 @@ import type { Gateway } from "../../../src/web/mod.ts";
 import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { ORIGIN, type Page } from "./site.ts";
 
+/** About what a browser sends besides the body. */
+const HEADER_BYTES = 650;
+
 /** All its pages are tabs of one browser. */
 export class HttpNetwork {
   /** Each request goes to the next of these. */
@@ -17,8 +20,9 @@ export class HttpNetwork {
   /** The share of requests that are lost, and of responses, and of their chunks. */
   loss = 0;
   latencyMs = 5;
-  /** The bytes of a body that travel in one ms. */
+  /** The bytes that travel in one ms, for all requests together. */
   uplink = 1e9;
+  #busyUntil = 0;
   /** A body parser refuses more bytes than these. */
   bodyBytesMax = 1e9;
   requests = 0;
@@ -81,13 +85,15 @@ export class HttpNetwork {
       };
       const abort = () => end(signal!.reason);
       const travel = async (bytes = 0) => {
-        const ms = this.latencyMs + Math.floor(bytes / this.uplink);
+        const now = this.#clock.now();
+        if (bytes > 0) this.#busyUntil = Math.max(this.#busyUntil, now) + Math.floor(bytes / this.uplink);
+        const ms = this.latencyMs + (bytes > 0 ? this.#busyUntil - now : 0);
         await new Promise<void>((resolve) => this.#clock.schedule(ms, resolve));
         if (isOver || this.#random.next() < this.loss) throw new TypeError("Failed to fetch");
       };
       const pass = async () => {
         const { length } = new TextEncoder().encode(init.body as string);
-        await travel(length);
+        await travel(HEADER_BYTES + length);
         if (length > this.bodyBytesMax) return resolve(new Response(null, { status: 413 }));
         const replica = this.replicas[this.requests++ % this.replicas.length]!;
         const response = await replica.fetch(new Request(url, { ...init, headers: { origin: ORIGIN } }));

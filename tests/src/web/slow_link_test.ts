@@ -95,6 +95,50 @@ Deno.test("a message that needs as long arrives whole, and so do the calls that 
   assertEquals([it.page.wires.length, it.page.retries], [1, []]);
 });
 
+Deno.test("a fast link that turns slow is kept, and calls pass between the parts of a long live reply", async () => {
+  await using it = await open({ down: 100_000, latencyMs: 5 });
+  await it.put("b", "x".repeat(250_000));
+  const replies = collect(it.page.at("board", "b").live({ type: "read" }));
+  await it.site.clock.advance(3_000);
+  Object.assign(it.network, { down: 48, latencyMs: 300 });
+  await it.put("b", "y".repeat(250_000));
+  for (const _ of numbers(4)) {
+    await it.site.clock.advance(1_000);
+    const callMs = await it.callMs();
+    assert(callMs < 6_000, `${callMs}`);
+  }
+  assertEquals(replies.length, 1);
+  await it.site.clock.advance(30_000);
+  assert(replies[1]?.text === "y".repeat(250_000));
+  assertEquals([it.page.wires.length, it.page.retries], [1, []]);
+});
+
+Deno.test("a long reply and the end of a stream do not mix with the parts of a long frame", async () => {
+  await using it = await open();
+  await it.put("a", "a".repeat(100_000));
+  await it.put("b", "b".repeat(100_000));
+  const replies = collect(it.page.at("board", "a").live({ type: "read" }));
+  await it.site.clock.advance(300);
+  const reply = await it.site.run(it.page.at("board", "b").send({ type: "read" })) as { text: string };
+  assert(reply.text === "b".repeat(100_000) && replies[0].text === "a".repeat(100_000));
+  await it.site.run(it.page.at("story", "s").start(5 as never));
+  const output = collect(it.page.at("story", "s").output());
+  await it.site.clock.advance(5_000);
+  assertEquals([output.at(-1).result, JSON.stringify(output).split("x".repeat(10_000)).length], ["The end", 6]);
+});
+
+for (const way of ["down", "up"] as const) {
+  Deno.test(`a long frame that begins its way ${way} just before a ping does not cost the socket`, async () => {
+    await using it = await open({ [way]: 16 });
+    const [board, text] = [it.page.at("board", "b"), "x".repeat(20_000)];
+    if (way === "down") collect(board.live({ type: "read" }));
+    await it.site.clock.advance(4_700);
+    await (way === "down" ? it.put("b", text) : it.site.run(board.send({ type: "put", text })));
+    await it.site.clock.advance(12_000);
+    assertEquals([it.page.wires.length, it.page.retries], [1, []]);
+  });
+}
+
 Deno.test("frames that bunch up behind a long one do not count as too many", async () => {
   await using it = await open({ up: 100 }, { framesPerSecond: 10 });
   const call = it.page.at("board", "b").send({ type: "put", text: "x".repeat(55_000) });
@@ -226,10 +270,27 @@ Deno.test("a call is not sent when its time is all but over, so a line that is t
   assertEquals([unknown.length, (await it.read("b")).version], [0, done.length]);
 });
 
+Deno.test("a client that confirms nothing cannot make the gateway queue frames without end", async () => {
+  await using it = await open();
+  await it.put("b", "x".repeat(100_000));
+  const wire = new Wire(it.site.api);
+  await wire.status;
+  wire.write({ op: "hello", token: "bob", parts: 1 });
+  await it.site.clock.settle();
+  wire.write({ op: "live", n: 0, kind: "board", key: "b", value: { type: "read" } });
+  await it.site.clock.advance(100);
+  // Each is refused, and its error waits behind the live reply.
+  for (let n = 1; n < 20_000 && wire.code === undefined; n++) {
+    wire.write({ op: "follow", n, kind: "none", key: "b" });
+    if (n % 50 === 0) await it.site.clock.advance(500);
+  }
+  assertEquals(wire.code, 4429);
+});
+
 Deno.test("parts and receipts that no client would send close the socket", async () => {
   await using it = await open();
   const codes = [];
-  for (const messages of [["-"], Array(9).fill("+"), Array(2).fill("+".padEnd(40_000)), ["+".padEnd(65_537), "}"]]) {
+  for (const messages of [["-"], Array(10).fill("+"), Array(2).fill("+".padEnd(40_000)), ["+".padEnd(65_537), "}"]]) {
     const wire = new Wire(it.site.api);
     await wire.status;
     wire.write({ op: "hello", token: "bob", parts: 1 });

@@ -106,6 +106,25 @@ Deno.test("long messages pass an uplink of 24 kbit/s, which is not taken for a d
   assertEquals([await site.run(Promise.all(replies)), page.retries], [[1, 1], []]);
 });
 
+Deno.test("a long message on an uplink that has turned slow is not slowed further by polls or repeats", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const page = network.page("ada");
+  await site.run(page.at("room", "r").send(say("x".repeat(5_000))));
+  await site.clock.advance(4_000);
+  [network.uplink, network.latencyMs, network.requests] = [2.5, 300, 0];
+  assertEquals([await site.run(page.at("room", "r").send(say("x".repeat(50_000)))), page.retries], [2, []]);
+  assertLess(network.requests, 12);
+});
+
+Deno.test("a long message finds a connection although six tabs keep one open each", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const tabs = numbers(6).map((n) => network.page(`tab${n}`));
+  for (const tab of tabs) await site.run(tab.at("room", "r").send(say("hi")));
+  assertEquals(await site.run(tabs[0]!.at("room", "r").send(say("x".repeat(50_000)), { timeout: 2_500 })), 7);
+});
+
 Deno.test("a message beyond the default limit of a body parser passes it, in few requests on a fast link", async () => {
   await using site = await Site.open({ limits: { frameBytes: 1_000_000 } });
   await using network = new HttpNetwork(site.clock, site.api);

@@ -3,7 +3,7 @@
 import type { Clock } from "../../../mod.ts";
 import { valueOfText } from "../../../src/spi.ts";
 import type { ClientSocket } from "../../../src/web/browser/platform.ts";
-import { PART, RECEIPT, type ServerFrame } from "../../../src/web/browser/wire.ts";
+import { LAST_PART, PART, RECEIPT, type ServerFrame } from "../../../src/web/browser/wire.ts";
 import type { Gateway, SocketListener } from "../../../src/web/mod.ts";
 
 /** A link whose buffers take everything, like those of a proxy. It may be changed while it is in use. */
@@ -105,10 +105,10 @@ export class Wire implements ClientSocket {
   #deliver(data: string): void {
     this.#carry("down", data, () => {
       if (data[0] === PART) this.#parts += data.slice(1);
-      else if (data !== RECEIPT) {
-        this.frames.push(valueOfText(this.#parts + data) as ServerFrame);
+      else if (data[0] === LAST_PART) {
+        this.frames.push(valueOfText(this.#parts + data.slice(1)) as ServerFrame);
         this.#parts = "";
-      }
+      } else if (data !== RECEIPT) this.frames.push(valueOfText(data) as ServerFrame);
       this.onmessage?.({ data } as never);
     });
   }
