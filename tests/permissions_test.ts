@@ -45,7 +45,8 @@ for (const entry of Object.keys(config.exports)) {
   const name = config.name + entry.slice(1);
   Deno.test(`${name} is imported without any permission, and asks for none by itself`, async () => {
     const result = await runText([], `import * as all from "${name}"; console.log(Object.keys(all).length > 0);`);
-    assertEquals(result, { code: 0, stdout: "true\n", stderr: "" });
+    // The command line is a program, and exports nothing.
+    assertEquals(result, { code: 0, stdout: `${entry !== "./cli"}\n`, stderr: "" });
   });
 }
 

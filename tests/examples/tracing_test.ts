@@ -13,7 +13,7 @@ const MAIN = "examples/tracing/main.ts";
 /** What the header promises to print. */
 async function promised(): Promise<string> {
   const text = await Deno.readTextFile(new URL(`../../${MAIN}`, import.meta.url));
-  const block = /with other times:\n \*\n([^]*?) \*\n \* @module/.exec(text)?.[1] ?? "";
+  const block = /with different times:\n \*\n([^]*?) \*\n \* @module/.exec(text)?.[1] ?? "";
   return block.replaceAll(/^ \*(?: {5})?/gm, "");
 }
 

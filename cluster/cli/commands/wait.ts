@@ -37,6 +37,7 @@ export async function waitForEnd(reader: Reader, address: Address, context: Cont
     }
     if (obstacle !== undefined && obstacle !== lastObstacle) terminal.note(`Waiting for ${name}: ${obstacle}`);
     lastObstacle = obstacle;
+    signal.throwIfAborted();
     const delay = new Delay(clock, backoffMs(looks, POLL));
     signal.addEventListener("abort", delay.end);
     await delay.over;

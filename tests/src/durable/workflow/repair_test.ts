@@ -260,7 +260,7 @@ test("copied steps with an undo belong to one fork, even if that was deleted", a
     await assertRejects(() => at(entities, "b").result());
     assertEquals(await job.fork("b", { from: "ship" }), false);
     await at(entities, "b").delete();
-    for (const key of ["b", "c"]) await assertRejects(() => job.fork(key, { from: "ship" }), Rejection, "was deleted");
+    for (const key of ["b", "c"]) await assertRejects(() => job.fork(key, { from: "ship" }), Rejection, "deleted fork");
     await job.fork("c", { from: "charge" });
     assertEquals((await job.history())!.forks, ["b", "c"]);
   });
