@@ -12,7 +12,10 @@ export interface Comparison {
   readonly operations: number;
   /** The least that must be done for it. */
   readonly floor: Side;
-  /** The same with Cinema. Throws unless the last message was handled. */
+  /**
+   * The same with Cinema. Throws unless the last message was handled. It must not rely on anything that the floor
+   * does, because `guard/` runs it without the floor.
+   */
   readonly cinema: Side;
   /** What the second side is called, where it is not Cinema. */
   readonly subject?: string;

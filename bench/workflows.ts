@@ -131,9 +131,15 @@ async function begin(path: string, clock: Clock = systemClock): Promise<Process>
   return current = { system, entities, [Symbol.asyncDispose]: end };
 }
 
+let stepsDone = 0;
+function countStep(): number {
+  stepsDone++;
+  return 1;
+}
+
 const counting: WorkflowCode<number, number> = async (count, { step }) => {
   let sum = 0;
-  for (let n = 0; n < count; n++) sum += await step(`step ${n}`, () => 1);
+  for (let n = 0; n < count; n++) sum += await step(`step ${n}`, countStep);
   return sum;
 };
 
@@ -148,7 +154,7 @@ const inOrder: WorkflowCode<number, number> = async (count, ctx) => {
 };
 
 compare({
-  name: "workflows: steps one after the other (floor: SQLite, the fence and a row a commit)",
+  name: "workflows: the steps of a new one, one after the other (floor: SQLite, the fence and a row a commit)",
   operations: STEPS,
   floor: () => {
     const stream = `job/${++runs}`;
@@ -160,9 +166,12 @@ compare({
     if (current === undefined) (await begin("steps.db")).entities.host(Jobs, counting);
   },
   cinema: async () => {
-    const job = current!.entities.at(Jobs, `${runs}`);
+    const job = current!.entities.at(Jobs, `${++runs}`);
+    stepsDone = 0;
     await job.start(STEPS);
     expectHandled(await job.result(), STEPS);
+    // A workflow that had already finished would give the same result without doing a step.
+    expectHandled(stepsDone, STEPS);
   },
 });
 
