@@ -197,6 +197,7 @@ export class Replay implements CommandSink {
 
   /** The `receive` calls that must take no message, because nothing waits for it. */
   get paused(): string[] {
+    if (this.#pending.waits.size === 0 && !this.#ending?.dropped.length) return [];
     const dropped = this.#ending?.dropped.filter(({ kind }) => kind === "receive") ?? [];
     return [...this.#pending.lostReceives(), ...dropped].map(({ name }) => name);
   }

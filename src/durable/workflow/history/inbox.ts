@@ -60,7 +60,8 @@ export function nextExpired(open: readonly Open[], inbox: Inbox, until: number):
   return beforeNextMessage(overdue(open, Math.min(until, (nextMessageAt ?? Infinity) - 1)), inbox);
 }
 
-function firstDeadline(open: readonly Open[]): number {
+/** The earliest deadline of the pending commands, in ms since 1970; `Infinity` if none has one. */
+export function firstDeadline(open: readonly Open[]): number {
   return withWaits(open).reduce((first, { dueAt = Infinity }) => Math.min(first, dueAt), Infinity);
 }
 

@@ -22,8 +22,9 @@ import { CLOCK_SKEW_MS } from "../../common/limits.ts";
 import { countBackoffs, earliestBackoff } from "./backoffs.ts";
 import type { StepResult } from "./commands.ts";
 import type { EarlyCancel, History, Hold, QueueState, Source } from "./history.ts";
-import { overdue } from "./inbox.ts";
-import { hasWork, withWaits } from "./open.ts";
+import { firstDeadline, overdue } from "./inbox.ts";
+import { hasWork } from "./open.ts";
+import type { Summary } from "./summary.ts";
 import { openTransactionsOf, undosInDoubt } from "./transactions.ts";
 
 /** The flags that a summary has too. There, `end` also stands for `result`. */
@@ -55,27 +56,44 @@ function flagsOf(life: Life): Flags {
   return life as unknown as Flags;
 }
 
+/** The fields of a summary other than its flags. */
+type SummaryFields = Omit<Summary, keyof Life>;
+
 /**
- * Adds the flags of a history to the other fields of its summary. Nodes send these to each other, so they keep their
- * names and meanings. They are assigned one by one, because that is much faster than spreading them.
+ * Makes a summary from the flags of a history and the other fields. Nodes send the flags to each other, so they keep
+ * their names and meanings. One literal names every field, because spreading or adding them is much slower.
  */
-export function withFlags<T extends object>(fields: T, history: HistoryView): T & Life {
-  const [flags, summary] = [flagsOf(history), fields as Pick<History, SharedFlag>];
-  summary.isStarted = flags.isStarted;
-  summary.queue = flags.queue;
-  summary.end = outcomeOf(history);
-  summary.isOver = flags.isOver;
-  summary.isTerminated = flags.isTerminated;
-  summary.cancel = flags.cancel;
-  summary.leftoversCancel = flags.leftoversCancel;
-  summary.timedOut = flags.timedOut;
-  summary.isReplaced = flags.isReplaced;
-  summary.isStrict = flags.isStrict;
-  summary.isShielded = flags.isShielded;
-  summary.areShieldsCut = flags.areShieldsCut;
-  summary.held = flags.held;
-  summary.pausedAt = flags.pausedAt;
-  return fields as T & Life;
+export function withFlags(fields: SummaryFields, history: HistoryView): Summary {
+  const flags = flagsOf(history);
+  const summary: Record<keyof SummaryFields | SharedFlag, unknown> = {
+    done: fields.done,
+    step: fields.step,
+    waits: fields.waits,
+    since: fields.since,
+    until: fields.until,
+    calls: fields.calls,
+    parent: fields.parent,
+    refusal: fields.refusal,
+    version: fields.version,
+    failure: fields.failure,
+    shown: fields.shown,
+    tags: fields.tags,
+    isStarted: flags.isStarted,
+    queue: flags.queue,
+    end: outcomeOf(history),
+    isOver: flags.isOver,
+    isTerminated: flags.isTerminated,
+    cancel: flags.cancel,
+    leftoversCancel: flags.leftoversCancel,
+    timedOut: flags.timedOut,
+    isReplaced: flags.isReplaced,
+    isStrict: flags.isStrict,
+    isShielded: flags.isShielded,
+    areShieldsCut: flags.areShieldsCut,
+    held: flags.held,
+    pausedAt: flags.pausedAt,
+  };
+  return summary as unknown as Summary;
 }
 
 /** The flags of a workflow of which nothing is known but that it runs. */
@@ -527,10 +545,8 @@ function hasteOf(life: Life): Needs["haste"] {
 
 /** The earliest deadline of the pending commands, in ms since 1970. */
 export function wakeAt(history: HistoryView): number {
-  let at = Infinity;
-  if (!isListening(history)) return at;
-  for (const { dueAt = Infinity } of withWaits(history.open)) at = Math.min(at, dueAt);
-  return Math.min(at, earliestBackoff(history.backoffs));
+  if (!isListening(history)) return Infinity;
+  return Math.min(firstDeadline(history.open), earliestBackoff(history.backoffs));
 }
 
 function needsRun(history: HistoryView): boolean {
