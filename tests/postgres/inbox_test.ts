@@ -65,6 +65,18 @@ Deno.test("A caller writes while no node runs, and reads after the last has gone
   await waiting;
 });
 
+Deno.test("A cancel that comes before the start shows in the status, and cancels that start", async () => {
+  await using shop = await Shop.open();
+  const { caller } = shop;
+  await using _node = await shop.node();
+  await caller.cancel(Echoes, "a", "Withdrawn");
+  await until(async () => (await caller.status(Echoes, "a")).isCancelledEarly === true);
+  assertEquals(await caller.status(Echoes, "a"), { kind: "none", done: 0, isCancelledEarly: true });
+  await caller.start(Echoes, "a", 1);
+  await assertRejects(() => caller.result(Echoes, "a"), Rejection, "Withdrawn");
+  assertEquals((await caller.status(Echoes, "a")).isCancelledEarly, undefined);
+});
+
 Deno.test("A trigger commits with its row, needs only the functions, and its JSON is plain data", async () => {
   await using shop = await Shop.open();
   const role = newSchema();

@@ -2,6 +2,7 @@
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
+import postgres3 from "postgres-3";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { type Database, Entities, MemoryStore, SqliteStore, type Store } from "@cinema/cinema/durable";
 import { ignore } from "../../src/internal/ignore.ts";
@@ -34,11 +35,17 @@ function withBooks(act: (books: Books) => Promise<unknown>): Promise<void> {
   }, { shards: 1 });
 }
 
-async function hosting(store: Store, code: Code, act: (at: (key: string) => Job) => Promise<unknown>): Promise<void> {
+type Act = (at: (key: string) => Job, warnings: string[]) => Promise<unknown>;
+
+async function hosting(store: Store, code: Code, act: Act): Promise<void> {
+  const warnings: string[] = [];
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store });
+  entities.events.pipeTo(
+    new WritableStream({ write: (event) => void (event.kind === "warning" && warnings.push(event.text)) }),
+  );
   entities.host(Jobs, code, { strict: true });
-  await act((key) => entities.at(Jobs, key));
+  await act((key) => entities.at(Jobs, key), warnings);
 }
 
 async function resultOf(job: Job): Promise<unknown> {
@@ -113,6 +120,86 @@ Deno.test("A list of rows is refused as a result, because it would lose its coun
     const code: Code = (_, { transaction }) => transaction("t", sql, (tx) => tx.unsafe(insert("lost")));
     await hosting(store, code, async (at) => assertMatch(await errorOf(at("a")), /array of the class Result/));
     assertEquals(await rows(), []);
+  }));
+
+Deno.test("A function that leaves a query running commits nothing, and one that begins later is refused", () =>
+  withBooks(async ({ store, all, insert, rows }) => {
+    const late: (() => PromiseLike<unknown>)[] = [];
+    const code: Code = (_, { key, transaction }) => {
+      const { database, run } = all[key.startsWith("pg") ? "pg" : "postgres"];
+      return transaction("t", database, (tx) => {
+        if (key.endsWith("late")) return void late.push(() => run(tx, insert(key)));
+        ["a", "b"].forEach(async (what) => {
+          for (let n = 0; n < 4; n++) await run(tx, insert(what));
+        });
+      });
+    };
+    await hosting(store, code, async (at) => {
+      for (const name of ["postgres", "pg"]) {
+        assertMatch(await errorOf(at(name)), /was still running/);
+        assertEquals((await at(name).status()).kind, "held");
+        await resultOf(at(`${name} late`));
+        await assertRejects(async () => await late.pop()!(), Error, '"t" has ended');
+      }
+    });
+    assertEquals(await rows(), []);
+  }));
+
+for (const version of [3, 4]) {
+  Deno.test(`With postgres ${version}, a query that never ran is reported, but no fragment, savepoint or cursor`, () =>
+    withBooks(async ({ store, sql: sql4, insert, rows }) => {
+      const sql3 = postgres3(serverUrl());
+      await using _ = { [Symbol.asyncDispose]: () => sql3.end() };
+      const sql = version === 3 ? sql3 as unknown as typeof sql4 : sql4;
+      const code: Code = async (_, { key, transaction }) => {
+        if (key === "forgets") {
+          await transaction("t", sql, (tx) => void tx`select ${1} as body`, {
+            undo: (_, tx) => tx.savepoint((inner) => void inner`select 2 as undo`),
+          });
+          throw new Rejection("Undo it");
+        }
+        return await transaction("t", sql, async (tx) => {
+          const [_unused, filter] = [tx``, tx`where ${tx`true`} ${[tx`and true`, tx.unsafe("and true")] as never}`];
+          const [row] = await tx`select ${tx({ n: tx`1 + 1` } as never)} ${sql`${filter}`}`;
+          await tx.savepoint((inner) => [inner.unsafe(insert("kept"))]);
+          await tx.savepoint(async (inner) => {
+            await inner.unsafe(insert("rolled back"));
+            await inner`select 1 / 0`;
+          }).catch(ignore("The step goes on"));
+          await tx`select generate_series(1, 3)`.cursor(2, () => {});
+          for await (const _ of tx`select generate_series(1, 3)`.cursor());
+          if (version === 4) await tx.batch([tx`select 1`, tx`select ${tx`,`.join([tx`1`, tx`2`])}`]);
+          for await (const _ of tx`select generate_series(1, 3)`.cursor()) break;
+          return row!["n"] as number;
+        });
+      };
+      await hosting(store, code, async (at, warnings) => {
+        assertEquals([await resultOf(at("right")), warnings], [2, []]);
+        await assertRejects(() => resultOf(at("forgets")), Rejection, "Undo it");
+        await until(() => Promise.resolve(warnings.length >= 2));
+        assertEquals(warnings.length, 2);
+        assertMatch(warnings.join(), /never ran.*select \? as body.*never ran.*select 2 as undo/);
+      });
+      assertEquals(await rows(), ["kept"]);
+    }));
+}
+
+Deno.test("An isolation level or a role that the function sets fails with advice, and the advice works", () =>
+  withBooks(async ({ store, sql, all }) => {
+    const serializable: Database<unknown> = (run) => sql.begin("isolation level serializable", (tx) => run(tx, tx));
+    const [level, role] = ["set transaction isolation level serializable", "set local role pg_monitor"];
+    const code: Code = (_, { key, transaction }) => {
+      const [name, text] = key.split(":") as ["postgres" | "drizzle" | "advised", string];
+      const { database, run } = name === "advised" ? { ...all.postgres, database: serializable } : all[name];
+      return transaction("t", database, async (tx) => void await run(tx, text));
+    };
+    await hosting(store, code, async (at) => {
+      for (const name of ["postgres", "drizzle"]) {
+        assertMatch(await errorOf(at(`${name}:${level}`)), /before any query.*pass a function as the database/);
+        assertMatch(await errorOf(at(`${name}:${role}`)), /permission denied.*reset role.*grant/);
+      }
+      await resultOf(at(`advised:${level}; ${role}; reset role`));
+    });
   }));
 
 type Begin = Extract<Database<unknown>, (run: never) => unknown>;

@@ -203,7 +203,9 @@ export class Caller implements AsyncDisposable {
   }
 
   /**
-   * Cancels a workflow. If it has not been started, the cancel applies to a start within the next day.
+   * Cancels a workflow. If it has not been started, the cancel is kept for a day and cancels a start in that time,
+   * because the start may still be on its way. That is what `WorkflowRef.cancel` does with `{ early: true }`. Once a
+   * node has delivered such a cancel, {@linkcode Caller.status} shows `isCancelledEarly`.
    *
    * @example
    * ```ts ignore

@@ -19,7 +19,14 @@ import type { WorkflowStatus } from "../workflow/api/kind.ts";
 import type { HistoryOptions, WorkflowHistory } from "../workflow/api/timeline.ts";
 import { waitFor } from "../workflow/client/ref.ts";
 import { History } from "../workflow/history/history.ts";
-import { hasResult, type HistoryView, holdOf, outcomeOf, phaseOf } from "../workflow/history/lifecycle.ts";
+import {
+  hasResult,
+  type HistoryView,
+  holdOf,
+  outcomeOf,
+  phaseOf,
+  willBeUndone,
+} from "../workflow/history/lifecycle.ts";
 import { DELETED_ID, deletedError } from "../workflow/history/retention.ts";
 import { statusOf } from "../workflow/history/status.ts";
 import { summaryOf } from "../workflow/history/summary.ts";
@@ -51,7 +58,12 @@ export class StoredWorkflows {
   async status(stream: string): Promise<WorkflowStatus> {
     const { history, isPending } = await this.#look(stream);
     const summary = summaryOf(history);
-    return { ...statusOf(summary, holdOf(summary)), ...isPending && { isPending } };
+    const isCancelledEarly = phaseOf(history) === "unstarted" && willBeUndone(history);
+    return {
+      ...statusOf(summary, holdOf(summary)),
+      ...isPending && { isPending },
+      ...isCancelledEarly && { isCancelledEarly },
+    };
   }
 
   /** See `WorkflowRef.result`. It reads the store at growing intervals. */

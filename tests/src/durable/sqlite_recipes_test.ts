@@ -48,6 +48,9 @@ entities.host(Orders, async (cents, { key, step }) => {
   return id;
 }, { strict: true });
 
+// Rows that can never start a workflow must not block the later ones.
+if (moment !== "count") db.exec("insert into outbox(key, cents) values (null, 1), (hex(zeroblob(600)), 1), (x'00', 1)");
+
 const watched = { prepare: (sql) => (sql.startsWith("delete") && pass("forwarded"), db.prepare(sql)) };
 for (let n = 1; moment !== "count"; n++) {
   db.exec("begin; insert into orders values ('" + crypto.randomUUID() + "', " + n + ")");

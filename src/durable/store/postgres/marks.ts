@@ -18,7 +18,7 @@ import {
 import type { PostgresEngine } from "./engine.ts";
 import { DURABLY, TIMELINE } from "./sql.ts";
 import { inSchema } from "./tables.ts";
-import { literal, noTransactionError, ProgramTransaction } from "./transaction.ts";
+import { literal, noTransactionError, ProgramTransaction, withAdvice } from "./transaction.ts";
 
 const NOW = "(extract(epoch from clock_timestamp()) * 1000)::bigint";
 
@@ -39,6 +39,9 @@ const CLOSE = `with attempts as (select pg_try_advisory_xact_lock(${lockOf("$1::
 
 const FAIL = "do $$ begin raise exception 'The workflow has aborted this transaction'; end $$";
 
+/** The SQLSTATE for a missing privilege. */
+const DENIED = "42501";
+
 /** Writes the marks of one shard. */
 export class PostgresMarks implements Marks {
   readonly #engine: PostgresEngine;
@@ -50,7 +53,19 @@ export class PostgresMarks implements Marks {
     this.#timeline = timeline;
   }
 
-  async open(rows: MarkRows, { transaction, timeoutMs }: MarkedAttempt): Promise<OpenMark | undefined> {
+  async open(rows: MarkRows, attempt: MarkedAttempt): Promise<OpenMark | undefined> {
+    const explain = (error: unknown): never => {
+      const { schema } = this.#engine;
+      const advice = "A transaction step stores its result with the role that the transaction has. If the function " +
+        'sets a role, run "reset role" before it returns. Otherwise grant the role usage on the schema ' +
+        `"${schema}", and select, insert and update on its table "answered"`;
+      throw withAdvice(error, DENIED, advice);
+    };
+    const mark = await this.#open(rows, attempt).catch(explain);
+    return mark && { ...mark, write: (outcome) => mark.write(outcome).catch(explain) };
+  }
+
+  async #open(rows: MarkRows, { transaction, timeoutMs }: MarkedAttempt): Promise<OpenMark | undefined> {
     const tx = new ProgramTransaction(transaction!, this.#engine.schema);
     await this.#enter(tx, Math.min(Math.ceil(timeoutMs) + FROZEN_TRANSACTION_MS, TIMEOUT_MAX_MS));
     const [stream, mark] = [literal(rows.mark.stream), literal(rows.mark.id)];

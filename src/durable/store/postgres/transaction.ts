@@ -108,6 +108,13 @@ export function sqlRunnerOf(given: Transaction): (sql: string) => Promise<unknow
   };
 }
 
+/** Adds what to do to an error of the server that has this SQLSTATE, even if a query builder has wrapped it. */
+export function withAdvice(error: unknown, code: string, advice: string): unknown {
+  const cause = error instanceof Error && !("code" in error) ? error.cause : error;
+  if (!(cause instanceof Error && "code" in cause && cause.code === code)) return error;
+  return Object.assign(new Error(`${cause.message}. ${advice}`, { cause }), { code });
+}
+
 function runnerOf(given: Transaction): (sql: string) => PromiseLike<unknown> {
   const client = given as Partial<Record<"unsafe" | "query", (sql: string) => PromiseLike<unknown>>> | null | undefined;
   // A transaction of `npm:postgres` is a function too.

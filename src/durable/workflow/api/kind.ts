@@ -468,6 +468,8 @@ export interface WorkflowStatus {
   readonly until?: number;
   /** Whether its start is in the inbox, and has yet to arrive. Only {@linkcode Caller.status} looks there. */
   readonly isPending?: boolean;
+  /** Whether it has not begun, and a stored cancel waits for its start. Only {@linkcode Caller.status} shows this. */
+  readonly isCancelledEarly?: boolean;
   /** Whether it waits for {@linkcode WorkflowRef.resume}. */
   readonly isPaused?: boolean;
   /** Whether {@linkcode WorkflowRef.terminate} has ended it, and so its steps were not undone. */

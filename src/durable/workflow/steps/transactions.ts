@@ -10,19 +10,22 @@ import { backoffMs } from "../../../internal/backoff.ts";
 import { Delay, waitAtMost } from "../../../internal/delay.ts";
 import { ignore } from "../../../internal/ignore.ts";
 import type { VirtualTime } from "../../../internal/virtual_time.ts";
+import { Rejection } from "../../../errors.ts";
 import { MARK_RETRY, TRANSACTION_IO_MS } from "../../common/limits.ts";
 import { ForeignDatabaseError, type MarkRows, markRowsOf, type OpenMark, UNDECIDED } from "../../store/marks.ts";
-import type { Transaction } from "../../store/postgres/transaction.ts";
+import { type Transaction, withAdvice } from "../../store/postgres/transaction.ts";
 import type { ShardStore } from "../../store/store.ts";
-import type { AnsweredId } from "../../store/turn.ts";
+import { type AnsweredId, keyOf } from "../../store/turn.ts";
 import { decodeValue, encodeWholeValue } from "../../value/values.ts";
 import type { StepContext } from "../api/code.ts";
 import { inTransaction } from "../api/database.ts";
 import { HeldError } from "../api/errors.ts";
+import type { Warning } from "../api/warning.ts";
 import type { Step } from "../code/pending.ts";
 import { never } from "../code/replay.ts";
 import type { Settlement } from "../history/commands.ts";
 import { rejectionFrom } from "../history/refusal.ts";
+import { QueryWatch } from "./query_watch.ts";
 import { awaitQueries } from "./returned_queries.ts";
 import { resultOf } from "./try_result.ts";
 
@@ -35,7 +38,16 @@ export interface TransactionsHost {
   readonly clock: Clock;
   /** Only in a test. */
   readonly virtualTime: VirtualTime | undefined;
+  /** Emits the event `"warning"`, unless the kind has had one of that topic. */
+  warn(key: string, warning: Warning): void;
 }
+
+/** The SQLSTATE of a statement that cannot run in a transaction that is under way. */
+const ACTIVE_TRANSACTION = "25001";
+
+const ALREADY_BEGUN = "The step has already run statements in this transaction. To set an isolation level, pass a " +
+  'function as the database, such as (run) => sql.begin("isolation level serializable", (tx) => run(tx, tx)). ' +
+  "A statement that cannot run in a transaction belongs in a step()";
 
 /** A step or an undo. */
 interface Work {
@@ -154,9 +166,7 @@ export class Transactions {
       signal.throwIfAborted();
       let failing: Promise<void> | undefined;
       const forget = onAbort(signal, () => failing = opened.fail());
-      const value = await Promise.try(run, Object.assign(ctx, { tx }))
-        .then((returned) => awaitQueries(returned, work.step))
-        .finally(() => (forget(), failing));
+      const value = await this.#call(work.step, run, ctx, tx).finally(() => (forget(), failing));
       signal.throwIfAborted();
       isWritten = await opened.write(JSON.stringify(resultOf(work, value, encodeWholeValue)));
       if (!isWritten) throw endedEarlyError(work.step);
@@ -173,6 +183,22 @@ export class Transactions {
     mark?.ended?.(isWritten && failure === undefined);
     releaseClock();
     if (failure !== undefined) throw failure.error;
+  }
+
+  /** Calls the function of a step or an undo, and sees to it that its queries have ended. */
+  async #call(step: string, run: Step["run"], ctx: StepContext, tx: unknown): Promise<unknown> {
+    const queries = new QueryWatch(step);
+    try {
+      const value = await awaitQueries(await Promise.try(run, Object.assign(ctx, { tx: queries.watched(tx) })), step);
+      for (const warning of queries.check()) this.#host.warn(keyOf(this.#stream), warning);
+      return value;
+    } catch (error) {
+      throw error instanceof Rejection || error instanceof HeldError
+        ? error
+        : withAdvice(error, ACTIVE_TRANSACTION, ALREADY_BEGUN);
+    } finally {
+      queries.end();
+    }
   }
 
   /** Keeps the clock of a test from running into the timeout while a real database works. Returns the release. */

@@ -1,0 +1,170 @@
+/**
+ * Finds the queries that the function of a `transaction` step has not awaited. It sees those of `npm:postgres` and
+ * `npm:pg`; a query builder reaches its connection by ways of its own.
+ * @module
+ */
+
+import { HeldError } from "../api/errors.ts";
+import type { Warning } from "../api/warning.ts";
+import { never } from "../code/replay.ts";
+
+type Method = (...args: unknown[]) => unknown;
+
+/** A query or a fragment of `npm:postgres`, versions 3 and 4. It runs only once `then` or `execute` is called. */
+interface LazyQuery extends Promise<unknown> {
+  readonly executed: boolean;
+  readonly tagged: boolean;
+  readonly strings: readonly string[];
+  readonly args: unknown;
+  readonly cursorRows?: number;
+  /** Sends it. */
+  handle(): void;
+  reject(error: Error): void;
+}
+
+/** The methods of a transaction of `npm:postgres` that return a lazy query. */
+const LAZY: readonly string[] = ["unsafe", "file", "batch"];
+
+/** Those that call a function with a nested transaction. */
+const NESTING: readonly string[] = ["savepoint", "begin"];
+
+/** How much of a query a warning quotes. */
+const QUOTED_LENGTH = 100;
+
+/** The queries of one attempt. */
+export class QueryWatch {
+  readonly #step: string;
+  /** What has not ended, and is no part of another query. */
+  readonly #open: Set<Promise<unknown>> = new Set();
+  /** The queries whose arguments were already searched for fragments. */
+  readonly #searched: WeakSet<object> = new WeakSet();
+  #state: "running" | "ended" | "held" = "running";
+
+  constructor(step: string) {
+    this.#step = step;
+  }
+
+  /** Returns what the function gets in place of `tx`. That is `tx` itself if its client is not known. */
+  watched(tx: unknown): unknown {
+    const { unsafe, savepoint, query, escapeLiteral } = (tx ?? {}) as Record<string, unknown>;
+    if ([tx, unsafe, savepoint].every(isMethod)) return this.#postgresJs(tx as Method);
+    return [query, escapeLiteral].every(isMethod) ? this.#pg(tx as { query: Method }) : tx;
+  }
+
+  /**
+   * Called when the function has returned. Returns a warning for each query that has never run. That is no error,
+   * because a correct program may prepare a fragment or a query and then not need it.
+   *
+   * @throws {HeldError} If a query is still running, so that the code that waits for it may have more to write.
+   */
+  check(): Warning[] {
+    const open = [...this.#open];
+    // A cursor never settles, and may still be closing after a `break`.
+    if (open.some((query) => !isLazy(query) || (query.executed && query.cursorRows === undefined))) {
+      this.#state = "held";
+      throw new HeldError(
+        `a function of the transaction "${this.#step}" has returned while one of its queries was still running, so ` +
+          "it was rolled back: await every query, and use for...of or Promise.all() instead of forEach(async ...)",
+      );
+    }
+    return open.filter(isLazy).filter(({ executed }) => !executed).flatMap((query) => warningsOf(query, this.#step));
+  }
+
+  /** Refuses further queries, which would run outside of the transaction. */
+  end(): void {
+    if (this.#state === "running") this.#state = "ended";
+    for (const query of this.#open) if (isLazy(query) && !query.executed) this.#bar(query);
+    this.#open.clear();
+  }
+
+  #postgresJs(tx: Method): Method {
+    const lazy = (make: Method): Method => (...args) => this.#made(make.apply(tx, args), args);
+    const nested = (arg: unknown) => isMethod(arg) ? (inner: unknown) => arg(this.watched(inner)) : arg;
+    const members = Object.entries(tx).map(([name, value]) => {
+      if (LAZY.includes(name)) return [name, lazy(value)];
+      if (!NESTING.includes(name)) return [name, value];
+      return [name, (...args: unknown[]) => this.#run(() => value.apply(tx, args.map(nested)), args)];
+    });
+    return Object.assign(lazy(tx), Object.fromEntries(members));
+  }
+
+  /** The client serves other transactions later, so it is not changed. Its methods still run on the client itself. */
+  #pg(client: { query: Method }): object {
+    const methods: Record<string, Method> = Object.create(null);
+    for (let owner = client; owner !== null && owner !== Object.prototype; owner = Object.getPrototypeOf(owner)) {
+      for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(owner))) {
+        if (isMethod(value) && name !== "constructor") methods[name] ??= value.bind(client);
+      }
+    }
+    const query: Method = (...args) => this.#run(() => client.query(...args), []);
+    const members = Object.entries({ ...methods, query }).map(([name, value]) => [name, { value, writable: true }]);
+    return Object.create(client, Object.fromEntries(members));
+  }
+
+  /** Calls a method that sends its SQL at once. */
+  #run(call: () => unknown, args: readonly unknown[]): unknown {
+    if (this.#state === "running") return this.#made(call(), args);
+    return this.#state === "held" ? never() : Promise.reject(this.#lateError());
+  }
+
+  #made(made: unknown, args: readonly unknown[]): unknown {
+    if (!(made instanceof Promise)) return made;
+    if (this.#state !== "running") {
+      if (isLazy(made)) this.#bar(made);
+      return made;
+    }
+    this.#forgetFragments(args);
+    this.#searched.add(made);
+    this.#open.add(made);
+    const ended = () => void this.#open.delete(made);
+    // The `then` of a lazy query would run it.
+    Promise.prototype.then.call(made, ended, ended);
+    return made;
+  }
+
+  /** Forgets the queries among the arguments of another one, also within lists and helpers. */
+  #forgetFragments(args: readonly unknown[]): void {
+    const rest = [...args];
+    const seen = new Set<object>();
+    while (rest.length > 0 && this.#open.size > 0) {
+      const value = rest.pop();
+      if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) continue;
+      if (isLazy(value)) this.#open.delete(value);
+      if (seen.has(value) || this.#searched.has(value)) continue;
+      seen.add(value);
+      for (const part of isLazy(value) ? [value.args] : Object.values(value)) rest.push(part);
+    }
+  }
+
+  /** In a workflow that is held it never settles: nobody handles its error, which would end the process. */
+  #bar(query: LazyQuery): void {
+    query.handle = () => {
+      if (this.#state !== "held") query.reject(this.#lateError());
+    };
+  }
+
+  #lateError(): Error {
+    return new Error(
+      `Cannot run this query, because the transaction "${this.#step}" has ended. Await every query before its ` +
+        "function returns",
+    );
+  }
+}
+
+function warningsOf({ strings, tagged }: LazyQuery, step: string): Warning[] {
+  const sql = strings.join("?").trim().replace(/\s+/g, " ").slice(0, QUOTED_LENGTH);
+  // An empty fragment does nothing.
+  if (tagged && sql === "") return [];
+  const text = `The transaction "${step}" has made a query that never ran, because nothing awaited it: ` +
+    `${JSON.stringify(sql)}. Await it or return it. If it is not always needed, make it only where it is used`;
+  // Only templates are few enough to be remembered one by one.
+  return [{ text, topic: `unused query ${tagged ? sql : ""}` }];
+}
+
+function isLazy(value: unknown): value is LazyQuery {
+  return value instanceof Promise && "executed" in value && "handle" in value && "strings" in value;
+}
+
+function isMethod(value: unknown): value is Method {
+  return typeof value === "function";
+}
