@@ -16,7 +16,7 @@ import {
 import { asJson, ignore, queueRealMicrotask, textOfValue } from "../spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import type { Door } from "./door.ts";
-import { type ClientFailure, refusal } from "./failure.ts";
+import { type ClientFailure, failureOf, refusal } from "./failure.ts";
 import { WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import { Question, statusForPage, type Watcher } from "./live.ts";
@@ -81,8 +81,7 @@ export class Sources {
 
   /** Checks a `setPresence`, and returns what is to be shown, as JSON. */
   async checkPresence(user: GatewayUser, call: Call): Promise<string> {
-    const listed = await this.#door.enter(user, call);
-    return presenceText(await listed.value("setPresence", call.value, user) ?? null)!;
+    return await acceptedPresence(await this.#door.enter(user, call), user, call.value);
   }
 
   async #check(user: GatewayUser, request: Subscribe & Receiver): Promise<Opener> {
@@ -99,10 +98,30 @@ export class Sources {
       return (outlet) => this.#live(this.#question(listed, request, message), outlet);
     }
     const key = presenceKey(request);
-    const text = value === undefined
-      ? presenceText(await listed.options.presence!(user))
-      : await this.checkPresence(user, { ...request, op: "setPresence" });
+    const text = await this.#restoredPresence(listed, user, request) ??
+      presenceText(await listed.options.presence!(user));
     return (outlet) => this.#presence(listed, request, { key, text }, outlet);
+  }
+
+  /**
+   * The JSON for the presence that a client repeats when it reconnects, if there is one and it is still accepted. A
+   * deployment may have changed `setPresence` since the client set it, which must not end the client's streams.
+   */
+  async #restoredPresence(
+    listed: Listed,
+    user: GatewayUser,
+    request: Subscribe & Receiver,
+  ): Promise<string | undefined> {
+    if (request.value === undefined) return undefined;
+    try {
+      if (!listed.options.setPresence) throw refusal(404, `"setPresence" is not listed for this kind`);
+      return await acceptedPresence(listed, user, request.value);
+    } catch (error) {
+      // After a transient failure the client tries again, with the same value.
+      if (failureOf(error, request, ignore("It is reported below, or by the caller")).failure.isTransient) throw error;
+      this.#door.report("restore a page's presence, and shows the default instead", error, request);
+      return undefined;
+    }
   }
 
   #follow(listed: Listed, request: Subscribe & Receiver, outlet: Outlet): Source {
@@ -240,6 +259,10 @@ function presenceKey({ kind: name, key }: Subscribe): string {
   } catch {
     throw refusal(400, "The key is too long for a presence");
   }
+}
+
+async function acceptedPresence(listed: Listed, user: GatewayUser, value: unknown): Promise<string> {
+  return presenceText(await listed.value("setPresence", value, user) ?? null)!;
 }
 
 function presenceText(value: unknown): string | undefined {

@@ -275,7 +275,8 @@ export interface ClientRef<T extends Listing> {
   presence(): ReadableStream<{ readonly values: T["presence"][]; readonly total: number }>;
   /**
    * Changes what others see of this client while it is present, such as a typing indicator. The value is plain JSON. Of
-   * several values in quick succession, some are skipped.
+   * several values in quick succession, some are skipped. The client repeats the value when it reconnects. If the
+   * gateway no longer accepts it then, the gateway reports that and shows the default presence.
    *
    * @example
    * ```ts

@@ -11,7 +11,7 @@ import {
 } from "@std/assert";
 import { Actor, type Message } from "../../../mod.ts";
 import { CallError, type Client } from "../../../src/web/browser/mod.ts";
-import { gateway, type GatewayUser } from "../../../src/web/mod.ts";
+import { gateway, type GatewayTools, type GatewayUser } from "../../../src/web/mod.ts";
 import { type Entities, entity, type StoredFields, workflow } from "../../../src/durable/mod.ts";
 import { Answers, asked, hostRooms, Log, Rooms, schema, SECRET, Tallies } from "./kinds.ts";
 import { collect, openGateway, Site, textsOf } from "./site.ts";
@@ -441,6 +441,43 @@ Deno.test("presence spans nodes, shows the latest value, outlives a socket, and 
   await Promise.all([room.setPresence("leaving"), reader.cancel()]);
   await site.clock.advance(2_000);
   assertEquals(lists.at(-1), { values: ["ada"], total: 1 });
+});
+
+Deno.test("a presence that a new deployment no longer accepts becomes the default, and ends no stream", async () => {
+  const throwing = () => {
+    throw new Error(SECRET);
+  };
+  const changes = [
+    [(accept) => ({ setPresence: accept(schema(() => false)) }), "Wrong"],
+    [(accept) => ({ setPresence: accept(schema(() => true), () => "x".repeat(2_000)) }), "the limit is"],
+    [(accept) => ({ setPresence: accept(schema(() => true), throwing) }), SECRET],
+    [() => ({}), "is not listed"],
+  ] satisfies [(accept: GatewayTools<GatewayUser>["accept"]) => object, string][];
+  for (const [change, reason] of changes) {
+    await using site = await Site.open();
+    const room = site.page("ada").at("room", "r");
+    const [items, lists] = [collect(room.follow({ onPresence() {} })), collect(room.presence())];
+    await site.run(room.setPresence("typing"));
+    const old = site.api;
+    await site.start("b", {
+      kinds: ({ expose, accept }) => ({
+        room: expose(Rooms, {
+          allow: () => true,
+          follow: { state: Log, events: ["said"] },
+          presence: (user) => user.id,
+          ...change(accept),
+        }),
+      }),
+    });
+    await site.run(old.close());
+    await site.clock.advance(2_000);
+    await tell(site, ["after"]);
+    await site.clock.advance(1_000);
+    assertEquals([textsOf(items), lists.at(-1)], [["after"], { values: ["ada", "ada"], total: 2 }]);
+    const report = site.nodes.events.get("b")!.find((event) => event.kind === "gateway-failed")!;
+    assertStringIncludes(report.action, "presence");
+    assertStringIncludes(`${report.error}`, reason);
+  }
 });
 
 Deno.test("an onPresence that throws ends its own stream with that error, and the page leaves", async () => {
