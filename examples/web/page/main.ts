@@ -28,7 +28,7 @@ async function showLines(): Promise<void> {
   });
   for await (const item of items) {
     if (item.kind === "reset" || item.event.type === "~deleted") lines.replaceChildren();
-    else {
+    else if (item.event.type === "said") {
       const name = Object.assign(document.createElement("b"), { textContent: item.event.user });
       lines.appendChild(document.createElement("li")).append(name, " ", item.event.text);
       lines.scrollTop = lines.scrollHeight;

@@ -27,11 +27,12 @@ const api = gateway(entities, {
 globalThis.fetch = (url, init) => api.fetch(new Request(url, init));
 const client = connect("http://localhost/api", "", { transport: httpTransport });
 
-/** The state of the answer's store once it is as wanted. */
+/** What the answer's store shows once its state is as wanted. */
 async function watch(answer, isWanted) {
   const { promise, resolve } = Promise.withResolvers();
   const unsubscribe = answerStore(answer).subscribe((state) => isWanted(state) && resolve(state.value));
-  return await promise.finally(unsubscribe);
+  const { text, isWhole } = await promise.finally(unsubscribe);
+  return { text, isWhole };
 }
 const hasEnded = ({ status }) => status === "ended" || status === "failed";
 
@@ -47,6 +48,12 @@ await Promise.all(
 // Once the output has expired, only its end is left.
 const expired = { output: () => ReadableStream.from([{ type: "ended", result: "The sky is blue" }]) };
 deepStrictEqual(await watch(expired, hasEnded), { text: "The sky is blue", isWhole: true });
+
+// A step keeps its text while a later one writes, and is retried.
+const attempt = (step, text) => [{ type: "begun", step }, { type: "wrote", step, chunks: [text] }];
+const items = [...attempt("intro", "Well, "), ...attempt("ask", "red"), ...attempt("ask", "blue")];
+const twoSteps = { output: () => ReadableStream.from(items) };
+deepStrictEqual(await watch(twoSteps, hasEnded), { text: "Well, blue", isWhole: false });
 
 // The text before a tool call is part of the result.
 entities.host(ToolAnswers);
