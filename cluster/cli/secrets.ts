@@ -7,8 +7,8 @@
 const SECRET_VARIABLES = ["CINEMA_TOKEN", "PGPASSWORD"];
 const URL_VARIABLES = ["CINEMA_DB", "CINEMA_SERVICE"];
 
-/** Where a secret stands in a URL. A password may have an unescaped "@" or "/", so it ends at the last "@". */
-const IN_URL = [/:\/\/[^:/@]*:(.+)@/gs, /(?:^|[?&;\s-])\w*(?:token|password)=([^&;#\s]+)/gi];
+/** Where a secret stands in a URL. The password ends at the last "@", because it or the user may contain one. */
+const IN_URL = [/:\/\/[^:/]*:(.+)@/gs, /(?:^|[?&;\s-])\w*(?:token|password)=([^&;#\s]+)/gi];
 
 /**
  * Returns a function that replaces the secrets by `***`. They are looked for in all arguments, because a URL in the

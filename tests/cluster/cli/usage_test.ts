@@ -82,6 +82,7 @@ Deno.test("a secret in the wrong place is not part of the error", async () => {
   ]];
   cases.push(["list", "--service", "http://me:s3cr3t@localhost"], ["list", "--db", `mysql${url.slice(8)}`]);
   cases.push(["http://localhost/?token=s3cr3t"], ["list", "--db", "host=a password=s3cr3t"], ["backup", url]);
+  cases.push(["postgres://shop@server:s3cr3t@localhost/shop"]);
   for (const args of cases) {
     const { code, err } = await cinema(args);
     assertEquals([code, err.includes("s3c")], [2, false], err);
