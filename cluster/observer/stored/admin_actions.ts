@@ -18,6 +18,13 @@ import { unknownWorkflow } from "./workflows.ts";
 
 type Body = Readonly<Record<string, unknown>>;
 type AdminAction = (body: Body, census: Census, shown: Disclosure) => Promise<RepairProgress>;
+type Details = Readonly<Record<string, string | number>>;
+
+interface Recorder {
+  done(more?: Details): void;
+  /** Throws the error again. */
+  failed(this: void, error: unknown): never;
+}
 
 const ADMIN_ACTIONS: ReadonlyMap<unknown, AdminAction> = new Map([
   ["start", start],
@@ -56,10 +63,11 @@ async function start(body: Body, census: Census): Promise<RepairProgress> {
   const { key, idempotencyKey } = keysOf(query, kind);
   checkValue(body["input"], ["input"]);
   const ref = kind.view.entities.at(workflow<unknown>(kind.name), key, { idempotencyKey });
-  if (!await ref.start(body["input"], { ...TIMED, ...{ [CHECKS_INPUT]: true } })) {
+  const record = recorder(kind, "start", key, idempotencyKey === undefined ? {} : { idempotencyKey });
+  if (!await ref.start(body["input"], { ...TIMED, ...{ [CHECKS_INPUT]: true } }).catch(record.failed)) {
     throw new RouteError(409, `Cannot start ${quoted(`${kind.name}/${key}`)}: a workflow with this key already exists`);
   }
-  report(kind, "start", key, idempotencyKey === undefined ? {} : { idempotencyKey });
+  record.done();
   return ONE_CHANGED;
 }
 
@@ -68,19 +76,20 @@ async function send(body: Body, census: Census, shown: Disclosure): Promise<Repa
   const kind = await census.kind(query.required("kind"));
   const { key, idempotencyKey } = keysOf(query, kind);
   const message = messageOf(body["message"]);
-  const details = { type: message.type, ...idempotencyKey !== undefined && { idempotencyKey } };
+  const record = recorder(kind, "send", key, {
+    type: message.type,
+    ...idempotencyKey !== undefined && { idempotencyKey },
+  });
   const { entities } = kind.view;
   const sent = kind.type === "actor"
     ? entities.at(entity<AnyMessage>(kind.name), key, { idempotencyKey }).send(message, TIMED)
     : entities.at(workflow<unknown, unknown, AnyMessage>(kind.name), key, { idempotencyKey }).send(message, TIMED);
-  const reply: unknown = await sent.catch(async (error) => {
-    // The message may still be handled, so the action is still reported for the audit trail.
-    if (mayTakeEffect(error)) report(kind, "send", key, { ...details, outcome: "unknown" });
+  const reply: unknown = await sent.catch(record.failed).catch(async (error) => {
     if (kind.type === "actor" || !(error instanceof Rejection)) throw error;
     const status = await entities.at(workflow<unknown>(kind.name), key).status(TIMED);
     throw status.kind === "none" ? unknownWorkflow(kind, key) : error;
   });
-  report(kind, "send", key, details);
+  record.done();
   // A reply can be the bare value of a hidden field, which no name would reveal.
   if (reply === undefined || !shown.isComplete) return ONE_CHANGED;
   return { ...ONE_CHANGED, reply: excerptOf(reply, [], 0, REPAIR_BYTES_MAX) };
@@ -93,16 +102,17 @@ async function backfill(body: Body, census: Census): Promise<RepairProgress> {
   query.required("from");
   const [from, to] = [query.time("from", now)!, query.time("to", now) ?? now];
   const schedule = kind.view.entities.schedule(workflow<unknown>(kind.name), name);
-  const keys = await schedule.backfill(from, to, TIMED).catch((error) => {
+  const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
+  const record = recorder(kind, "backfill", name, { schedule: name, ...range });
+  const keys = await schedule.backfill(from, to, TIMED).catch(record.failed).catch((error) => {
     if (!(error instanceof Rejection)) throw error;
     throw new RouteError(409, withHint(error.message, straySpaceIn("name", name)));
   });
-  const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
   if (keys.length === 0) {
     const why = `it has no past scheduled time from ${range.from} to ${range.to}`;
     throw new RouteError(409, `Cannot backfill the schedule ${quoted(name)}: ${why}`);
   }
-  report(kind, "backfill", name, { schedule: name, ...range, runs: keys.length });
+  record.done({ runs: keys.length });
   return { ...ONE_CHANGED, keys };
 }
 
@@ -151,6 +161,15 @@ function checkValue(value: unknown, path: readonly string[]): void {
   for (const [name, part] of Object.entries(value)) checkValue(part, [...path, name]);
 }
 
-function report(kind: ReachedKind, action: string, key: string, details: Record<string, string | number>): void {
-  kind.view.report({ kind: "repaired", action, entity: kind.name, key, details });
+/** Reports an action for the audit trail: when it is done, and also when it has failed but may still take effect. */
+function recorder(kind: ReachedKind, action: string, key: string, details: Details): Recorder {
+  const done = (more?: Details) =>
+    kind.view.report({ kind: "repaired", action, entity: kind.name, key, details: { ...details, ...more } });
+  return {
+    done,
+    failed(error) {
+      if (mayTakeEffect(error)) done({ outcome: "unknown" });
+      throw error;
+    },
+  };
 }

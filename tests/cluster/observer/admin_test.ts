@@ -4,6 +4,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { observer } from "../../../cluster/observer/mod.ts";
 import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { client, TOKEN } from "./client.ts";
 
@@ -34,7 +35,11 @@ const Accounts = entity<Account>("account");
 async function shop(options: object = { admin: true }) {
   const clock = new ManualClock();
   const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-  const entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
+  const commits = { stall: undefined as Promise<void> | undefined };
+  const store = interceptedStore(new MemoryStore({ forgets: false }), {
+    commit: (commit) => commits.stall?.then(commit) ?? commit(),
+  });
+  const entities = await Entities.open(system, { store });
   entities.host(Orders, async (input, { receive }) => [input, (await receive("paid")).by], { strict: true });
   entities.host(Reports, async () => {}, { strict: true });
   entities.host(Accounts, () => new Account({ cents: 0 }));
@@ -47,7 +52,7 @@ async function shop(options: object = { admin: true }) {
   })();
   return {
     ...client(page, async (promise) => (await Promise.all([promise, clock.advance(10)]))[0]),
-    ...{ clock, entities, record },
+    ...{ clock, commits, entities, record },
     async [Symbol.asyncDispose]() {
       page[Symbol.dispose]();
       await Promise.all([entities.close(), clock.advance(100_000)]);
@@ -126,6 +131,27 @@ Deno.test("a message whose outcome is unknown says so, and is recorded", async (
   while (!isAnswered) await one.clock.advance(1_000);
   assertMatch((await answer).body.error, /may still take effect.*idempotencyKey/);
   assertEquals(one.record, [["send account/ada", { type: "hang", outcome: "unknown" }]]);
+});
+
+Deno.test("a start and a backfill whose outcome is unknown are recorded too", async () => {
+  await using one = await shop();
+  await one.clock.advance(10 * 86_400_000);
+  await one.entities.schedule(Reports, "daily").set({ cron: "0 0 * * *", input: undefined });
+  const stall = Promise.withResolvers<void>();
+  one.commits.stall = stall.promise;
+  for (const body of [START, BACKFILL]) {
+    const answer = one.post(body);
+    let isAnswered = false;
+    answer.then(() => isAnswered = true);
+    while (!isAnswered) await one.clock.advance(1_000);
+    assertMatch((await answer).body.error, /may still take effect/);
+  }
+  stall.resolve();
+  const range = { from: "1970-01-01T00:00:00.000Z", to: "1970-01-03T00:00:00.000Z" };
+  assertEquals(one.record, [
+    ["start order/1", { outcome: "unknown" }],
+    ["backfill report/daily", { schedule: "daily", ...range, outcome: "unknown" }],
+  ]);
 });
 
 Deno.test("a reply and an export are withheld when any data is", async () => {
