@@ -54,7 +54,7 @@ export const SOAKS: Choices = {
   },
   "web": {
     description:
-      "Eight tabs of Chromium type through kills, a shutdown and a frozen node of three on PostgreSQL, in two minutes; --http is without WebSockets",
+      "Eight tabs of Chromium type through kills, a shutdown and a frozen node of three on PostgreSQL, in two minutes; --http is without WebSockets, and --slow over slow links",
     commands: ["run --quiet --config tests/browser/deno.json --allow-all tests/browser/gateway/soak.ts"],
   },
   "sim": {
