@@ -33,10 +33,18 @@ function bytesOf(parsed: unknown, { headers }: NodeRequest): Uint8Array {
   }
   if (parsed instanceof Uint8Array) return parsed;
   if (typeof parsed === "string" && !/json/i.test(`${headers["content-type"]}`)) return utf8(parsed);
-  const json = utf8(JSON.stringify(parsed, refuseInfinity));
+  const length = headers["content-encoding"] === undefined ? Number(headers["content-length"]) : NaN;
+  const written = JSON.stringify(parsed, refuseInfinity);
+  // The parsers of Express 4 leave `{}` for a body that they skip, and other middleware may then have read it.
+  if (written === "{}" && length !== written.length) {
+    throw lost(
+      "the gateway was given an empty object, which does not match its Content-Length: " +
+        "mount the gateway before the middleware that reads the body",
+    );
+  }
+  const json = utf8(written);
   if (typeof parsed !== "string") return json;
   // A text parser gives the JSON itself, and a JSON parser the string in it. Only the first is as long as the body.
-  const length = headers["content-encoding"] === undefined ? Number(headers["content-length"]) : NaN;
   const text = utf8(parsed);
   if (text.length === length) return text;
   if (json.length === length || (json.length < length && parseJson(parsed) === undefined)) return json;

@@ -104,6 +104,18 @@ Deno.test("a body that is lost or ambiguous is never taken for another", async (
   assertEquals((await post({ op: "close", tunnel })).status, 204);
 });
 
+Deno.test("the empty object that a parser leaves is not taken for a body that other middleware has read", async () => {
+  await using site = await open();
+  const { request } = site.handlers();
+  const port = await site.listen(createServer((req, res) => {
+    bytesOf(req).then(() => request(Object.assign(req, { body: {} }), res, () => {}));
+  }));
+  for (const body of ['{"isDryRun":true}', "1", new Blob(['{"isDryRun":true}']).stream()]) {
+    assertStringIncludes(`${await site.start(port, body)}`, "an empty object, which does not match its Content-Length");
+  }
+  assertEquals([await site.start(port, "{}"), await site.start(port, "")], [{}, undefined]);
+});
+
 Deno.test("behind middleware that wraps the response and drops callbacks, an answer arrives whole", async () => {
   await using site = await open();
   const { request } = site.handlers();
