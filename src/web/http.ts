@@ -93,7 +93,7 @@ export class HttpExchange extends Connection {
     // A page can post other types to any origin without asking first.
     if (!JSON_TYPE.test(headers.get("content-type") ?? "")) throw refusal(415, "The body must be application/json");
     const op = method === "PUT" ? "start" : query.has("ask") ? "ask" : "send";
-    const text = await readBody(request, this.connections.door, this.connections.limits.frameBytes);
+    const text = await readBody(request, this.connections.door, { bytesMax: this.connections.limits.frameBytes });
     return { op, kind, key, id, value: text === "" ? undefined : valueOf(text) };
   }
 

@@ -138,3 +138,12 @@ export const TUNNEL_LINGER_MS = 10_000;
 
 /** A client over HTTP has one request that reads, and one that writes. */
 export const TUNNEL_REQUESTS_PER_SOCKET = 2;
+
+/** The bytes that the bodies of tunnel requests share. Until a body is complete, it may be anybody's. */
+export const TUNNEL_BODIES_BYTES = 33_554_432;
+
+/** With a large `frameBytes`, they get more: room for this many of the largest size. */
+export const TUNNEL_BODIES_MIN = 4;
+
+/** The least that a chunk of such a body counts for, because keeping even one byte takes about this much memory. */
+export const CHUNK_BYTES_MIN = 64;

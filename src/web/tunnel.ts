@@ -104,6 +104,11 @@ export class Tunnel implements GatewaySocket {
     if (sent > this.#handledFrames) return false;
     const frameMs = 1_000 / framesPerSecond;
     while (this.#handledFrames < sent + frames.length && !this.#hasEnded) {
+      // A closed socket ignores its frames. Spreading them out would only keep them in memory, even without a user.
+      if (this.#linger !== undefined) {
+        this.#handledFrames = sent + frames.length;
+        break;
+      }
       const frame = frames[this.#handledFrames - sent]!;
       const isFree = frame === RECEIPT || frame[0] === PART;
       const waitMs = isFree ? 0 : this.#spentUntil - clock.now() - Math.max(0, TUNNEL_BURST_MS - frameMs);

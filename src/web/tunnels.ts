@@ -3,14 +3,14 @@
  * @module
  */
 
-import { ignore } from "../spi.ts";
+import { type ClockTimer, ignore } from "../spi.ts";
 import { TUNNEL_HEAD_BYTES_MAX, type TunnelOpened, type TunnelRequest } from "./browser/tunnel_wire.ts";
-import { readBody } from "./body.ts";
+import { BodyBudget, readBody } from "./body.ts";
 import type { Connections } from "./connections.ts";
 import { refusal, unavailable } from "./failure.ts";
 import { isCount, isObject, parseJson } from "./frames.ts";
 import { EVENT_STREAM_HEADERS } from "./http.ts";
-import { BEAT_MS, TUNNEL_REQUESTS_PER_SOCKET, WAIT_MS } from "./limits.ts";
+import { BEAT_MS, TUNNEL_BODIES_BYTES, TUNNEL_BODIES_MIN, TUNNEL_REQUESTS_PER_SOCKET, WAIT_MS } from "./limits.ts";
 import { Session } from "./session.ts";
 import { Tunnel, type TunnelOperation } from "./tunnel.ts";
 
@@ -22,11 +22,15 @@ export class Tunnels {
   readonly #own: Set<Tunnel> = new Set();
   /** What ends each open event stream. */
   readonly #streams: Set<() => void> = new Set();
+  readonly #bodyLimits: { readonly bytesMax: number; readonly budget: BodyBudget };
   #requests = 0;
   #isClosed = false;
 
   constructor(connections: Connections) {
     this.#connections = connections;
+    const bytesMax = 2 * connections.limits.frameBytes + TUNNEL_HEAD_BYTES_MAX;
+    const budget = new BodyBudget(Math.max(TUNNEL_BODIES_BYTES, TUNNEL_BODIES_MIN * bytesMax));
+    this.#bodyLimits = { bytesMax, budget };
   }
 
   /** @throws {ClientFailure} If the request is invalid, or its tunnel is gone or out of reach. */
@@ -37,7 +41,7 @@ export class Tunnels {
     }
     this.#requests++;
     try {
-      const asked = parseRequest(await readBody(request, door, 2 * limits.frameBytes + TUNNEL_HEAD_BYTES_MAX));
+      const asked = parseRequest(await readBody(request, door, this.#bodyLimits));
       if (this.#isClosed) throw unavailable("The gateway is closing");
       if (asked.op === "open") return Response.json(this.#open(request));
       if (asked.op === "read") return await this.#stream(asked);
@@ -92,17 +96,29 @@ export class Tunnels {
     if (first === undefined) throw refusal(409, "A later request reads this connection");
     if (waitMs !== undefined || this.#isClosed) return new Response(first, { headers: EVENT_STREAM_HEADERS });
     let end: () => void;
+    let unread: ClockTimer | undefined;
+    const release = () => {
+      unread?.cancel();
+      return this.#streams.delete(end);
+    };
+    // Only a stream that is read learns that its tunnel has ended. A client that is merely slow gets what is queued,
+    // and then reads again.
+    const offer = (out: ReadableStreamDefaultController<Uint8Array>, events: Uint8Array) => {
+      unread = this.#connections.door.clock.schedule(BEAT_MS, end);
+      out.enqueue(events);
+    };
     const body = new ReadableStream<Uint8Array>({
       start: (out) => {
-        this.#streams.add(end = () => this.#streams.delete(end) && out.close());
-        out.enqueue(first);
+        this.#streams.add(end = () => release() && out.close());
+        offer(out, first);
       },
       pull: async (out) => {
+        unread?.cancel();
         const events = await next(BEAT_MS).catch(ignore("The client reads again, and is then told what is wrong"));
         if (!events) end();
-        else if (this.#streams.has(end)) out.enqueue(events);
+        else if (this.#streams.has(end)) offer(out, events);
       },
-      cancel: () => void this.#streams.delete(end),
+      cancel: () => void release(),
     });
     return new Response(body, { headers: EVENT_STREAM_HEADERS });
   }

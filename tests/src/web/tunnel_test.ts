@@ -295,3 +295,49 @@ Deno.test("a tunnel refuses what no client sends, keeps to the gateway's limits,
   await site.clock.advance(16_000);
   assertEquals([(await post(write)).status, (await post({ op: "open" })).status], [410, 200]);
 });
+
+const postTo = (site: Site, body: BodyInit) =>
+  site.api.fetch(new Request(`${ORIGIN}/api?cinema-tunnel`, { method: "POST", body }));
+
+Deno.test("unfinished bodies share 32 MiB, and the oldest make room for the requests of pages", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const chunk = new Uint8Array(131_072).fill(32);
+  // The second round shows that the first has given all its room back.
+  for (const round of [1, 2]) {
+    const answers: string[] = [];
+    for (const n of numbers(260)) {
+      postTo(site, new ReadableStream({ start: (out) => out.enqueue(chunk) }))
+        .then(({ status }) => answers.push(`${n}: ${status}`));
+    }
+    await site.clock.advance(100);
+    assertEquals(answers, ["0: 503", "1: 503", "2: 503", "3: 503"]);
+    const page = network.page("ada");
+    assertEquals([await site.run(page.at("room", "r").send(say("x".repeat(60_000)))), page.retries], [round, []]);
+    page.close();
+    await site.clock.advance(31_000);
+    assertEquals(answers.length, 260);
+  }
+});
+
+Deno.test("a tunnel without a user does not keep the frames that are written to it", async () => {
+  await using site = await Site.open();
+  const { tunnel } = await (await postTo(site, '{"op":"open"}')).json();
+  let status;
+  postTo(site, JSON.stringify({ op: "write", tunnel, received: 0, sent: 0, frames: numbers(5_000) }))
+    .then((response) => status = response.status);
+  await site.clock.advance(100);
+  assertEquals(status, 204);
+});
+
+Deno.test("event streams that nobody reads give their slots back", async () => {
+  await using site = await Site.open({ limits: { sockets: 1 } });
+  const post = (body: object) => site.run(postTo(site, JSON.stringify(body)));
+  const { tunnel } = await (await post({ op: "open" })).json();
+  const read = { op: "read", tunnel, received: 0 };
+  const streams = [await post(read), await post(read)];
+  assertEquals((await post(read)).status, 503);
+  await site.clock.advance(16_000);
+  assertEquals([(await post(read)).status, (await post({ op: "open" })).status], [410, 200]);
+  for (const stream of streams) assertEquals(await stream.text(), ":\n\n");
+});
