@@ -2,9 +2,10 @@
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import postgres from "postgres";
-import { AskTimeoutError, Rejection } from "@cinema/cinema";
+import { ActorSystem, ask, AskTimeoutError, Rejection } from "@cinema/cinema";
 import {
   Caller,
+  Entities,
   type Entity,
   entity,
   MemoryStore,
@@ -19,7 +20,7 @@ import type { Forward } from "../../src/durable/inbox/forwarder.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
 import { isLong, newDatabase, newSchema, postgresJs, serverUrl } from "./clients.ts";
-import { Echoes, effects, type Go, Logs, Shop, type ShopNode, until } from "./inbox_shop.ts";
+import { Echoes, effects, type Go, Log, Logs, Shop, type ShopNode, until } from "./inbox_shop.ts";
 import { Warnings, warningsOf } from "./sample_store.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 
@@ -197,6 +198,39 @@ Deno.test("A refused row, a failing handler and unknown kinds hold up nothing el
   assertMatch(`${dropped[0]!.error}`, /a kind of actor, not of workflow/);
   assertEquals([...node.entities.troubles()].map(({ messageType }) => messageType), ["fail"]);
   await until(async () => await shop.count("cinema.inbox") === 300);
+});
+
+Deno.test("The idempotency key of a refused row can be used again", async () => {
+  await using shop = await Shop.open({ shards: 1 });
+  const note = (value: number) => shop.caller.tell(Logs, "a", { type: "note", value }, { idempotencyKey: HOSTILE });
+  await shop.sql`select ${shop.sql(shop.schema)}.post('tell', 'log', 'a', '[]', ${`note ${HOSTILE}`})`;
+  await using node = await shop.node();
+  await until(() => node.failures.length === 1);
+  await note(1);
+  await shop.drained();
+  assertEquals(await node.log("a"), [1]);
+  await assertRejects(() => note(2), StoreError, "other content");
+});
+
+Deno.test("A row is delivered as it was sent, which is reported if a migration converts its type", async () => {
+  for (const idempotencyKey of [undefined, "once"]) {
+    await using shop = await Shop.open({ shards: 1 });
+    await shop.caller.tell(Logs, "a", { type: "block" });
+    for (const key of ["a", "b"]) await shop.caller.tell(Logs, key, { type: "note", value: 5 }, { idempotencyKey });
+    await using system = new ActorSystem();
+    await using store = await PostgresStore.open(shop.sql, { schema: shop.schema });
+    await using entities = await Entities.open(system, { store });
+    const events = Array.fromAsync(entities.events);
+    entities.host(Logs, () => new Log(), {
+      migrations: [{ messages: { note: ({ value }) => ({ type: "note", value: value * 100 }) } }],
+    });
+    await shop.drained();
+    assertEquals(await ask(entities.at(Logs, "a")).read(), [5]);
+    await entities.close();
+    const reports = (await events).filter((event) => event.kind === "unreadable");
+    assertEquals(reports.map(({ what }) => what), ['the version of the message "note"']);
+    assertMatch(`${reports[0]!.error}`, /without migrations\[0\]\.messages\.note/);
+  }
 });
 
 Deno.test("A backlog waits in the inbox, and another kind passes it within the same shard", async () => {

@@ -82,6 +82,16 @@ export function adviseOfStaleField(to: Adviser, kind: HostedKind, stream: string
   to.slow(stream, "stale-field", advice);
 }
 
+/** Reports a tell of an unknown version, if a migration would convert it were it old. */
+export function reportUnconverted(to: Adviser, kind: HostedKind, stream: string, type: string): void {
+  const index = kind.messages.lastConverterOf(type);
+  if (index < 0 || !addNew(kind.reported, `unconverted ${type}`)) return;
+  const text = "It comes from a Caller, from SQL or from a process that does not host this kind, so it is delivered " +
+    `as it was sent, without migrations[${index}].messages.${type}. Let the handler accept the old shape too, until ` +
+    "all senders are updated and their earlier messages are handled";
+  to.unreadable(stream, `the version of the message "${type}"`, new Error(text));
+}
+
 /** Reports rows under a name that the code does not declare, if a collection that it declares has none. */
 export function reportRenamed(
   to: Adviser,

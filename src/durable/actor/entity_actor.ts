@@ -13,7 +13,7 @@ import type { ActorRows } from "../collection/actor_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { type TimerRow, UNKNOWN_VERSION } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
-import { adviseOfLateRow, adviseOfLateUse, adviseOfStaleField } from "./advice.ts";
+import { adviseOfLateRow, adviseOfLateUse, adviseOfStaleField, reportUnconverted } from "./advice.ts";
 import { ActorMemory, type Ran, type Stopped } from "./actor_memory.ts";
 import { answerAgain, answerTellAgain, NOTHING, type TurnResult } from "./answers.ts";
 import { AsyncTurn, repeatedAnswer } from "./async_turn.ts";
@@ -225,7 +225,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     let keyed: ReturnType<typeof readKeyedTell> | undefined;
     try {
       if (origin.version === KEYED_VERSION) keyed = readKeyedTell(delivery.message);
-      message = this.#kind.messages.read((keyed ?? delivery).message, (keyed ?? origin).version ?? UNKNOWN_VERSION);
+      const stored = (keyed ?? delivery).message;
+      const { version = UNKNOWN_VERSION } = keyed ?? origin;
+      if (version === UNKNOWN_VERSION) reportUnconverted(this.#host, this.#kind, this.#stream, stored.type);
+      message = this.#kind.messages.read(stored, version);
     } catch (cause) {
       throw this.#replies.recoveryError(new HeldBy("the stored message", cause), delivery);
     }

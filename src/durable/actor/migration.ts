@@ -62,7 +62,8 @@ export interface Migration {
   };
   /**
    * Converters for the messages of pending timers and tells, by old `type`. Each returns the new message, or nothing to
-   * drop it. A tell from a process that does not host this kind is delivered as it was sent.
+   * drop it. A tell from a `Caller`, from SQL or from a process that does not host this kind is delivered as it was
+   * sent. If its type has a converter, each process reports the first such tell as `"unreadable"`.
    *
    * A message passes through the migrations that its sender's process did not have. One that cannot be converted, or
    * that newer code has stored, is kept and reported until the code can read it.

@@ -36,6 +36,11 @@ export class StoredMessages {
     return message;
   }
 
+  /** The index of the last migration that converts messages of a type, or -1. */
+  lastConverterOf(type: string): number {
+    return this.#migrations.findLastIndex(({ messages = {} }) => Object.hasOwn(messages, type));
+  }
+
   /**
    * Migrates the timers of an actor. Returns the changes to store, as in a turn: a timer is named after the type of its
    * message, so that `cancelLater` would not find it under its old name.

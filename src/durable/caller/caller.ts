@@ -61,7 +61,9 @@ const ONLY_POSTGRES = "it needs PostgreSQL, because only one process can use a S
  *   idempotency key of more than 2,500 bytes, a value of more than 1,048,576 characters, JSON more than 990 levels
  *   deep, or a number that JavaScript would round. Cast such a number to `text`, or round it.
  * - **Undeliverable rows** are dropped and reported as `"delivery-failed"`: a start or a cancel for a kind of actor,
- *   and any row for a kind of `hostInMemory`.
+ *   and any row for a kind of `hostInMemory`. The idempotency key of such a row can be used again.
+ * - **Migrations** do not convert a message from the inbox, even one that waits across a deployment, because only its
+ *   sender knows which shape it has. If its type has a converter, that is reported as `"unreadable"`.
  * - **Rows for a kind that nobody hosts** wait. After 5 s they are reported, and listed by `entities.troubles()`. To
  *   discard them, delete them from `cinema.inbox` by their `kind`.
  * - **Hosts that take no rows for 40 s** are reported by the other nodes. Either the handlers are slow, or all hosts

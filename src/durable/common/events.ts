@@ -15,8 +15,9 @@
  *   race;
  * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
- *   compaction is left out, a field or collection that seems renamed keeps its old name, and a field of the state
- *   whose type has changed keeps its value; otherwise the actor is held until compatible code is deployed;
+ *   compaction is left out, a field or collection that seems renamed keeps its old name, a field of the state whose
+ *   type has changed keeps its value, and a tell whose version is unknown is delivered without migration; otherwise
+ *   the actor is held until compatible code is deployed;
  * - `"slow"`: an actor has a large state, or a handler that loads row after row. With the cause `"rerun"`, a
  *   synchronous handler that may run again sends messages, or reads other rows in each run. With `"unawaited"`, work
  *   of an async handler has used the state or a row after its turn. With `"stale-field"`, a field of the actor refers

@@ -14,7 +14,7 @@ import type { KeyedKind } from "../host/keyed_actors.ts";
 import { deliveryFailed } from "../host/retries.ts";
 import type { Routes } from "../host/routes.ts";
 import { type Inbox, INBOX_KIND, type InboxHead, type InboxRow } from "../store/inbox.ts";
-import { streamOf } from "../store/turn.ts";
+import { streamOf, UNKNOWN_VERSION } from "../store/turn.ts";
 import type { Forward, Forwarded } from "./forwarder.ts";
 import { messageTypeOf, tellTextOf, withKeyOf } from "./tells.ts";
 
@@ -136,7 +136,8 @@ export class InboxReader {
     while (!this.#isClosed) {
       const page = await inbox.page(hosting.name, limit);
       if (page.rows.length === 0 || this.#isClosed) return;
-      const rows = page.rows.map((row) => this.#forwarded(row, hosting, refused));
+      const rows: Forwarded[] = [];
+      for (const row of page.rows) rows.push(await this.#forwarded(row, hosting, refused));
       refused = new Set(rows.filter(({ tell }) => tell === undefined).map(({ mark }) => mark));
       const message: Forward = { type: "forward", round: page.round, rows };
       const taken = await routes.to(forwarder).send(forwarder, message) as number | false;
@@ -150,16 +151,19 @@ export class InboxReader {
   }
 
   /** A refused row is reported before it is removed, so that a crash cannot drop it silently. */
-  #forwarded(row: InboxRow, hosting: Hosting | KeyedKind, reported: ReadonlySet<string>): Forwarded {
-    const { context: { emit, messageVersion }, now } = this.#options;
+  async #forwarded(row: InboxRow, hosting: Hosting | KeyedKind, reported: ReadonlySet<string>): Promise<Forwarded> {
+    const { context: { emit }, inbox, now } = this.#options;
     const { mark, kind, key } = row;
     const target = streamOf(kind, key);
     try {
-      const tell = { text: tellTextOf(row, hosting, now()), version: messageVersion(kind) };
+      // The sender may be older or newer than any node, so no node knows which migrations the message needs.
+      const tell = { text: tellTextOf(row, hosting, now()), version: UNKNOWN_VERSION };
       return { mark, tell: { target, ...withKeyOf(row, hosting, tell) } };
     } catch (error) {
+      if (reported.has(mark)) return { mark };
+      await inbox.forgetKey(row);
       const about = { source: "tell", messageType: messageTypeOf(row), tries: 1, isRetried: false, error } as const;
-      if (!reported.has(mark)) emit(deliveryFailed(target, about));
+      emit(deliveryFailed(target, about));
       return { mark };
     }
   }

@@ -42,4 +42,6 @@ export interface Inbox {
   heads(kinds: readonly string[]): Promise<readonly InboxHead[]>;
   /** Deletes the rows that the stored state of the kind's forwarder names, and reads at most `limit` further ones. */
   page(kind: string, limit: number): Promise<InboxPage>;
+  /** Lets the idempotency key of a refused row be used again, if it has one. */
+  forgetKey(row: Posted): Promise<void>;
 }

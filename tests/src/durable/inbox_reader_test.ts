@@ -17,10 +17,11 @@ function newNode({ isFirst = true, isHostedElsewhere = false } = {}) {
   const builtIns = { found() {}, has: () => true };
   const send = (_: string, { rows }: Forward) => Promise.resolve(table.rows.splice(0, rows.length).length);
   const reader = new InboxReader({
-    context: { clock, builtIns, emit: (event: DurableEvent) => events.push(event), messageVersion: () => 0 } as never,
+    context: { clock, builtIns, emit: (event: DurableEvent) => events.push(event) } as never,
     inbox: {
       heads: () => (table.looks++, table.error ? Promise.reject(table.error) : Promise.resolve(table.rows.slice(0, 1))),
       page: () => Promise.resolve({ round: 0, rows: table.rows }),
+      forgetKey: () => Promise.resolve(),
     },
     routes: { to: () => ({ send }) } as never,
     now: () => clock.now(),

@@ -14,6 +14,11 @@ export function startHash(stream: string): string {
   return `hashtextextended((${stream}) collate "C", 0)`;
 }
 
+/** The id under which `cinema.answered` keeps the idempotency key of a row. */
+export function answerId(idempotencyKey: string): string {
+  return `'inbox ' || encode(sha256(convert_to(${idempotencyKey}, 'UTF8')), 'hex')`;
+}
+
 /** The length of a text as JavaScript counts it. */
 function lengthOf(text: string): string {
   return String.raw`length(regexp_replace(${text} collate "C", e'[\\U00010000-\\U0010FFFF]', 'xx', 'g'))`;
@@ -38,7 +43,7 @@ create or replace function cinema.post(verb text, kind text, key text, value tex
 language plpgsql ${AS_OWNER} as $post$
 declare
   now_ms bigint := extract(epoch from clock_timestamp()) * 1000;
-  answer_id text := 'inbox ' || encode(sha256(convert_to(idempotency_key, 'UTF8')), 'hex');
+  answer_id text := ${answerId("idempotency_key")};
   hash text;
 begin
   if verb is null or verb not in ('start', 'tell', 'cancel') then

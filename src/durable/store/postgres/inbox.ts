@@ -10,7 +10,7 @@ import { kindOf, streamOf } from "../turn.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Row } from "./client.ts";
 import type { PostgresEngine } from "./engine.ts";
-import { startHash } from "./format_5.ts";
+import { answerId, startHash } from "./format_5.ts";
 import { DURABLY } from "./sql.ts";
 import { DENIED, storeError } from "./store_error.ts";
 import { shardIdOf } from "./tables.ts";
@@ -30,6 +30,10 @@ const PAGE = "select * from cinema.inbox_page_5($1, $2, $3::text::int, $4::text:
 const ADVANCE_SEQUENCE = `do $$ begin perform cinema.inbox_sequence_5();
   exception when insufficient_privilege or read_only_sql_transaction then end $$`;
 const POST = `select cinema.post($1, $2, $3, $4, $5) where ${DURABLY} is not null`;
+
+/** It must not wait for an open transaction of the program that has repeated the key. */
+const FORGET_KEY = `delete from cinema.answered where (stream, id) in (select stream, id from cinema.answered
+  where stream = $1 and id = ${answerId("$2::text")} for update skip locked)`;
 
 /** Finds a row if a start of the stream $1 is in the inbox, or among the tells of the shard $2. */
 const PENDING_START = `select 1 where exists (select from cinema.inbox
@@ -64,6 +68,10 @@ export class PostgresInbox implements Inbox {
       return { kind, mark, verb, key, text: text ?? undefined, idempotencyKey: idempotencyKey ?? undefined };
     });
     return { round: Number(found[0]?.[0] ?? 0), rows: rows as InboxRow[] };
+  }
+
+  async forgetKey({ kind, key, idempotencyKey }: Posted): Promise<void> {
+    if (idempotencyKey !== undefined) await this.#read(FORGET_KEY, streamOf(kind, key), idempotencyKey);
   }
 
   /** How many rows wait, by kind. */
