@@ -326,10 +326,10 @@ export class History {
     const { stack, ...kept } = tries;
     if (kept.error !== undefined) kept.error = shared(kept.error, this.tries?.[key]?.error);
     if (kept.thrown !== undefined) kept.thrown = shared(kept.thrown, this.tries?.[key]?.thrown);
-    setTries(this, key, { tries: kept, log: withFailure(this.log?.[key], { ...kept, stack }, now) });
-    this.failure = failureOf(name, tries) ?? this.failure;
     const retryAt = isUndo ? undefined : tries.retryAt;
     if ((retryAt ?? this.backoffs) !== undefined) setBackoff(this.backoffs ??= {}, taskKey(name, false), retryAt);
+    setTries(this, key, { tries: kept, log: withFailure(this.log?.[key], { ...kept, stack }, now) });
+    this.failure = failureOf(name, tries) ?? this.failure;
   }
   showed({ shown }: { shown?: string | undefined }): void {
     this.isExtended = true;
@@ -535,9 +535,9 @@ function keepSaved(history: History, name: string): void {
 function forgetTries(history: History, name: string): void {
   const { tries, failure } = history;
   if (tries === undefined) return;
+  if (history.backoffs !== undefined) setBackoff(history.backoffs, taskKey(name, false), undefined);
   removeTries(history, taskKey(name, false));
   removeTries(history, taskKey(name, true));
-  if (history.backoffs !== undefined) setBackoff(history.backoffs, taskKey(name, false), undefined);
   if (failure?.step === name) history.failure = firstFailure(tries);
 }
 

@@ -7,9 +7,10 @@
 
 import { PACKED_FAILURES_MIN } from "../../common/limits.ts";
 import { decode, uncheckedText } from "../../value/storable.ts";
+import type { Backoffs } from "./backoffs.ts";
 import { type Chunk, Packer, type Place, unpack } from "./packer.ts";
 import type { TaskLog } from "./task_log.ts";
-import type { Tries } from "./tries.ts";
+import { stepOfKey, taskKey, type Tries } from "./tries.ts";
 
 /** As much of a history as this module needs. */
 interface TaskRecords {
@@ -17,6 +18,7 @@ interface TaskRecords {
   readonly open: readonly unknown[];
   tries: Record<string, Tries> | undefined;
   log: Record<string, TaskLog> | undefined;
+  backoffs: Backoffs | undefined;
 }
 
 /** What a history knows of one step or undo. */
@@ -79,7 +81,7 @@ class Packed {
 /** Each `tries` and each `log` has its own packer: attempts are soon replaced, while logs are kept. */
 const packers: WeakMap<object, Packer> = new WeakMap();
 
-/** The `log` that `withPackedLogs` has made for each `tries`. */
+/** For each view that `withPacked` has made, the `tries` that it shows. */
 const views: WeakMap<object, object> = new WeakMap();
 
 function pack<T extends object>(holder: object, ...content: [record: T, log?: TaskLog]): T {
@@ -87,7 +89,7 @@ function pack<T extends object>(holder: object, ...content: [record: T, log?: Ta
   return new Packed(packers.get(holder)!.pack(uncheckedText(content)), content[0]) as T;
 }
 
-/** Sets the attempts and the log of a task. */
+/** Sets the attempts and the log of a task. Its back-off must be set or removed first. */
 export function setTries(history: TaskRecords, key: string, { tries, log }: TaskRecord): void {
   const all = history.tries ??= {};
   if (log === undefined || history.open.length < PACKED_FAILURES_MIN) {
@@ -96,8 +98,11 @@ export function setTries(history: TaskRecords, key: string, { tries, log }: Task
     return;
   }
   all[key] = pack(all, tries, log);
-  if (!views.has(all)) views.set(all, history.log = withPackedLogs(history.log ?? {}, all));
-  delete history.log![key];
+  history.log = withPacked(history.log ?? {}, all, LOGS);
+  delete history.log[key];
+  if (history.backoffs === undefined || !BACKOFFS.isIn(all, key)) return;
+  history.backoffs = withPacked(history.backoffs, all, BACKOFFS);
+  delete history.backoffs[key];
 }
 
 /** Sets the log of a task. */
@@ -107,20 +112,35 @@ export function setLog(history: TaskRecords, key: string, log: TaskLog): void {
   all[key] = isToPack ? pack(all, log) : log;
 }
 
-/** Removes the attempts of a task, and keeps its log. */
+/** Removes the attempts of a task, and keeps its log. Its back-off must be removed first. */
 export function removeTries(history: TaskRecords, key: string): void {
   if (Packed.is(history.tries![key])) setLog(history, key, history.log![key]!);
   delete history.tries![key];
 }
 
-/** A view of `own` that also has the logs which are packed with `tries`, and so need no field and no object. */
-function withPackedLogs(own: Record<string, TaskLog>, tries: Record<string, Tries>): Record<string, TaskLog> {
-  const isPacked = (key: string) => Packed.is(tries[key]) && !(key in own);
-  const valueOf = (key: string) => own[key] ?? Packed.logIn(tries[key]);
+/** Something that a history keeps by task, and that a packed record of attempts has too. */
+interface PackedPart<T> {
+  /** Decides without unpacking. */
+  isIn(all: Record<string, Tries>, key: string): boolean;
+  of(tries: Tries): T | undefined;
+}
+
+const LOGS: PackedPart<TaskLog> = { isIn: () => true, of: (tries) => Packed.logIn(tries) };
+const BACKOFFS: PackedPart<number> = {
+  // The back-off of a step ends when its undo is attempted, and that of an undo is not kept.
+  isIn: (all, key) => "retryAt" in all[key]! && all[taskKey(stepOfKey(key), true)] === undefined,
+  of: ({ retryAt }) => retryAt,
+};
+
+/** A view of `own` that also has the values which are packed with `tries`, and so need no field and no object. */
+function withPacked<T>(own: Record<string, T>, tries: Record<string, Tries>, part: PackedPart<T>): Record<string, T> {
+  if (views.get(own) === tries) return own;
+  const isPacked = (key: string) => Packed.is(tries[key]) && part.isIn(tries, key) && !(key in own);
+  const valueOf = (key: string) => isPacked(key) ? part.of(tries[key]!) : own[key];
   // deno-lint-ignore cinema/plain-language -- Snapshots must find these fields, and 150,000 real ones take 12 MB.
-  return new Proxy(own, {
+  const view = new Proxy(own, {
     get: (_, key: string) => valueOf(key),
-    set: (_, key, log) => Reflect.set(own, key, log),
+    set: (_, key, value) => Reflect.set(own, key, value),
     has: (_, key: string) => key in own || isPacked(key),
     ownKeys: () => Object.keys(own).concat(Object.keys(tries).filter(isPacked)),
     // `Object.keys` holds the descriptors of all fields at once, so they must not be unpacked yet.
@@ -129,4 +149,6 @@ function withPackedLogs(own: Record<string, TaskLog>, tries: Record<string, Trie
         ? { get: () => valueOf(key), enumerable: true, configurable: true }
         : Reflect.getOwnPropertyDescriptor(own, key),
   });
+  views.set(view, tries);
+  return view;
 }

@@ -55,7 +55,7 @@ export function taskKey(name: string, isUndo: boolean): string {
 }
 
 /** The name of the step in such a key. */
-function stepOfKey(key: string): string {
+export function stepOfKey(key: string): string {
   return key.slice(key.indexOf(" ") + 1);
 }
 

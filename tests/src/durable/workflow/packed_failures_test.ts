@@ -4,6 +4,7 @@ import { assert, assertEquals } from "@std/assert";
 import { PACKED_FAILURES_MIN } from "../../../../src/durable/common/limits.ts";
 import { textOfState } from "../../../../src/durable/actor/state_codec.ts";
 import { ByName } from "../../../../src/durable/workflow/history/by_name.ts";
+import { countBackoffs, earliestBackoff } from "../../../../src/durable/workflow/history/backoffs.ts";
 import { History } from "../../../../src/durable/workflow/history/history.ts";
 import { addOpen, findOpen, type Open, removeOpen } from "../../../../src/durable/workflow/history/open.ts";
 import { Packer, unpack } from "../../../../src/durable/workflow/history/packer.ts";
@@ -33,7 +34,8 @@ function historyOf(count: number): History {
 /** What a snapshot has of the failures. */
 function storedFailures(history: History): unknown {
   const { tries, log, failure, backoffs } = history;
-  return JSON.parse(textOfState({ tries, log, failure, backoffs }));
+  const waiting = [countBackoffs(backoffs), `${earliestBackoff(backoffs)}`];
+  return JSON.parse(textOfState({ tries, log, failure, backoffs, waiting }));
 }
 
 Deno.test("packed texts come back as they were", { permissions: "none" }, async () => {
@@ -54,7 +56,7 @@ Deno.test("similar texts take little room", { permissions: "none" }, () => {
 });
 
 Deno.test("a large history has the same failures as a small one", { permissions: "none" }, async () => {
-  await forSeeds(4, (random) => {
+  await forSeeds(8, (random) => {
     // The large one stops being wide on the way.
     let histories = [historyOf(20), historyOf(PACKED_FAILURES_MIN + 10)];
     const names = Array.from({ length: 20 }, (_, n) => `s${n}`);
