@@ -128,12 +128,17 @@ export class Caller implements AsyncDisposable {
     options: PostgresStoreOptions & { readonly create?: boolean } = {},
   ): Promise<Caller> {
     refuseUnknown({ call: "Caller.open()", names: ["schema", "shards", "timeout", "create"] }, options);
-    await using parts = new AsyncDisposableStack();
-    const { sql, schema } = await clientOf(database, parts);
-    const engine = await openForCalls(sql, { ...schema !== undefined && { schema }, ...options });
-    parts.defer(() => engine.close());
-    await engine.inbox.prepareToPost();
-    return new Caller(engine, parts.move());
+    // With `await using`, an older runtime could not parse this module, and so could not be told what it needs.
+    const parts = new AsyncDisposableStack();
+    try {
+      const { sql, schema } = await clientOf(database, parts);
+      const engine = await openForCalls(sql, { ...schema !== undefined && { schema }, ...options });
+      parts.defer(() => engine.close());
+      await engine.inbox.prepareToPost();
+      return new Caller(engine, parts.move());
+    } finally {
+      await parts.disposeAsync();
+    }
   }
 
   /**

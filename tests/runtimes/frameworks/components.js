@@ -57,7 +57,8 @@ globalThis.location = new URL(`http://127.0.0.1:${process.env.PORT}`);
 const bodies = [];
 const online = fetch;
 globalThis.fetch = (url, init) => (bodies.push(init.body), online(url, init));
-const count = (op) => bodies.join().split(`"op":"${op}"`).length - 1;
+// A body has its frames as texts within JSON.
+const count = (op) => bodies.join().replaceAll("\\", "").split(`"op":"${op}"`).length - 1;
 
 const html = (await load("server"))(first);
 match(html, /Connecting/);
