@@ -137,6 +137,9 @@ const failing = (backoff: () => number, errorOf: (i: number) => string, isWrappe
   return fanOut(isWrapped ? async (ctx, i) => await ask(ctx, i) : ask)(place, size);
 };
 
+/** Long enough for all steps to fail first. Otherwise, on a slow machine, retries keep the last steps from beginning. */
+const STORED_BACKOFF_MS = 180_000;
+
 const ownError = (i: number) => `The service cannot take item ${i}`;
 /** An error of the greatest length that is stored, which has little in common with any other. */
 const longError = () => times(54, () => crypto.randomUUID()).join(" ");
@@ -148,8 +151,8 @@ export const LOADS: Record<string, Load> = {
   "steps that fail with different errors": failing(() => 60_000, ownError),
   "steps in async functions that fail": failing(() => 60_000, ownError, true),
   "steps in async functions that fail with long errors": failing(() => 60_000, longError, true),
-  "steps in async functions that fail, with a stored back-off": failing(() => 61_000, ownError, true),
-  "steps that fail, with a stored back-off": failing(() => 61_000, () => "The service is down"),
+  "steps in async functions that fail, with a stored back-off": failing(() => STORED_BACKOFF_MS, ownError, true),
+  "steps that fail, with a stored back-off": failing(() => STORED_BACKOFF_MS, () => "The service is down"),
   "steps that are cancelled": fanOut(({ step }, i) => step("s", () => i, { undo: () => i }), (job) => job.cancel("No")),
   "steps that are retried by hand": fanOut(({ step }) => step("s", () => 1), (job) => job.retry()),
   "items of a map, ten at a time": mapped(10),
