@@ -510,8 +510,10 @@ export class Entities implements AsyncDisposable {
   /**
    * Any of the forms above, chosen by the kind. The compiler reports a mistake against the last signature only, so this
    * one makes it name the argument that is wrong.
+   *
+   * @typeParam _ Unused. It keeps `typeof entities.host<M>` from referring to this signature too.
    */
-  host<K extends Kind>(
+  host<K extends Kind, _>(
     kind: Kind extends Required<K> ? Workflow<unknown, unknown, AnyMessage> : K,
     ...rest: HostArgs<K>
   ): void;
