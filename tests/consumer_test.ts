@@ -390,6 +390,7 @@ const KNOWN = new Set([
   "ReadonlyMap",
   "ReadonlySet",
   "Record",
+  "Required",
   "ReturnType",
 ]);
 
