@@ -77,7 +77,7 @@ export function adviseOfStaleField(to: Adviser, kind: HostedKind, stream: string
   if (kind.keepsPartsInFields) return;
   kind.keepsPartsInFields = true;
   const advice = "A field of the actor refers to an object of its state from before an async handler threw a " +
-    "Rejection, so a turn may have read old values. This kind keeps those objects from now on. " +
+    "Rejection, so a turn may have read old values. From now on, such a Rejection resets the fields of this kind. " +
     "Derive the field in started(), or keep a key in it instead of the object";
   to.slow(stream, "stale-field", advice);
 }

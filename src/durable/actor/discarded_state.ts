@@ -10,39 +10,31 @@ import { isFields } from "../value/storable.ts";
 /** Called before each use of a watched object. Returns whether to keep watching that object. */
 export type OnUse = (isChange: boolean) => boolean;
 
-/** A state, and all objects in it that are not behind an accessor. */
-export function objectsIn(state: object): ReadonlySet<object> {
+/** Watches the fields of all objects in a state, and the methods that add to its arrays, maps and sets. */
+export function watchDiscarded(state: object, onUse: OnUse): void {
   const parts = new Set<object>([state]);
   const add = (value: unknown): unknown => typeof value === "object" && value !== null && addNew(parts, value);
   for (const part of parts) {
     if (Array.isArray(part) || part instanceof Map || part instanceof Set) {
       for (const item of part.values()) add(item);
+      watchMethod(part, Array.isArray(part) ? "push" : part instanceof Map ? "set" : "add", onUse);
     } else if (isFields(part)) {
-      for (const name of Object.keys(part)) add(Object.getOwnPropertyDescriptor(part, name)!.value);
+      for (const name of Object.keys(part)) add(watchField(part, name, onUse));
     }
   }
-  return parts;
 }
 
-/** Watches the fields of all objects in a state, and the methods that add to its arrays, maps and sets. */
-export function watchDiscarded(state: object, onUse: OnUse): void {
-  for (const part of objectsIn(state)) {
-    if (Array.isArray(part)) watchMethod(part, "push", onUse);
-    else if (part instanceof Map) watchMethod(part, "set", onUse);
-    else if (part instanceof Set) watchMethod(part, "add", onUse);
-    else if (isFields(part)) { for (const name of Object.keys(part)) watchField(part, name, onUse); }
-  }
-}
-
-function watchField(parent: object, name: string, onUse: OnUse): void {
+/** Returns the value of the field. */
+function watchField(parent: object, name: string, onUse: OnUse): unknown {
   let { value, writable } = Object.getOwnPropertyDescriptor(parent, name)!;
-  if (!writable) return;
+  if (!writable) return value;
   const use = (isChange: boolean, next: unknown): unknown => {
     // The object may be a constant that the program keeps using.
     if (!onUse(isChange)) Reflect.defineProperty(parent, name, { value: next, writable });
     return value = next;
   };
   Reflect.defineProperty(parent, name, { get: () => use(false, value), set: (next) => use(true, next) });
+  return value;
 }
 
 function watchMethod(parent: object, name: string, onUse: OnUse): void {

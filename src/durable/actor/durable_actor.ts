@@ -264,13 +264,13 @@ export interface DurableContext<in M extends AnyMessage> {
  * - A client that was first used in a turn may call later callbacks in that turn's async context, so they count as such
  *   work. Create it in `started()`, or wrap the callbacks in `AsyncResource.bind` of `node:async_hooks`.
  *
- * **A `Rejection` leaves the actor's other fields alone**, unless the handler has changed the state, left a read
- * pending, or left work running that uses the state. Then the actor gets a new instance.
+ * **A `Rejection` leaves the actor's other fields alone**, unless they may no longer fit the state. The actor gets a new
+ * instance if the handler has changed the state, left a read pending, or left work running that uses the state.
  *
- * **Build an index of the state's objects in the constructor or `started()`.** If a handler builds it, a `Rejection`
- * replaces the state by a copy: a field that still refers to the old objects is reported, and a change through it fails
- * the turn. An actor that builds it early keeps its objects. Changes by work of a rejected turn are then refused or
- * discarded, except for a key that such work adds or deletes while a later async handler waits.
+ * **Build an index of the state's objects in the constructor or `started()`.** After a `Rejection` of an async handler,
+ * a state without events is replaced by a copy, which work of that handler cannot reach. An actor that reads its state
+ * in either place then gets a new instance, and so a new index. If a handler has built the index, a field that still
+ * refers to the old objects is reported, and a change through it fails the turn.
  *
  * @typeParam M The messages.
  */

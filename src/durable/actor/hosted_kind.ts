@@ -83,8 +83,6 @@ export class HostedKind {
   hasEvents = false;
   /** Whether one of its handlers was found to keep an object of the state in a field. */
   keepsPartsInFields = false;
-  /** The types of the messages whose handlers were found to leave work running. */
-  readonly leavingWork: Set<string> = new Set();
   /** How many of its actors are in memory. */
   loaded = 0;
   /**

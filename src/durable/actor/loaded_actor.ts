@@ -40,7 +40,6 @@ import type { HostedKind } from "./hosted_kind.ts";
 import type { Watch } from "./initial_state.ts";
 import type { Recovered } from "./recovery.ts";
 import { type EncodedState, encodeSnapshot, isUnchanged, textOfState } from "./state_codec.ts";
-import { StateGuard } from "./state_guard.ts";
 import { StateWriter } from "./state_writer.ts";
 import type { TurnContext } from "./turn_context.ts";
 
@@ -84,8 +83,6 @@ export class LoadedActor {
   /** Whether the fields of the instance may no longer fit the state, so that the next turn needs a new one. */
   #hasStaleFields = false;
   #seenParts: SeenParts | undefined;
-  /** The last rejected turn whose work may hold objects of the current state. */
-  #rejected: TurnScope | undefined;
   /** The type of the last message that only read the initial state. Watching it again would triple its cost. */
   #readType: string | undefined;
   /** Counts down from the last watched turn to the one that speeds the state up again. */
@@ -140,9 +137,7 @@ export class LoadedActor {
     const events: PersistedEvent[] = [];
     const declared = declaredBy(this.#instance!);
     if (declared !== undefined) declared.run = rows;
-    const guard = this.#rejected && new StateGuard(this.#instance!, this.#state);
     const watch = this.#watch(message);
-    guard?.begin();
     let result: TurnResult | undefined;
     try {
       const run = (handler: () => Promise<unknown>) => turn.run(context, handler);
@@ -158,7 +153,6 @@ export class LoadedActor {
       if (rows?.held === undefined) result = this.#rejectionOf(error);
     } finally {
       if (declared !== undefined) declared.run = undefined;
-      guard?.end();
       if (watch !== undefined) this.#endWatch(watch, message, result);
     }
     if (rows?.held !== undefined) throw rows.held;
@@ -182,20 +176,9 @@ export class LoadedActor {
 
   #begin({ type }: AnyMessage): void {
     this.#checkLastRead();
-    if (this.#hasStaleFields || this.#wasChangedLate()) this.end();
+    if (this.#hasStaleFields) this.end();
     this.#writer.begin(this.#state, type);
     if (!this.#isStarted) this.#start();
-  }
-
-  /**
-   * No handler has run since the state was encoded, so a change comes from work that outlived its handler. It is
-   * reported.
-   */
-  #wasChangedLate(): boolean {
-    const { whole } = this.#writer;
-    if (this.#rejected === undefined || whole === undefined || isUnchanged(this.#state, whole)) return false;
-    this.#usedLate(this.#rejected);
-    return true;
   }
 
   /**
@@ -212,19 +195,15 @@ export class LoadedActor {
 
   /**
    * Detaches an unchanged state from a rejected turn, whose unfinished work may still refer to its objects. That work
-   * keeps the objects, and the actor gets a copy. If the actor's own fields refer to the objects too, the actor keeps
-   * and guards them instead, until the handler is found to leave work running. A state with events needs neither,
-   * because only `persist` changes it.
+   * keeps the objects, and the actor gets a copy. If the actor's own fields refer to the objects too, it also gets a new
+   * instance: nothing could tell a key that such work adds from one that a later handler adds. A state with events
+   * needs neither, because only `persist` changes it.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;
     if (whole === undefined || this.isSpoilt || this.#instance !== scope.actor) return;
-    if (this.#seenParts !== undefined || this.#kind.keepsPartsInFields) {
-      if (this.#kind.leavingWork.has(scope.messageType)) return this.#replaceState(whole);
-      scope.discardedState = this.#kind.initial.decode(whole);
-      this.#rejected = scope;
-      return;
-    }
+    // The fields that were derived from the state must be derived again.
+    if (this.#seenParts !== undefined || this.#kind.keepsPartsInFields) return this.#replaceState(whole);
     const discarded = scope.discardedState = this.#state;
     restoreState(this.#instance, this.#state = this.#kind.initial.decode(whole));
     watchDiscarded(discarded, (isChange) => {
@@ -241,7 +220,6 @@ export class LoadedActor {
   #usedLate({ actor, messageType, discardedState }: TurnScope): void {
     // It may change fields along with a state that no longer counts.
     if (discardedState !== undefined && actor === this.#instance) this.#hasStaleFields = true;
-    this.#kind.leavingWork.add(messageType);
     this.#owner.usedLate(messageType);
   }
 
@@ -296,14 +274,7 @@ export class LoadedActor {
     const actor = this.#isStarted ? this.#instance : undefined;
     this.#instance = undefined;
     this.#isStarted = this.#hasStaleFields = false;
-    if (actor !== undefined && hasHook(actor, "stopped")) this.#stop(actor);
-    // Without the fields, nothing ties the actor to the objects that a rejected turn may hold.
-    const { whole } = this.#writer;
-    if (this.#rejected !== undefined && whole !== undefined) this.#state = this.#kind.initial.decode(whole);
-    this.#rejected = undefined;
-  }
-
-  #stop(actor: AnyDurable): void {
+    if (actor === undefined || !hasHook(actor, "stopped")) return;
     try {
       if (!this.#leavesState(() => callHook(actor, "stopped"))) throw changeError("stopped");
     } catch (error) {

@@ -315,30 +315,15 @@ async function openIndexed() {
   return { world, send: (script: Script) => world.until(world.entities.at(Kind, "a").send(run(script))) };
 }
 
-Deno.test("a Rejection leaves an index that started() derives, and the other fields, alone", async () => {
+Deno.test("an index that started() derives refers to the state after a Rejection", async () => {
   const indexed = await openIndexed();
   await using world = indexed.world;
-  const { send } = indexed;
-  const count: Script = async (box) => (box.field++, await world.sleep(5), refuse());
-  await assertRejects(() => send(count), Rejection);
-  await assertRejects(() => send(count), Rejection);
-  const change: Script = async ({ s, first, field, rows }, ctx) => {
-    await world.sleep(5);
-    first!.isDone = true;
-    s.items.push({ isDone: false });
-    s.items.splice(1, 1);
-    rows.set("copy", structuredClone(s));
-    ctx.tell(Boxes, "b", { ...run(() => 0), items: s.items } as Run);
-    return [s.items, s.items.indexOf(first!), field];
-  };
-  const items = [{ isDone: true }, { isDone: false }];
-  assertEquals(await send(change), [items, 0, 2]);
-  await assertRejects(() => send(() => Promise.reject(new Error("Load it again"))), ActorFailedError);
-  assertEquals(await send(({ s }) => s.items), items);
-  assertEquals(causesIn(world.events).filter((cause) => cause === "unawaited" || cause === "stale-field"), []);
+  await assertRejects(() => indexed.send(refuse), Rejection);
+  const first = await indexed.send((box) => (box.first!.isDone = true, box.s.items[0]));
+  assertEquals([first, world.events], [{ isDone: true }, []]);
 });
 
-Deno.test("what a rejected handler has left running changes no object that the fields keep", async () => {
+Deno.test("what a rejected handler has left running changes no object of an index", async () => {
   const changes: ((box: Box, state: Box["s"]) => unknown)[] = [
     (box) => box.s.n++,
     (box) => box.first!.isDone = true,
@@ -346,6 +331,8 @@ Deno.test("what a rejected handler has left running changes no object that the f
     (_, { items }) => items.push({ isDone: true }),
     (_, { items }) => items[1] = { isDone: true },
     (_, { items }) => items.pop(),
+    (_, state) => Object.assign(state, { added: 1 }),
+    (_, { items }) => Reflect.deleteProperty(items[0]!, "isDone"),
   ];
   for (const change of changes) {
     for (const isDuringTurn of [false, true]) {
@@ -365,7 +352,6 @@ Deno.test("what a rejected handler has left running changes no object that the f
           const after = await send(({ s, first }) => [s, first === s.items[0]]);
           assertEquals(after, [{ n: Number(isStored), items: [{ isDone: false }, { isDone: false }] }, true]);
         }
-        assertEquals(causesIn(world.events), ["unawaited"]);
       }
     }
   }
