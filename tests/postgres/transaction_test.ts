@@ -1,67 +1,17 @@
 // The `transaction` step on a real server. `chaos/count.ts` counts its rows through real kills.
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { delay } from "@std/async";
 import postgres3 from "postgres-3";
-import { ActorSystem, Rejection } from "@cinema/cinema";
-import { type Database, Entities, MemoryStore, SqliteStore, type Store } from "@cinema/cinema/durable";
+import { Rejection } from "@cinema/cinema";
+import { type Database, MemoryStore, SqliteStore } from "@cinema/cinema/durable";
 import { ignore } from "../../src/internal/ignore.ts";
 import { killEverywhere } from "../../src/testing/mod.ts";
-import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
-import { inStore, isLong, newDatabase, serverUrl, type Trial } from "./clients.ts";
-import { type Driver, type Drivers, driversFor } from "./databases.ts";
+import { type Code, Jobs } from "../src/durable/workflow/jobs.ts";
+import { errorOf, hosting, resultOf, until, withBooks } from "./books.ts";
+import { inStore, isLong, newDatabase, serverUrl } from "./clients.ts";
+import { type Driver, driversFor } from "./databases.ts";
 import { bookings } from "./fixtures/transactions.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
-
-interface Books extends Drivers, Pick<Trial, "store" | "schema"> {
-  /** The statement that adds a row to the ledger. */
-  insert(what: string): string;
-  rows(): Promise<string[]>;
-  /** The ids of the store's marks and outcomes, without their UUIDs. */
-  marks(): Promise<string[]>;
-}
-
-function withBooks(act: (books: Books) => Promise<unknown>): Promise<void> {
-  return inStore(async ({ store, schema, run }) => {
-    await run(`create table "${schema}".ledger(what text)`);
-    await using drivers = driversFor(serverUrl());
-    const column = async (text: string) => (await drivers.sql.unsafe(`${text} order by 1`).values()).flat();
-    await act({
-      ...{ ...drivers, store, schema },
-      insert: (what) => `insert into "${schema}".ledger values ('${what}')`,
-      rows: () => column(`select what from "${schema}".ledger`),
-      marks: () => column(`select left(id, -37) from "${schema}".answered where id like 'transaction %'`),
-    });
-  }, { shards: 1 });
-}
-
-type Act = (at: (key: string) => Job, warnings: string[]) => Promise<unknown>;
-
-async function hosting(store: Store, code: Code, act: Act): Promise<void> {
-  const warnings: string[] = [];
-  await using system = new ActorSystem({ onUnobservedFailure: () => {} });
-  await using entities = await Entities.open(system, { store });
-  entities.events.pipeTo(
-    new WritableStream({ write: (event) => void (event.kind === "warning" && warnings.push(event.text)) }),
-  );
-  entities.host(Jobs, code, { strict: true });
-  await act((key) => entities.at(Jobs, key), warnings);
-}
-
-async function resultOf(job: Job): Promise<unknown> {
-  await job.start(1);
-  return await job.result();
-}
-
-async function until<T>(read: () => Promise<T>): Promise<NonNullable<T>> {
-  for (const end = performance.now() + 30_000; performance.now() < end; await delay(10)) {
-    const value = await read();
-    if (value) return value;
-  }
-  throw new Error(`Still false: ${read}`);
-}
-
-const errorOf = (job: Job) => job.start(1).then(() => until(async () => (await job.status()).error));
 
 for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
   Deno.test(`Through ${name}, a transaction has a result if and only if it has committed`, () =>
@@ -126,16 +76,16 @@ Deno.test("A function that leaves a query running commits nothing, and one that 
   withBooks(async ({ store, all, insert, rows }) => {
     const late: (() => PromiseLike<unknown>)[] = [];
     const code: Code = (_, { key, transaction }) => {
-      const { database, run } = all[key.startsWith("pg") ? "pg" : "postgres"];
+      const { database, run } = all[key.replace(" late", "") as keyof typeof all];
       return transaction("t", database, (tx) => {
         if (key.endsWith("late")) return void late.push(() => run(tx, insert(key)));
-        ["a", "b"].forEach(async (what) => {
+        ["a", "b", "c"].forEach(async (what) => {
           for (let n = 0; n < 4; n++) await run(tx, insert(what));
         });
       });
     };
     await hosting(store, code, async (at) => {
-      for (const name of ["postgres", "pg"]) {
+      for (const name of Object.keys(all)) {
         assertMatch(await errorOf(at(name)), /was still running/);
         assertEquals((await at(name).status()).kind, "held");
         await resultOf(at(`${name} late`));

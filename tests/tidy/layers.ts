@@ -243,7 +243,17 @@ export const LAYERS: readonly Layer[] = [
   {
     path: "tests/postgres/",
     files: ANYTHING,
-    packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "drizzle-orm/", "kysely", "pg", "postgres", "postgres-3"],
+    packages: [
+      OWN_NAME,
+      `${OWN_NAME}/`,
+      "@std/",
+      "drizzle-orm",
+      "drizzle-orm/",
+      "kysely",
+      "pg",
+      "postgres",
+      "postgres-3",
+    ],
   },
   // They run in a project that has installed these packages.
   {

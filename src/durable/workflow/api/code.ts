@@ -136,14 +136,13 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * needs `execute()` holds the workflow. So does a result with an array that has named fields, such as the `count` of
    * a list of rows. Return `[...rows]` or `rows.count` instead.
    *
-   * Await every other query. With a `tx` of `npm:postgres` or `npm:pg`, the step checks that:
+   * Await every other query. With `npm:postgres`, `npm:pg`, Drizzle and Kysely, the step checks that:
    *
    * - If a query is still running when the function returns, as after `forEach(async ...)`, the transaction is rolled
    *   back and the workflow is held. A query that begins after the return is refused.
-   * - `npm:postgres` never runs a query that nothing awaits. The step commits without it and reports a `"warning"`,
-   *   because it cannot tell a forgotten query from a fragment that was not needed.
-   *
-   * The step cannot see the queries of a query builder, such as Drizzle or Kysely.
+   * - `npm:postgres` and Drizzle never run a query that nothing awaits, nor does Kysely without `execute()`. The step
+   *   commits without it and reports a `"warning"`, because it cannot tell a forgotten query from a fragment that was
+   *   not needed.
    *
    * The step runs statements of its own before and after the function. So set an isolation level in a `database` that
    * is a function, and follow `set local role` with `reset role`, unless that role may write to `answered`.

@@ -1,12 +1,13 @@
 /**
- * Finds the queries that the function of a `transaction` step has not awaited. It sees those of `npm:postgres` and
- * `npm:pg`; a query builder reaches its connection by ways of its own.
+ * Finds the queries that the function of a `transaction` step has not awaited, with `npm:postgres`, `npm:pg`, Drizzle
+ * and Kysely.
  * @module
  */
 
 import { HeldError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import { never } from "../code/replay.ts";
+import { BuilderWatch, isQueryBuilder } from "./builder_watch.ts";
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -38,6 +39,7 @@ export class QueryWatch {
   readonly #open: Set<Promise<unknown>> = new Set();
   /** The queries whose arguments were already searched for fragments. */
   readonly #searched: WeakSet<object> = new WeakSet();
+  #builders: BuilderWatch | undefined;
   #state: "running" | "ended" | "held" = "running";
 
   constructor(step: string) {
@@ -48,7 +50,9 @@ export class QueryWatch {
   watched(tx: unknown): unknown {
     const { unsafe, savepoint, query, escapeLiteral } = (tx ?? {}) as Record<string, unknown>;
     if ([tx, unsafe, savepoint].every(isMethod)) return this.#postgresJs(tx as Method);
-    return [query, escapeLiteral].every(isMethod) ? this.#pg(tx as { query: Method }) : tx;
+    if ([query, escapeLiteral].every(isMethod)) return this.#pg(tx as { query: Method });
+    if (!isQueryBuilder(tx)) return tx;
+    return (this.#builders ??= new BuilderWatch((send) => this.#run(send, []))).watched(tx);
   }
 
   /**
@@ -67,7 +71,11 @@ export class QueryWatch {
           "it was rolled back: await every query, and use for...of or Promise.all() instead of forEach(async ...)",
       );
     }
-    return open.filter(isLazy).filter(({ executed }) => !executed).flatMap((query) => warningsOf(query, this.#step));
+    const unsent = open.filter(isLazy).filter(({ executed }) => !executed);
+    return [
+      ...unsent.flatMap((query) => warningsOf(query, this.#step)),
+      ...(this.#builders?.unsent ?? []).map((calls) => neverRan(this.#step, calls, calls)),
+    ];
   }
 
   /** Refuses further queries, which would run outside of the transaction. */
@@ -101,10 +109,15 @@ export class QueryWatch {
     return Object.create(client, Object.fromEntries(members));
   }
 
-  /** Calls a method that sends its SQL at once. */
+  /**
+   * Calls a method that sends its SQL at once. Once the workflow is held, no query fails: nobody handles its error,
+   * which would end the process.
+   */
   #run(call: () => unknown, args: readonly unknown[]): unknown {
-    if (this.#state === "running") return this.#made(call(), args);
-    return this.#state === "held" ? never() : Promise.reject(this.#lateError());
+    if (this.#state !== "running") return this.#state === "held" ? never() : Promise.reject(this.#lateError());
+    const sent = call();
+    if (!(sent instanceof Promise)) return sent;
+    return this.#made(sent.catch((error) => this.#state === "held" ? never() : Promise.reject(error)), args);
   }
 
   #made(made: unknown, args: readonly unknown[]): unknown {
@@ -136,7 +149,7 @@ export class QueryWatch {
     }
   }
 
-  /** In a workflow that is held it never settles: nobody handles its error, which would end the process. */
+  /** Like `#run`, for a lazy query that has not begun when the transaction ends. */
   #bar(query: LazyQuery): void {
     query.handle = () => {
       if (this.#state !== "held") query.reject(this.#lateError());
@@ -155,10 +168,14 @@ function warningsOf({ strings, tagged }: LazyQuery, step: string): Warning[] {
   const sql = strings.join("?").trim().replace(/\s+/g, " ").slice(0, QUOTED_LENGTH);
   // An empty fragment does nothing.
   if (tagged && sql === "") return [];
-  const text = `The transaction "${step}" has made a query that never ran, because nothing awaited it: ` +
-    `${JSON.stringify(sql)}. Await it or return it. If it is not always needed, make it only where it is used`;
   // Only templates are few enough to be remembered one by one.
-  return [{ text, topic: `unused query ${tagged ? sql : ""}` }];
+  return [neverRan(step, sql, tagged ? sql : "")];
+}
+
+function neverRan(step: string, query: string, topic: string): Warning {
+  const text = `The transaction "${step}" has made a query that never ran: ${JSON.stringify(query)}. Await it, after ` +
+    "execute() if its client needs that. If it is not always needed, make it only where it is used";
+  return { text, topic: `unused query ${topic}` };
 }
 
 function isLazy(value: unknown): value is LazyQuery {

@@ -1,0 +1,75 @@
+/**
+ * Follows the chains of calls that begin at a transaction of Drizzle or Kysely, to see which queries are sent and which
+ * are only built. It uses only their public methods, and changes none of their objects.
+ * @module
+ */
+
+/** The methods that may send a query. `next` is that of a stream of rows. */
+const SENDING = /^(execute(Query|TakeFirst(OrThrow)?)?|explain|all|next|transaction)$/;
+
+/** The methods with which a query of Drizzle acts as a promise. They send it too. */
+const AWAITING = /^(then|catch|finally)$/;
+
+/** The objects, other than `tx`, at which queries begin. */
+const START = /^tx\.(schema|query|query\.[^.(]+)$/;
+
+/** Whether a value is a transaction of Drizzle or Kysely. */
+export function isQueryBuilder(tx: unknown): tx is object {
+  const { constructor, isTransaction, getExecutor } = (tx ?? {}) as Record<string, unknown>;
+  const isDrizzle = typeof constructor === "function" && Symbol.for("drizzle:entityKind") in constructor;
+  return isDrizzle || (isTransaction === true && typeof getExecutor === "function");
+}
+
+/** The query builders of one attempt. */
+export class BuilderWatch {
+  readonly #send: (call: () => unknown) => unknown;
+  /** The queries on which no method was called since they were built, each with the calls that built it. */
+  readonly #unsent: Map<object, string> = new Map();
+
+  /** `send` gets each call that may send a query. It returns the result, or a promise of its own to refuse the call. */
+  constructor(send: (call: () => unknown) => unknown) {
+    this.#send = send;
+  }
+
+  /** The calls that have built the queries which were neither sent nor made part of another one. */
+  get unsent(): string[] {
+    return [...this.#unsent.values()];
+  }
+
+  /** Returns what the function gets in place of `builder`, which it has reached by `path`. */
+  watched(builder: object, path = "tx"): object {
+    const get = (_: object, name: string | symbol): unknown => {
+      const member: unknown = Reflect.get(builder, name);
+      if (typeof name === "symbol" || name === "constructor") return member;
+      const at = `${path}.${name}`;
+      if (typeof member !== "function") return START.test(at) && isOpen(member) ? this.watched(member, at) : member;
+      // A function may have members of its own, as Kysely's `fn` does.
+      return Object.assign((...args: unknown[]) => this.#call(builder, name, args, `${at}()`), member);
+    };
+    // deno-lint-ignore cinema/plain-language -- A builder has private fields, and members that depend on its tables.
+    return new Proxy(builder, { get });
+  }
+
+  #call(builder: object, name: string, args: unknown[], path: string): unknown {
+    const call = (name: string, args: unknown[]): unknown => Reflect.get(builder, name).apply(builder, args);
+    this.#unsent.delete(builder);
+    if (AWAITING.test(name)) {
+      return Reflect.get(Promise.prototype, name).apply(this.#send(() => call("then", [])), args);
+    }
+    if (name === "transaction") args = args.map((arg) => this.#nested(arg));
+    const result = SENDING.test(name) ? this.#send(() => call(name, args)) : call(name, args);
+    // Drizzle's `with` returns its methods in a plain object. Any other plain object is data.
+    if (!isOpen(result) || (Object.getPrototypeOf(result) === Object.prototype && name !== "with")) return result;
+    if (typeof Reflect.get(result, "execute") === "function") this.#unsent.set(result, path);
+    return this.watched(result, path);
+  }
+
+  #nested(arg: unknown): unknown {
+    return typeof arg === "function" ? (inner: object): unknown => arg(this.watched(inner)) : arg;
+  }
+}
+
+/** Whether a chain of calls may go on at a value. A proxy cannot replace the members of a frozen object. */
+function isOpen(value: unknown): value is object {
+  return typeof value === "object" && !Object.isFrozen(value) && !(value instanceof Promise) && !Array.isArray(value);
+}
