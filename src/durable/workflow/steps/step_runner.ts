@@ -569,7 +569,8 @@ export class StepRunner implements TaskHost {
         ? await this.#runUndo(step, { saved: tries?.saved, hasNoResult: true }, isGivenUp, kept)
         : undefined;
       const count = Math.min(step.policy.tries, this.#retriesOf(name) === "all" ? Infinity : tries?.failures ?? 1);
-      const text = this.#isAborted(step) ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
+      const why = this.#isAborted(step) ? "was aborted" : `failed ${count === 1 ? "once" : `${count} times`}`;
+      const text = `Step "${name}" ${why}`;
       const givenUp = { text, cause: tries?.error, thrown: tries?.thrown, isGivenUp: true };
       result = { refusal: tries?.refusal ?? givenUp, isUndoSkipped };
     }

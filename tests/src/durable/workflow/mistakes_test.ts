@@ -155,7 +155,7 @@ test("a step that has saved is undone with its progress, and its rejection outla
       });
     await liveAndDie(code(hang), async (job, clock) => (await job.start(1), clock.advance(1)), world);
     await live(code(() => {}), async (job) => {
-      await assertRejects(() => job.result(), Rejection, error instanceof Rejection ? "Bad page" : "got no answer");
+      await assertRejects(() => job.result(), Rejection, error instanceof Rejection ? "Bad page" : "failed");
       assertEquals([...undone, (await job.history())!.entries[0]!.saved], Array(3).fill({ page: 1 }));
     }, world);
   }

@@ -226,7 +226,7 @@ test("a step that is given up is taken back, and tells the code so with an error
   }, async (job, clock) => {
     await job.start(1);
     await clock.advance(60_000);
-    assertEquals(await job.result(), '"charge" got no answer after 3 tries');
+    assertEquals(await job.result(), 'Step "charge" failed 3 times');
   });
   assertEquals(world, ["charged", "charged", "charged", "taken back undefined"]);
 });

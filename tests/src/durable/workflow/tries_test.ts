@@ -87,7 +87,7 @@ test("failed tries count across restarts, interrupted ones do not, and the last 
   await live(code, async (job) => {
     const { cause } = await assertRejects(() => job.result(), StepGivenUpError);
     assertEquals([`${cause}`, tries], ["Error: fetch failed: 401", []]);
-    assertStringIncludes((await job.status()).error!, "after 3 tries: fetch failed: 401");
+    assertStringIncludes((await job.status()).error!, "failed 3 times: fetch failed: 401");
   }, world);
 });
 
