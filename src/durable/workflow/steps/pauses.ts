@@ -27,7 +27,7 @@ export interface Pausing extends Due {
 /** Times the pauses of tasks, and then gives them their turns in order. */
 export class Pauses {
   readonly #clock: Clock;
-  readonly #turnsMax: number;
+  readonly #turnsMax: () => number;
   /** A task whose pause was cancelled stays here until it is due. */
   readonly #heap: Heap<Pausing> = new Heap<Pausing>(isDueBefore);
   #cancelled = 0;
@@ -38,7 +38,8 @@ export class Pauses {
   #alarm: ClockTimer | undefined;
   #alarmAt = Infinity;
 
-  constructor(clock: Clock, turnsMax: number) {
+  /** `turnsMax` says how many tasks may be awake now. */
+  constructor(clock: Clock, turnsMax: () => number) {
     this.#clock = clock;
     this.#turnsMax = turnsMax;
   }
@@ -83,7 +84,7 @@ export class Pauses {
   }
 
   #giveTurns(): void {
-    while (this.#ready.length > 0 && this.#awake.size < this.#turnsMax) {
+    while (this.#ready.length > 0 && this.#awake.size < this.#turnsMax()) {
       const task = this.#ready.shift()!;
       this.#awake.add(task.step);
       // It must not inherit the async context of the step that has made room for it.

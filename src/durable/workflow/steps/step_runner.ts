@@ -375,7 +375,9 @@ export class StepRunner implements TaskHost {
   }
 
   get pauses(): Pauses {
-    return this.#pauses ??= new Pauses(this.clock, this.#host.plan.maxSteps + AWAKE_RETRIES_MAX);
+    // While steps wait for their first attempt, retries get no more turns than they do.
+    const turnsMax = () => this.#host.plan.maxSteps + (this.#line.length > 0 ? 0 : AWAKE_RETRIES_MAX);
+    return this.#pauses ??= new Pauses(this.clock, turnsMax);
   }
 
   get transactions(): Transactions {

@@ -137,7 +137,7 @@ const failing = (backoff: () => number, errorOf: (i: number) => string, isWrappe
   return fanOut(isWrapped ? async (ctx, i) => await ask(ctx, i) : ask)(place, size);
 };
 
-/** Long enough for all steps to fail first. On a slow machine, earlier retries keep the last steps from starting. */
+/** Long enough to be stored, and for most steps to fail before the first retry. */
 const STORED_BACKOFF_MS = 180_000;
 
 const ownError = (i: number) => `The service cannot take item ${i}`;

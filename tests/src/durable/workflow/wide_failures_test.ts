@@ -72,6 +72,25 @@ test("retries that succeed wait for a slow store too, so that their outcomes do 
   }, { store });
 });
 
+test("retries leave the steps that have had no attempt half of the permits", async () => {
+  const attempts: number[] = [];
+  let wait = (_: number): Promise<unknown> => Promise.resolve();
+  const code: Code = (_, { step }) =>
+    Promise.all(Array.from({ length: 100 }, () =>
+      step("s", async ({ attempt }) => {
+        attempts.push(attempt);
+        await wait(10);
+        throw new Error("The service is down");
+      }, { backoff: () => 1 })));
+  await live(code, async (job, clock) => {
+    wait = (ms) => new Promise<void>((resolve) => clock.schedule(ms, resolve));
+    await job.start(1);
+    await clock.advance(1_100);
+    assertEquals(attempts.filter((attempt) => attempt === 1).length, 100);
+    assert(attempts.length >= 190, `${attempts.length} attempts`);
+  }, { ...newWorld(), options: { maxSteps: 2 } });
+});
+
 test("a step of a wide fan-out can be skipped while it pauses, and a cancel ends all pauses", async () => {
   let tries = 0;
   await live(fanOut(() => (tries++, false), 50_000), async (job, clock) => {
