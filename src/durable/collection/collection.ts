@@ -136,11 +136,21 @@ export class Collection<K extends CollectionKey, V> {
    *
    * @example
    * ```ts
-   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { ask } from "@cinema/cinema";
+   * import { Collection, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
    *
    * class Game extends DurableMethodActor<object> {
    *   readonly players = new Collection<string, { score: number }>(this, "players", { score: 0 });
+   *
+   *   join({ name }: { name: string }): void {
+   *     this.players.set(name, { score: 0 });
+   *   }
    * }
+   * const Games = entity<Game>("game");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Games, () => new Game({}));
+   * await ask(entities.at(Games, "chess")).join({ name: "ada" });
    * ```
    */
   constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>, initial?: V) {

@@ -92,13 +92,19 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Orders = workflow("order", async (cents: number, { step }) => {
    *   return await step("charge", ({ idempotencyKey }) => `${cents} paid as ${idempotencyKey}`, {
    *     undo: (receipt) => console.log("Refunding", receipt),
    *   });
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start(900);
+   * console.log(await order.result());
    * ```
    */
   readonly step: <R, T extends number = never, A extends boolean = false, S = undefined>(
@@ -149,14 +155,22 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { type Database, workflow } from "@cinema/cinema/durable";
+   * import { type Database, Entities, workflow } from "@cinema/cinema/durable";
    *
-   * const payments = (pool: Database<{ query(text: string, values: unknown[]): Promise<unknown> }>) =>
-   *   workflow("payment", async (cents: number, { key, transaction }) => {
-   *     await transaction("book", pool, async (tx) => {
-   *       await tx.query("insert into ledger values ($1, $2)", [key, cents]);
-   *     }, { undo: (_, tx) => tx.query("delete from ledger where id = $1", [key]) });
+   * // In production, pass your client of `postgres` or your `Pool` of `pg` instead of this fake.
+   * const pool: Database<{ query(text: string, values: unknown[]): void }> = (run) => run({ query: console.log });
+   *
+   * const Payments = workflow("payment", async (cents: number, { key, transaction }) => {
+   *   await transaction("book", pool, (tx) => tx.query("insert into ledger values ($1, $2)", [key, cents]), {
+   *     undo: (_, tx) => tx.query("delete from ledger where id = $1", [key]),
    *   });
+   * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Payments);
+   * const payment = entities.at(Payments, "1");
+   * await payment.start(900);
+   * await payment.result();
    * ```
    */
   readonly transaction: <T, R, S = undefined>(
@@ -179,12 +193,18 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
-   * const Trials = workflow("trial", async (email: string, { sleep, step }) => {
-   *   await sleep(14 * 86_400_000);
-   *   await step("remind", () => console.log(`Dear ${email}, your trial has ended`));
+   * const Trials = workflow("trial", async (ms: number, { sleep, step }) => {
+   *   await sleep(ms);
+   *   await step("remind", () => console.log("Your trial has ended"));
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Trials);
+   * const trial = entities.at(Trials, "1");
+   * await trial.start(20);
+   * await trial.result();
    * ```
    */
   readonly sleep: (ms: number) => Promise<void>;
@@ -194,12 +214,18 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Posts = workflow("post", async (publishAt: Date, { sleepUntil, step }) => {
    *   await sleepUntil(publishAt);
    *   await step("publish", () => console.log("Published"));
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Posts);
+   * const post = entities.at(Posts, "1");
+   * await post.start(new Date(Date.now() + 20));
+   * await post.result();
    * ```
    */
   readonly sleepUntil: (time: Date | number) => Promise<void>;
@@ -218,13 +244,21 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { type StrictContext, workflow } from "@cinema/cinema/durable";
+   * import { Entities, type StrictContext, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * type Paid = { type: "paid"; cents: number };
    * const Orders = workflow("order", async (_: void, { receive }: StrictContext<void, Paid>) => {
    *   const paid = await receive("paid", { timeout: 86_400_000 });
    *   return paid?.cents ?? 0;
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start();
+   * await order.send({ type: "paid", cents: 900 });
+   * assertEquals(await order.result(), 900);
    * ```
    */
   readonly receive: Receive<M>;
@@ -250,13 +284,21 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { type StrictContext, workflow } from "@cinema/cinema/durable";
+   * import { Entities, type StrictContext, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * const Reviews = workflow("review", (_: void, { race, receive, sleep }: StrictContext<void, { type: "approve" }>) =>
    *   race([
    *     () => receive("approve").then(() => "approved"),
    *     () => sleep(86_400_000).then(() => "expired"),
    *   ]));
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Reviews);
+   * const review = entities.at(Reviews, "1");
+   * await review.start();
+   * await review.send({ type: "approve" });
+   * assertEquals(await review.result(), "approved");
    * ```
    */
   readonly race: <const F extends readonly (() => unknown)[]>(functions: F) => Promise<Awaited<ReturnType<F[number]>>>;
@@ -273,11 +315,17 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Newsletters = workflow("newsletter", async (addresses: string[], { map, step }) => {
    *   await map(addresses, (to) => step("mail", () => console.log(`Dear ${to}`)), { concurrency: 10 });
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Newsletters);
+   * const newsletter = entities.at(Newsletters, "1");
+   * await newsletter.start(["ada@example.com", "bob@example.com"]);
+   * await newsletter.result();
    * ```
    */
   readonly map: <T, R>(
@@ -299,7 +347,7 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Rentals = workflow("rental", async (server: string, { shield, sleep, step }) => {
    *   try {
@@ -308,6 +356,13 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *     await shield(() => step("delete", () => console.log(`Deleting ${server}`)));
    *   }
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Rentals);
+   * const rental = entities.at(Rentals, "1");
+   * await rental.start("server-7");
+   * await rental.cancel();
+   * await rental.result().catch((error) => console.log(error.message)); // after the server is deleted
    * ```
    */
   readonly shield: <R>(run: () => R) => Promise<Awaited<R>>;
@@ -318,13 +373,20 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * @example
    * ```ts
    * import type { Message } from "@cinema/cinema";
-   * import { type StrictContext, workflow } from "@cinema/cinema/durable";
+   * import { Entities, type StrictContext, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * type Bid = Message<boolean> & { type: "bid"; cents: number };
    * const Sales = workflow("sale", async (price: number, { receive, reply }: StrictContext<number, Bid>) => {
    *   const bid = await receive("bid");
    *   reply(bid, bid.cents >= price);
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Sales);
+   * const sale = entities.at(Sales, "1");
+   * await sale.start(900);
+   * assertEquals(await sale.ask({ type: "bid", cents: 950 }), true);
    * ```
    */
   readonly reply: <T extends M>(message: T, ...reply: ReplyArgs<Reply<T>>) => void;
@@ -335,13 +397,21 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * const Orders = workflow("order", async (_: void, { show, step }) => {
    *   show({ stage: "packing" });
    *   await step("pack", () => {});
    *   show({ stage: "packed" });
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start();
+   * await order.result();
+   * assertEquals((await order.status()).shown, { stage: "packed" });
    * ```
    */
   readonly show: <V>(value: V & JsonSafe<V>) => void;
@@ -351,12 +421,20 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * const Orders = workflow("order", async (customer: string, { step, tag }) => {
-   *   tag({ customer }); // for entities.list(Orders, { tags: { customer: "ada" } })
+   *   tag({ customer });
    *   await step("ship", () => {});
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start("ada");
+   * await order.result();
+   * assertEquals(await entities.count(Orders, { tags: { customer: "ada" } }), 1);
    * ```
    */
   readonly tag: (tags: Readonly<Record<string, string | undefined>>) => void;
@@ -385,10 +463,18 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * const Parcels = workflow("parcel", (item: string, { step }) => step("label", () => `label for ${item}`));
    * const Orders = workflow("order", (item: string, { call, key }) => call(Parcels, `${key}/parcel`, item));
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Parcels);
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start("tea");
+   * assertEquals(await order.result(), "label for tea");
    * ```
    */
   readonly call: <J, R, N extends AnyMessage>(
@@ -407,12 +493,19 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
-   * const Surveys = workflow<string>("survey");
+   * const Surveys = workflow("survey", (email: string, { step }) => step("mail", () => console.log(email)));
    * const Orders = workflow("order", async (email: string, { key, start }) => {
    *   await start(Surveys, key, email);
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Surveys);
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start("ada@example.com");
+   * await order.result();
    * ```
    */
   readonly start: <J, R, N extends AnyMessage>(
@@ -431,12 +524,20 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Orders = workflow<void, void, { type: "shipped" }>("order");
    * const Parcels = workflow("parcel", async (orderKey: string, { tell }) => {
    *   await tell(Orders, orderKey, { type: "shipped" });
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders, async (_, { receive }) => void await receive("shipped"));
+   * entities.host(Parcels);
+   * await entities.at(Orders, "17").start();
+   * const parcel = entities.at(Parcels, "1");
+   * await parcel.start("17");
+   * await parcel.result();
    * ```
    */
   readonly tell: Tell;
@@ -447,12 +548,20 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
-   * const Reminders = workflow<void>("reminder");
+   * const Reminders = workflow("reminder", (_: void, { sleep }) => sleep(86_400_000));
    * const Payments = workflow("payment", async (_: void, { cancel, key }) => {
    *   await cancel(Reminders, key, "The invoice is paid");
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Reminders);
+   * entities.host(Payments);
+   * await entities.at(Reminders, "1").start();
+   * const payment = entities.at(Payments, "1");
+   * await payment.start();
+   * await payment.result();
    * ```
    */
   readonly cancel: <J, R, N extends AnyMessage>(kind: Workflow<J, R, N>, key: string, reason?: string) => Promise<void>;
@@ -467,13 +576,18 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
-   * const Subscriptions = workflow("subscription", async (month: number, { again, sleep, step }) => {
+   * const Subscriptions = workflow("subscription", async (month: number, { again, step }) => {
    *   await step("bill", () => console.log(`Billing month ${month}`));
-   *   await sleep(30 * 86_400_000);
-   *   await again(month + 1);
+   *   if (month < 3) await again(month + 1);
    * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Subscriptions);
+   * const subscription = entities.at(Subscriptions, "1");
+   * await subscription.start(1);
+   * await subscription.result();
    * ```
    */
   readonly again: (input: I) => Promise<never>;
@@ -691,7 +805,7 @@ export interface StepContext {
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Imports = workflow("import", (pages: number, { step }) =>
    *   step("copy", async ({ save, saved }) => {
@@ -700,6 +814,12 @@ export interface StepContext {
    *       await save(page + 1);
    *     }
    *   }));
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Imports);
+   * const job = entities.at(Imports, "1");
+   * await job.start(3);
+   * await job.result();
    * ```
    */
   readonly save: <P>(progress: P & JsonSafe<P>) => Promise<void>;
@@ -712,10 +832,16 @@ export interface StepContext {
    *
    * @example
    * ```ts
-   * import { workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
    * const Answers = workflow("answer", (_: void, { step }) =>
    *   step("write", ({ output }) => new Blob(["Hello"]).stream().pipeThrough(new TextDecoderStream()).pipeTo(output)));
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Answers);
+   * const answer = entities.at(Answers, "1");
+   * await answer.start();
+   * for await (const item of answer.output()) console.log(item);
    * ```
    */
   readonly output: WritableStream<unknown>;
@@ -734,7 +860,8 @@ export interface StepContext {
    * @example
    * ```ts
    * import { ask } from "@cinema/cinema";
-   * import { DurableMethodActor, entity, workflow } from "@cinema/cinema/durable";
+   * import { DurableMethodActor, Entities, entity, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
    *
    * class Stock extends DurableMethodActor<{ left: number }> {
    *   take(): number {
@@ -744,6 +871,13 @@ export interface StepContext {
    * const Stocks = entity<Stock>("stock");
    * const Orders = workflow("order", (item: string, { step }) =>
    *   step("take", ({ at }) => ask(at(Stocks, item)).take()));
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Stocks, () => new Stock({ left: 5 }));
+   * entities.host(Orders);
+   * const order = entities.at(Orders, "1");
+   * await order.start("tea");
+   * assertEquals(await order.result(), 4);
    * ```
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M>;
