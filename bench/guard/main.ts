@@ -54,9 +54,6 @@ const notes: string[] = [];
 
 const programs = filesIn(today, "savina/cinema/", ".ts");
 const shared = ["compare.ts", "guard/side.ts", "peers/lines.ts", "savina/kernels.ts", "savina/suite.ts", ...programs];
-for (const folder of ["guard", "peers", "savina/cinema"]) {
-  await Deno.mkdir(`${earlier}/bench/${folder}`, { recursive: true });
-}
 await checkOut(commit, earlier, shared.map((file) => `bench/${file}`)).catch(({ message }) => refuse(message));
 
 const own = chosen([...filesIn(today, "", "_bench.ts"), ...programs]);

@@ -5,5 +5,8 @@ export async function checkOut(commit: string, folder: string, files: readonly s
   });
   const { success, stderr } = await shell.output();
   if (!success) throw new Error(`Cannot check out ${commit}: ${new TextDecoder().decode(stderr)}`);
-  for (const file of files) await Deno.copyFile(file, `${folder}/${file}`);
+  for (const file of files) {
+    await Deno.mkdir(`${folder}/${file}`.replace(/[^/]+$/, ""), { recursive: true });
+    await Deno.copyFile(file, `${folder}/${file}`);
+  }
 }

@@ -8,6 +8,8 @@ import { toLines } from "../../support/to_lines.ts";
 
 const PROGRAM = "tests/postgres/chaos/released.ts";
 const CONFIG = "tests/postgres/deno.json";
+/** What the programs import, and a released commit lacks. */
+const HELPERS = ["tests/support/to_lines.ts", ".tools/postgres/server.ts", ".tools/postgres/binaries.ts"];
 
 /** A temporary folder with a commit in it. */
 export async function releaseOf(
@@ -15,7 +17,7 @@ export async function releaseOf(
   program: string = PROGRAM,
 ): Promise<{ readonly folder: string } & AsyncDisposable> {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });
-  await checkOut(commit, folder, [program, "tests/support/to_lines.ts"]);
+  await checkOut(commit, folder, [program, ...HELPERS]);
   // The program may import any entry of the package, wherever that commit has it.
   const [{ exports }, config] = await Promise.all(
     ["deno.json", CONFIG].map(async (path) => JSON.parse(await Deno.readTextFile(`${folder}/${path}`))),
