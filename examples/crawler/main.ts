@@ -34,7 +34,7 @@ const options: CrawlOptions = {
   disallowed: robots.matchAll(/^Disallow: (.+)$/gm).map(([, path = ""]) => path).toArray(),
   requestsPerSecond: 50,
   concurrency: 4,
-  timeoutMs: 1_000,
+  timeoutMs: 3_000,
   retries: 2,
   pagesMax: 50,
 };

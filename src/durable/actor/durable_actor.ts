@@ -264,8 +264,8 @@ export interface DurableContext<in M extends AnyMessage> {
  * - A client that was first used in a turn may call later callbacks in that turn's async context, so they count as such
  *   work. Create it in `started()`, or wrap the callbacks in `AsyncResource.bind` of `node:async_hooks`.
  *
- * **A `Rejection` leaves the actor's other fields alone**, unless they may no longer fit the state. The actor gets a new
- * instance if the handler has changed the state, left a read pending, or left work running that uses the state.
+ * **A `Rejection` leaves the actor's other fields alone**, unless they may no longer fit the state. The actor gets a
+ * new instance if the handler has changed the state, left a read pending, or left work running that uses the state.
  *
  * **Build an index of the state's objects in the constructor or `started()`.** After a `Rejection` of an async handler,
  * a state without events is replaced by a copy, which work of that handler cannot reach. An actor that reads its state

@@ -195,8 +195,8 @@ export class LoadedActor {
 
   /**
    * Detaches an unchanged state from a rejected turn, whose unfinished work may still refer to its objects. That work
-   * keeps the objects, and the actor gets a copy. If the actor's own fields refer to the objects too, it also gets a new
-   * instance: nothing could tell a key that such work adds from one that a later handler adds. A state with events
+   * keeps the objects, and the actor gets a copy. If the actor's own fields refer to the objects too, it also gets a
+   * new instance: nothing could tell a key that such work adds from one that a later handler adds. A state with events
    * needs neither, because only `persist` changes it.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
