@@ -22,7 +22,7 @@ const REMEDY = "Use [...array] for the items alone, or an object such as { rows:
 
 const warnedOf: Set<string> = new Set();
 
-/** What an array loses, if anything. It reads all items, which is too slow for every message. */
+/** What an array loses, if anything. */
 export function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
   // In every realm, `Array.prototype` is an array, and the prototype of a subclass is not.
   if (!Array.isArray(Object.getPrototypeOf(items))) {
@@ -32,14 +32,15 @@ export function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
   if (isMatch(items)) return MATCH;
   // This is much faster than listing the keys. A hole could make up for a named field, though.
   if (Object.values(items).length === items.length && !items.includes(undefined)) return undefined;
-  const names = Object.keys(items).slice(items.reduce((count: number) => count + 1, 0)).slice(0, 3);
+  const names = Object.keys(items).filter((name) => !/^(0|[1-9]\d*)$/.test(name)).slice(0, 3);
   if (names.length === 0) return undefined;
   return { sort: "fields", text: `an array that loses its named fields, such as ${names.join(", ")}. ${REMEDY}` };
 }
 
-/** Warns if an array is the result of a regular expression. This costs next to nothing. */
-export function warnOfMatch(items: readonly unknown[]): void {
-  if (isMatch(items)) warnOfArrayLoss(MATCH, "a value that is stored or sent");
+/** Warns if an array has named fields. */
+export function warnOfNamedFields(items: readonly unknown[]): void {
+  const loss = lossOfArray(items);
+  if (loss !== undefined) warnOfArrayLoss(loss, "a value that is stored or sent");
 }
 
 /** Warns once for each sort of array. `what` names the value that contains it. */

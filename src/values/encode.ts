@@ -11,7 +11,7 @@ import { BIGINT, DATE, MAP, NUMBER, SET, UNDEFINED, type ValueType } from "./bui
 import { typeOfValue } from "./classes.ts";
 import type { Fallback } from "./fallbacks.ts";
 import { classOf, isForeign, isMessageOfFields, jsonLoss, LEVELS_MAX, TOO_DEEP } from "./json_loss.ts";
-import { warnOfMatch } from "./array_fields.ts";
+import { warnOfNamedFields } from "./array_fields.ts";
 import { TAGGED } from "./tags.ts";
 import { stepOf, stepOfEntry, ValueError, ValueTooLongError } from "./value_error.ts";
 
@@ -181,7 +181,7 @@ export class Writer {
   }
 
   #items(items: readonly unknown[], level: number): readonly unknown[] {
-    warnOfMatch(items);
+    warnOfNamedFields(items);
     let copy: unknown[] | undefined;
     let at = 0;
     try {

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { warnOfMatch } from "./array_fields.ts";
+import { warnOfNamedFields } from "./array_fields.ts";
 
 /** The maximum nesting depth. No message needs more, and the limit also catches cycles. */
 export const LEVELS_MAX = 1_000;
@@ -24,8 +24,8 @@ export interface JsonLook {
 
 /**
  * Describes where and why JSON would change a value, as in `items[2].when is a Date`; `undefined` if nothing changes.
- * An `undefined` field is allowed, because a missing field reads the same. Extra properties of arrays and
- * non-enumerable properties are not checked.
+ * An `undefined` field is allowed, because a missing field reads the same. Named fields of an array only cause
+ * a warning, and non-enumerable properties are not checked.
  *
  * @param look Receives the other facts that were found.
  * @param isRevived Whether the receiver restores values that have a `toJSON()`.
@@ -63,7 +63,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
 }
 
 function itemLoss(items: readonly unknown[], look: JsonLook, isRevived: boolean, level: number): string | undefined {
-  warnOfMatch(items);
+  warnOfNamedFields(items);
   for (let at = 0; at < items.length; at++) {
     const loss = lossOf(items[at], look, isRevived, level + 1);
     if (loss !== undefined) return within(`[${at}]`, loss, level);

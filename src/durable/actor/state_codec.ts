@@ -11,7 +11,7 @@ import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts"
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
-import { warnOfMatch } from "../../values/array_fields.ts";
+import { warnOfNamedFields } from "../../values/array_fields.ts";
 import { ValueError } from "../../values/value_error.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
@@ -320,21 +320,26 @@ function isOrdinaryObject(value: object | null, seen: Set<object>, level: number
   if (!addNew(seen, value) || level === LEVELS_MAX) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return isOrdinary(value as Fields, seen, level + 1);
-  if (prototype !== Array.prototype || (level === 0 && strayKeyOf(value as unknown[]) !== undefined)) return false;
+  if (prototype !== Array.prototype) return false;
+  if (level > 0) warnOfNamedFields(value as unknown[]);
+  else if (strayKeyOf(value as unknown[]) !== undefined) return false;
   for (const item of value as unknown[]) {
     if (typeof item === "object" ? !isOrdinaryObject(item, seen, level + 1) : !isKept(item)) return false;
   }
   return true;
 }
 
-/** A key of an array that is not an index. In a long array only -1, the result of a failed search, is cheap to find. */
+/**
+ * A named field of an array that fails the turn: any of a short array, and -1, the result of a failed search, of a long
+ * one. Released programs may have others, so those only cause a warning.
+ */
 function strayKeyOf(array: readonly unknown[]): string | undefined {
-  if (array.length > LISTED_ITEMS_MAX) return (-1) in array ? "-1" : undefined;
-  const key = Object.keys(array)[array.length];
+  const isLong = array.length > LISTED_ITEMS_MAX;
+  const key = isLong ? ((-1) in array ? "-1" : undefined) : Object.keys(array)[array.length];
   // The result of a regular expression has such fields, but only its items matter.
-  if (key !== "index" || !("input" in array)) return key;
-  warnOfMatch(array);
-  return undefined;
+  const isRefused = key !== undefined && (key !== "index" || !("input" in array));
+  if (!isRefused && (isLong || key !== undefined)) warnOfNamedFields(array);
+  return isRefused ? key : undefined;
 }
 
 let hasWarnedOfGetter = false;
