@@ -4,6 +4,8 @@
  * @module
  */
 
+import { WAITS_MAX } from "../../common/limits.ts";
+
 /** A call of a combinator of `Promise`. */
 export interface Contest {
   /** Whether its result is known, or is not needed any more. */
@@ -28,14 +30,15 @@ export interface Thenable {
 
 /**
  * A plain promise in a race. It gets a prototype that notices its later uses. A wide fan-out has 150,000 of them, so
- * this object is made only once something happens to the promise, and it shares the race's own call of `then`.
+ * this object is made only once something happens to the promise, and it shares the race's own call of `then`. A race
+ * watches only as many promises as a workflow may have waits.
  */
 export class Entrant {
   /** Whether a combinator is being called. What that does with a promise is not a use. */
   static isCombining: () => boolean;
 
   static readonly #byPromise: WeakMap<object, Entrant> = new WeakMap();
-  static readonly #relays: WeakMap<Contest, Relay> = new WeakMap();
+  static readonly #relays: WeakMap<Contest, { readonly relay: Relay; watched: number }> = new WeakMap();
   static readonly #prototype: object = Object.create(Promise.prototype, {
     constructor: {
       get(this: object): unknown {
@@ -65,9 +68,11 @@ export class Entrant {
       known.#isUsed ||= known.#isFulfilled;
     }
     if (prototype !== Promise.prototype) return promise;
+    if (!Entrant.#relays.has(race)) Entrant.#relays.set(race, { relay: Entrant.#newRelay(race, watcher), watched: 0 });
+    const ofRace = Entrant.#relays.get(race)!;
+    if (++ofRace.watched > WAITS_MAX) return promise;
     Reflect.setPrototypeOf(promise, Entrant.#prototype);
-    const relay = Entrant.#relays.get(race) ?? Entrant.#newRelay(race, watcher);
-    return { then: (fulfilled, rejected) => promise.then(relay.bind(promise, fulfilled), rejected) };
+    return { then: (fulfilled, rejected) => promise.then(ofRace.relay.bind(promise, fulfilled), rejected) };
   }
 
   static #of(promise: object): Entrant {
@@ -77,13 +82,11 @@ export class Entrant {
   }
 
   static #newRelay(race: Contest, watcher: EntrantWatcher): Relay {
-    function relay(this: object, handler: Handler, value: unknown): void {
+    return function (this: object, handler: Handler, value: unknown): void {
       const entrant = Entrant.#of(this);
       entrant.#isFulfilled = true;
       if ((entrant.#race ?? race).isOver) watcher.lost(entrant);
       handler(value);
-    }
-    Entrant.#relays.set(race, relay);
-    return relay;
+    };
   }
 }
