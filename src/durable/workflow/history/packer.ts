@@ -26,6 +26,12 @@ export interface Place {
 const REPETITION_MIN = 8;
 const HASH_BITS = 12;
 
+/**
+ * V8 collects garbage over and over once the heap and all ordinary buffers together take twice the limit of the heap.
+ * It does not count shared buffers. A browser may have none.
+ */
+const ChunkBuffer = globalThis.SharedArrayBuffer ?? ArrayBuffer;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -41,7 +47,7 @@ export class Packer {
     if (packed === undefined || this.#used + packed.length > this.#chunk!.bytes.length) {
       packed = compress(bytes, bytes);
       const size = bytes.length + packed.length + PACKED_CHUNK_BYTES;
-      this.#chunk = { bytes: new Uint8Array(size), sampleLength: bytes.length };
+      this.#chunk = { bytes: new Uint8Array(new ChunkBuffer(size)), sampleLength: bytes.length };
       this.#chunk.bytes.set(bytes);
       this.#used = bytes.length;
     }
