@@ -3,6 +3,7 @@
 
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import config from "../deno.json" with { type: "json" };
+import { isLong } from "./support/long.ts";
 import { Consumer, listedFiles, withFullSpecifiers } from "./support/pack.ts";
 import { needs } from "./support/permissions.ts";
 
@@ -458,7 +459,9 @@ async function usedAsItShould(t: Deno.TestContext, consumer: Consumer): Promise<
     assertEquals(outcome, { code: 0, stdout: `${PROGRAMS["./remote"]![0]}\n`, stderr: "" });
     assert((await Deno.stat(`${consumer.folder}/modules/node_modules/protobufjs`)).isDirectory);
   });
+}
 
+async function checkedForBrowsers(t: Deno.TestContext, consumer: Consumer): Promise<void> {
   await t.step(
     "local actors, the test kit and the client pass the type-check of a project that has only what browsers have",
     async () => {
@@ -501,6 +504,8 @@ Deno.test("the package works in projects that import it by name, and leaves noth
     await packedAsItShould(t, consumer);
     await usedAsItShould(t, consumer);
     await checkedAsItShould(t, consumer);
+    // The gate checks the same modules without Deno's types in a step of its own.
+    if (isLong) await checkedForBrowsers(t, consumer);
   }
   await assertRejects(() => Deno.stat(folder), Deno.errors.NotFound);
 });

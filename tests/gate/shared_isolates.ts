@@ -17,6 +17,12 @@ const OWN_ISOLATE = "// Needs its own isolate:";
 /** How a file says that it needs permissions; see `tests/support/permissions.ts`. */
 const DECLARATION = /\b(?:needs|mayBench)\("/;
 
+interface Split {
+  readonly directory: string;
+  readonly count: number;
+  readonly excluded: readonly string[];
+}
+
 /** Returns modules that run every test of `tests/` once, except in `excluded`. They are written to `directory`. */
 export async function testModules(directory: string, excluded: readonly string[]): Promise<string[]> {
   const groups = Map.groupBy(
@@ -24,6 +30,14 @@ export async function testModules(directory: string, excluded: readonly string[]
     ({ path, text }) => isIn(path, SHARED) && !text.startsWith(OWN_ISOLATE) ? path.replace(/[^/]+$/, "") : path,
   );
   return (await Promise.all(groups.entries().map(([name, group]) => byPermissions(directory, name, group)))).flat();
+}
+
+/** Returns `count` modules that run every test of `folder` once, except in `excluded`. Writes them to `directory`. */
+export async function modulesOf(folder: string, options: Split): Promise<string[]> {
+  const { directory, count, excluded } = options;
+  const paths = (await testFiles(excluded)).map(({ path }) => path).filter((path) => isIn(path, [folder]));
+  const groups = Map.groupBy(paths, (_, at) => at % count);
+  return await Promise.all(groups.entries().map(([at, group]) => combine(`${directory}/part_${at}.ts`, group)));
 }
 
 /** Writes modules with all benchmarks to `directory`, and returns their paths. */

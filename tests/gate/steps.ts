@@ -40,7 +40,11 @@ const WITHOUT_DENO = [
   "cluster/wire/",
   "cluster/node/core.ts",
   "cluster/testing/",
+  "cluster/observer/page/script/main.js",
 ];
+
+/** These have a configuration and a lock of their own, so that nobody else downloads what they need. */
+const WITH_OWN_CONFIG = ["tests/browser/", "examples/web/", "tests/postgres/", "tests/properties/"];
 
 /** These take long, and concern only membership. `deno task test:slow membership` runs them. */
 const SLOW = "tests/sim/membership/";
@@ -91,19 +95,13 @@ export async function checkSteps(directory: string): Promise<Step[]> {
     },
     { name: "generated page", args: ["run", "--allow-read", ".tools/generate/page.ts", "--check"] },
     { name: "generated worker", args: ["run", "--allow-read", ".tools/generate/worker.ts", "--check"] },
-    // It runs in a browser, so it is checked with the types of one.
-    {
-      name: "page, types",
-      args: ["check", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/script/main.js"],
-    },
     {
       name: "page, lint",
       args: ["lint", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/"],
     },
-    // What runs them needs a browser, and is a task of its own: `deno task test:slow browser`.
     {
-      name: "browser tests and web demo, types",
-      args: [...await checkTogether(directory, ["tests/browser/", "examples/web/"]), ".tools/generate/pictures.ts"],
+      name: "types of the folders with a configuration of their own",
+      args: [...await checkTogether(directory, WITH_OWN_CONFIG), ".tools/generate/pictures.ts"],
     },
     { name: "size of the client", args: ["run", "--allow-run", "tests/gate/client_size.ts"] },
     { name: "doc comments", args: ["doc", "--lint", ...entries] },
@@ -115,11 +113,6 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       name: "several hosts",
       args: ["run", "--allow-run", "--allow-sys=uid", "tests/hosts/main.ts"],
       countsTests: true,
-    },
-    // They have a configuration and a lock of their own, so that nobody else downloads what they need.
-    {
-      name: "PostgreSQL and properties, types",
-      args: await checkTogether(directory, ["tests/postgres/", "tests/properties/"]),
     },
     {
       name: "properties",

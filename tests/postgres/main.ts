@@ -12,16 +12,21 @@
 import postgres from "postgres";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { modulesOf } from "../gate/shared_isolates.ts";
 
 const isLong = Deno.args.includes("--long");
 
-/** Runs the tests. */
+const FOLDER = "tests/postgres/";
+const ONLY_LONG = [`${FOLDER}faults/`, `${FOLDER}examples_test.ts`];
+
+/** Runs the tests. Those of the gate share a few isolates, each of which has to load the library and the clients. */
 async function test(url: string): Promise<number> {
-  const args = ["--parallel", "--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
-  if (!isLong) args.push("--ignore=tests/postgres/faults/,tests/postgres/examples_test.ts");
-  args.push(...Deno.args.filter((arg) => arg !== "--long"));
+  await using stack = new AsyncDisposableStack();
+  const directory = stack.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
+  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, { directory, count: 6, excluded: ONLY_LONG });
+  const args = ["--parallel", "--quiet", "--no-check", "--allow-all", "--config", `${FOLDER}deno.json`];
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["test", ...args, "tests/postgres/"],
+    args: ["test", ...args, ...Deno.args.filter((arg) => arg !== "--long"), ...modules],
     env: { DATABASE_URL: url, ...isLong ? { CINEMA_LONG_TESTS: "1" } : {} },
   }).spawn().status;
   return code;

@@ -83,7 +83,10 @@ class Reader implements AsyncDisposable {
 /** Follows the tutorial in an empty folder beside a clone. Its last stage needs the URL of a database. */
 export async function testTutorial(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
   const [first, second] = [freePort(), freePort()];
+  // The gate has no time to check the types of the library again.
+  const isChecked = !Deno.args.includes("--short");
   const page = (await read("examples/guide/tutorial.md"))
+    .replace("$ deno test", (command) => isChecked ? command : `${command} --no-check`)
     .replaceAll(/\b800[01]\b/g, (port) => `${port === "8000" ? first : second}`)
     .replace(/postgres:\/\/\S+/, `${database}?schema=tutorial`);
   const [start, ...stages] = page.split(/^## (?=\d)/m);
@@ -107,8 +110,7 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
       reader.servers.push(project.serve("deno run -A server.ts"));
     }).finally(() => reader[Symbol.asyncDispose]()));
   await follow(stages[5]!, async () => {
-    // The gate has no time to check the types of the library twice.
-    if (!Deno.args.includes("--short")) await project.sh("deno check --quiet *.ts");
+    if (isChecked) await project.sh("deno check --quiet *.ts");
     await project.sh("cp orders.ts orders.kept");
     await edit("orders.ts", /undo: .*/, "");
     await assertRejects(() => project.sh("deno test --no-check orders_test.ts"), Error, "1 failed");

@@ -83,14 +83,14 @@ Deno.test({
   permissions,
   async fn() {
     let restarts = 0;
-    await forSeeds(40, (random) => {
+    await forSeeds(sampleOf(40), (random) => {
       const exchange = new Exchange(random);
       for (let n = 0; n < 150; n++) exchange.step();
       exchange.settle();
       restarts += exchange.restarts;
     });
     // Otherwise the rarest case was not among them.
-    assertGreater(restarts, 20);
+    assertGreater(restarts, sampleOf(20));
   },
 });
 
