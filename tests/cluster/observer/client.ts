@@ -5,8 +5,10 @@ import type { Observer } from "../../../cluster/observer/mod.ts";
 import { HERE } from "../../support/observer.ts";
 
 // The token is hashed on another thread. On a busy machine, virtual time would run out meanwhile.
-crypto.subtle.digest = (_name, bytes) =>
-  Promise.resolve(new Uint8Array(createHash("sha256").update(bytes as Uint8Array).digest()).buffer);
+crypto.subtle.digest = (_name, data) => {
+  const bytes = ArrayBuffer.isView(data) ? data as Uint8Array : new Uint8Array(data);
+  return Promise.resolve(new Uint8Array(createHash("sha256").update(bytes).digest()).buffer);
+};
 
 export const TOKEN = "0123456789abcdef";
 
