@@ -503,8 +503,8 @@ Deno.test("the package works in projects that import it by name, and leaves noth
     folder = consumer.folder;
     await packedAsItShould(t, consumer);
     await usedAsItShould(t, consumer);
-    await checkedAsItShould(t, consumer);
-    // The gate checks the same modules without Deno's types in a step of its own.
+    // Each of these checks the types of the whole package, which the gate does in steps of its own.
+    if (isLong) await checkedAsItShould(t, consumer);
     if (isLong) await checkedForBrowsers(t, consumer);
   }
   await assertRejects(() => Deno.stat(folder), Deno.errors.NotFound);

@@ -30,6 +30,7 @@ jobs:
           node-version: 24
       - run: npx -y deno@2.9.6 task bench:smoke
       - run: npx -y deno@2.9.6 task test:slow membership
+      - run: npx -y deno@2.9.6 task test:slow exhaustion
 
   runtimes:
     runs-on: ubuntu-latest

@@ -1,5 +1,7 @@
 import { type Choices, POSTGRES } from "./choice.ts";
 
+const TEST = "test --no-check --parallel --allow-net --allow-read --allow-write --allow-run";
+
 /** The choices of `deno task test:slow`: the tests that the gate has no time for. */
 export const SLOW_TESTS: Choices = {
   "rolling": {
@@ -46,14 +48,20 @@ export const SLOW_TESTS: Choices = {
     description:
       "The tests and the properties with all their seeds and cases, where the gate tries a sample; in ten minutes",
     commands: [
-      "test --no-check --parallel --allow-net --allow-read --allow-write --allow-run tests/ -- --long",
+      `${TEST} tests/ -- --long`,
       "test --no-check --config tests/properties/deno.json tests/properties/ -- --long",
     ],
   },
   "membership": {
     description:
-      "Simulations of membership: how quickly failures are found, news spreads and partitions heal; in half a minute",
-    commands: ["test --no-check --parallel tests/sim/membership/"],
+      "Membership in simulations and with real processes: how quickly failures are found, news spreads and partitions heal; in a minute",
+    commands: [`${TEST} tests/sim/membership/ tests/process/membership/`],
+  },
+  "exhaustion": {
+    description: "Peers that try to fill the memory of a server or a node; in half a minute",
+    commands: [
+      `${TEST} ${["cluster", "compat", "remote"].map((part) => `tests/security/exhaustion_${part}_test.ts`).join(" ")}`,
+    ],
   },
   "kills": {
     description:

@@ -58,7 +58,8 @@ async function testFiles(excluded: readonly string[]): Promise<SourceFile[]> {
 
 /** Files that declare no permissions get none, so that they fail here if they would fail in plain `deno test`. */
 async function byPermissions(directory: string, name: string, files: readonly SourceFile[]): Promise<string[]> {
-  const stem = `${directory}/${name.replaceAll(/\W/g, "_")}`;
+  // Deno starts modules in the order of their names, and one with many files must not be the last.
+  const stem = `${directory}/${999 - files.length}_${name.replaceAll(/\W/g, "_")}`;
   const groups = Map.groupBy(files, ({ text }) => DECLARATION.test(text));
   return await Promise.all(
     groups.entries().map(([declares, group]) => {

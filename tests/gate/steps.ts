@@ -46,8 +46,8 @@ const WITHOUT_DENO = [
 /** These have a configuration and a lock of their own, so that nobody else downloads what they need. */
 const WITH_OWN_CONFIG = ["tests/browser/", "examples/web/", "tests/postgres/", "tests/properties/"];
 
-/** These take long, and concern only membership. `deno task test:slow membership` runs them. */
-const SLOW = "tests/sim/membership/";
+/** These take long. `deno task test:slow membership` and `exhaustion` run them. */
+const SLOW = ["tests/sim/membership/", "tests/process/membership/", "tests/security/exhaustion_"];
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
 
@@ -56,7 +56,10 @@ async function filesIn(folder: string): Promise<string[]> {
   return entries.filter(({ name }) => name.endsWith(".ts")).map(({ name }) => folder + name);
 }
 
-/** The steps that can run beside each other. They write the modules that they need to `directory`. */
+/**
+ * The steps that can run beside each other, with the long ones early. They write the modules that they need to
+ * `directory`.
+ */
 export async function checkSteps(directory: string): Promise<Step[]> {
   const entries = Object.values<string>(config.exports);
   const documented = ["README.md", "examples/guide/", "mod.ts", "src/", "remote/", "cluster/"];
@@ -65,6 +68,18 @@ export async function checkSteps(directory: string): Promise<Step[]> {
     { name: "format", args: ["fmt", "--check"] },
     { name: "lint", args: ["lint"] },
     { name: "types", args: ["check", "--config=deno.json", ".", snippets] },
+    // They download clients of PostgreSQL, and need a server that is installed or named by `DATABASE_URL`.
+    {
+      name: "PostgreSQL",
+      args: ["run", "--quiet", "--allow-all", "--config", "tests/postgres/deno.json", "tests/postgres/main.ts"],
+      countsTests: true,
+    },
+    // It needs npm, and downloads Node.js from there. All of it is `deno task test:slow runtimes`.
+    {
+      name: "npm, dry run, and Node.js",
+      args: ["test", "--no-check", "--allow-all", "tests/runtimes/main.ts", "--", "--short"],
+      countsTests: true,
+    },
     {
       name: "snippets",
       args: [
@@ -119,18 +134,6 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       args: ["test", "--no-check", "--config", "tests/properties/deno.json", "tests/properties/"],
       countsTests: true,
     },
-    // They download clients of PostgreSQL, and need a server that is installed or named by `DATABASE_URL`.
-    {
-      name: "PostgreSQL",
-      args: ["run", "--quiet", "--allow-all", "--config", "tests/postgres/deno.json", "tests/postgres/main.ts"],
-      countsTests: true,
-    },
-    // It needs npm, and downloads Node.js from there. All of it is `deno task test:slow runtimes`.
-    {
-      name: "npm, dry run, and Node.js",
-      args: ["test", "--no-check", "--allow-all", "tests/runtimes/main.ts", "--", "--short"],
-      countsTests: true,
-    },
   ];
 }
 
@@ -139,7 +142,7 @@ export async function testStep(directory: string): Promise<Step> {
   return {
     name: "tests",
     args: ["test", "--no-check", "--config=deno.json", "--parallel", ...TEST_PERMISSIONS, "tests/"],
-    modules: { "tests/": await testModules(directory, [...config.exclude, SLOW]) },
+    modules: { "tests/": await testModules(directory, [...config.exclude, ...SLOW]) },
     countsTests: true,
     isOptimized: true,
   };

@@ -2,8 +2,8 @@
 // nobody answers.
 
 import { assertEquals } from "@std/assert";
-import { among, type NodeProcess, startCluster } from "../support/node_process.ts";
-import { needs } from "../support/permissions.ts";
+import { among, type NodeProcess, startCluster } from "../../support/node_process.ts";
+import { needs } from "../../support/permissions.ts";
 
 needs("run");
 

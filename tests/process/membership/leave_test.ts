@@ -1,8 +1,8 @@
 // A process says goodbye before it ends, and starts without being told by anybody else.
 
 import { assertEquals } from "@std/assert";
-import { among, startCluster } from "../support/node_process.ts";
-import { needs } from "../support/permissions.ts";
+import { among, startCluster } from "../../support/node_process.ts";
+import { needs } from "../../support/permissions.ts";
 
 needs("run");
 

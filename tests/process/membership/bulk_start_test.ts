@@ -3,8 +3,8 @@
 
 import { assertEquals } from "@std/assert";
 import { delay } from "@std/async/delay";
-import { among, startCluster } from "../support/node_process.ts";
-import { needs } from "../support/permissions.ts";
+import { among, startCluster } from "../../support/node_process.ts";
+import { needs } from "../../support/permissions.ts";
 
 needs("run");
 

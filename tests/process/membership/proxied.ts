@@ -1,6 +1,6 @@
-import { clusterOf, meet, type NodeCluster, type NodeProcess, startAll } from "../support/node_process.ts";
-import type { NodeSetup } from "../support/node_program.ts";
-import { type Fate, type Fates, TcpProxy } from "../../.tools/proxy.ts";
+import { clusterOf, meet, type NodeCluster, type NodeProcess, startAll } from "../../support/node_process.ts";
+import type { NodeSetup } from "../../support/node_program.ts";
+import { type Fate, type Fates, TcpProxy } from "../../../.tools/proxy.ts";
 
 /** The network between nodes of which each advertises a proxy in front of it. */
 export class ProxiedNetwork {

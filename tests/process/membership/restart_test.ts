@@ -1,8 +1,8 @@
 // A process starts anew under the id and the address of one that was there.
 
 import { assertEquals } from "@std/assert";
-import { among, NodeProcess, startCluster } from "../support/node_process.ts";
-import { needs } from "../support/permissions.ts";
+import { among, NodeProcess, startCluster } from "../../support/node_process.ts";
+import { needs } from "../../support/permissions.ts";
 
 needs("run");
 

@@ -3,8 +3,8 @@
 // through when it heals.
 
 import { assertEquals } from "@std/assert";
-import { among, type NodeProcess } from "../support/node_process.ts";
-import { needs } from "../support/permissions.ts";
+import { among, type NodeProcess } from "../../support/node_process.ts";
+import { needs } from "../../support/permissions.ts";
 import { startProxied } from "./proxied.ts";
 
 needs("net", "run");
