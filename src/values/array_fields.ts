@@ -12,6 +12,9 @@ export interface ArrayLoss {
   readonly text: string;
 }
 
+/** Warns of a loss, or throws to refuse the array. */
+export type OnArrayLoss = (loss: ArrayLoss) => void;
+
 const MATCH: ArrayLoss = {
   sort: "match",
   text: "the result of a regular expression, which loses its named fields, such as index, input, groups. " +
@@ -23,7 +26,7 @@ const REMEDY = "Use [...array] for the items alone, or an object such as { rows:
 const warnedOf: Set<string> = new Set();
 
 /** What an array loses, if anything. */
-export function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
+function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
   // In every realm, `Array.prototype` is an array, and the prototype of a subclass is not.
   if (!Array.isArray(Object.getPrototypeOf(items))) {
     const sort = `an array of the class ${items.constructor?.name}`;
@@ -37,14 +40,14 @@ export function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
   return { sort: "fields", text: `an array that loses its named fields, such as ${names.join(", ")}. ${REMEDY}` };
 }
 
-/** Warns if an array has named fields. */
-export function warnOfNamedFields(items: readonly unknown[]): void {
+/** Tells `onLoss` what an array loses, if anything. The default is a warning. */
+export function checkArray(items: readonly unknown[], onLoss: OnArrayLoss = warnOfArrayLoss): void {
   const loss = lossOfArray(items);
-  if (loss !== undefined) warnOfArrayLoss(loss, "a value that is stored or sent");
+  if (loss !== undefined) onLoss(loss);
 }
 
 /** Warns once for each sort of array. `what` names the value that contains it. */
-export function warnOfArrayLoss({ sort, text }: ArrayLoss, what: string): void {
+export function warnOfArrayLoss({ sort, text }: ArrayLoss, what = "a value that is stored or sent"): void {
   if (warnedOf.has(sort)) return;
   warnedOf.add(sort);
   console.warn(`In ${what}, there is ${text}`);

@@ -7,11 +7,11 @@
  */
 
 import { textOf } from "../internal/error_text.ts";
+import { checkArray, type OnArrayLoss } from "./array_fields.ts";
 import { BIGINT, DATE, MAP, NUMBER, SET, UNDEFINED, type ValueType } from "./built_ins.ts";
 import { typeOfValue } from "./classes.ts";
 import type { Fallback } from "./fallbacks.ts";
 import { classOf, isForeign, isMessageOfFields, jsonLoss, LEVELS_MAX, TOO_DEEP } from "./json_loss.ts";
-import { warnOfNamedFields } from "./array_fields.ts";
 import { TAGGED } from "./tags.ts";
 import { stepOf, stepOfEntry, ValueError, ValueTooLongError } from "./value_error.ts";
 
@@ -30,6 +30,8 @@ export interface EncodeOptions {
   readonly isComputed?: ((parent: object, name: string) => boolean) | undefined;
   /** Stops early at a value whose text would be longer. The caller still has to check the length of the text. */
   readonly lengthMax?: number | undefined;
+  /** Replaces the warning of an array with named fields. It also hears of arrays whose class the fallback drops. */
+  readonly onArrayLoss?: OnArrayLoss | undefined;
   /** Writes -0 as `-0`, and not as `0`. */
   readonly keepsNegativeZero?: boolean | undefined;
 }
@@ -43,7 +45,7 @@ const NO_OPTIONS: EncodeOptions = {};
  * @throws {ValueTooLongError} If it is clearly longer than `lengthMax`.
  */
 export function textOfValue(value: unknown, options: EncodeOptions = NO_OPTIONS): string | undefined {
-  const look = { hasNegativeZero: false, length: 0 };
+  const look = { hasNegativeZero: false, length: 0, onArrayLoss: options.onArrayLoss };
   // A registered class may look like a message that has only fields.
   const hasType = typeof value === "object" && value !== null && typeOfValue(value) !== undefined;
   if (hasType || jsonLoss(value, look, false) !== undefined) return new Writer(options).text(value);
@@ -181,7 +183,7 @@ export class Writer {
   }
 
   #items(items: readonly unknown[], level: number): readonly unknown[] {
-    warnOfNamedFields(items);
+    checkArray(items, this.#options.onArrayLoss);
     let copy: unknown[] | undefined;
     let at = 0;
     try {
@@ -232,9 +234,10 @@ export class Writer {
 
   /** The tree of what the fallback makes of a part; undefined if it leaves the part out. */
   #replaced(part: unknown, reason: string, level: number): unknown {
-    const { fallback } = this.#options;
+    const { fallback, onArrayLoss } = this.#options;
     const other = fallback === undefined ? part : fallback(part);
     if (other === part) throw new ValueError(reason, { part });
+    if (onArrayLoss !== undefined && Array.isArray(part)) checkArray(part, onArrayLoss);
     // A `toJSON()` may return a new object of its class each time, so this counts as a level.
     return other === undefined ? undefined : this.#part(other, isRecord(other) ? level : level + 1);
   }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { warnOfNamedFields } from "./array_fields.ts";
+import { checkArray, type OnArrayLoss } from "./array_fields.ts";
 
 /** The maximum nesting depth. No message needs more, and the limit also catches cycles. */
 export const LEVELS_MAX = 1_000;
@@ -20,6 +20,8 @@ export interface JsonLook {
   length: number;
   /** The class instance that cannot be encoded, if that is the loss. */
   instance?: object;
+  /** Replaces the warning of an array with named fields. */
+  readonly onArrayLoss?: OnArrayLoss | undefined;
 }
 
 /**
@@ -63,7 +65,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
 }
 
 function itemLoss(items: readonly unknown[], look: JsonLook, isRevived: boolean, level: number): string | undefined {
-  warnOfNamedFields(items);
+  checkArray(items, look.onArrayLoss);
   for (let at = 0; at < items.length; at++) {
     const loss = lossOf(items[at], look, isRevived, level + 1);
     if (loss !== undefined) return within(`[${at}]`, loss, level);

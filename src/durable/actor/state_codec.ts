@@ -5,24 +5,24 @@
  */
 
 import { addNew } from "../../internal/add_new.ts";
+import { checkArray } from "../../values/array_fields.ts";
 import { hasOwnType } from "../../values/classes.ts";
 import { treeOfText, valueOfTree } from "../../values/decode.ts";
 import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts";
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
-import { warnOfNamedFields } from "../../values/array_fields.ts";
 import { ValueError } from "../../values/value_error.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "../value/paths.ts";
+import { isKept } from "../value/plain_copy.ts";
 import {
   checkLength,
   decode,
   type Fields,
   hasTags,
   isFields,
-  isKept,
   lossError,
   membersOf,
   storeError,
@@ -321,7 +321,7 @@ function isOrdinaryObject(value: object | null, seen: Set<object>, level: number
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return isOrdinary(value as Fields, seen, level + 1);
   if (prototype !== Array.prototype) return false;
-  if (level > 0) warnOfNamedFields(value as unknown[]);
+  if (level > 0) checkArray(value as unknown[]);
   else if (strayKeyOf(value as unknown[]) !== undefined) return false;
   for (const item of value as unknown[]) {
     if (typeof item === "object" ? !isOrdinaryObject(item, seen, level + 1) : !isKept(item)) return false;
@@ -338,7 +338,7 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   const key = isLong ? ((-1) in array ? "-1" : undefined) : Object.keys(array)[array.length];
   // The result of a regular expression has such fields, but only its items matter.
   const isRefused = key !== undefined && (key !== "index" || !("input" in array));
-  if (!isRefused && (isLong || key !== undefined)) warnOfNamedFields(array);
+  if (!isRefused && (isLong || key !== undefined)) checkArray(array);
   return isRefused ? key : undefined;
 }
 

@@ -15,7 +15,8 @@ import { typeIn } from "../common/kind.ts";
 import { OPTIONS } from "../common/known_options.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "../common/limits.ts";
 import { keyOf } from "../store/turn.ts";
-import { decode, encode, flatCopyOf } from "../value/storable.ts";
+import { plainCopyOf } from "../value/plain_copy.ts";
+import { decode, encode } from "../value/storable.ts";
 import type { Routes } from "./routes.ts";
 import { failCall } from "./try_scope.ts";
 
@@ -181,14 +182,14 @@ export class KeyedRef {
     return this.id;
   }
 
-  /** Copies the message through its text, because the sender may mutate it later. */
+  /** Copies the message, because the sender may mutate it later. */
   #copy(msg: AnyMessage): AnyMessage | Delivery {
     noteSend();
     let text: string;
     try {
       typeIn(msg);
-      const flat = this.#idempotencyKey === undefined ? flatCopyOf(msg) : undefined;
-      if (flat !== undefined) return flat;
+      const plain = this.#idempotencyKey === undefined ? plainCopyOf(msg) : undefined;
+      if (plain !== undefined) return plain;
       text = encode(msg, "the message")!;
     } catch (cause) {
       const messageType = String(msg?.type);

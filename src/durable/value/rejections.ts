@@ -89,7 +89,7 @@ function prototypeOf({ classes, registered }: ClassOfRejection): object | undefi
 export function detachRejection(error: Rejection<unknown>, state: object): void {
   if (classesStoodInFor(error) === undefined) learnClassOf(error);
   const what = `the rejection "${error.message}"`;
-  const copies = decode<Fields>(encode(withoutState(fieldsOf(error), state), what, asJson));
+  const copies = decode<Fields>(encode(withoutState(fieldsOf(error), state), what, { fallback: asJson }));
   for (const [name, value] of Object.entries(copies)) setField(error, name, value);
 }
 

@@ -7,13 +7,11 @@ import { typeOfValue } from "../../values/classes.ts";
 import { treeOfText, valueOfText } from "../../values/decode.ts";
 import { type EncodeOptions, textOfValue } from "../../values/encode.ts";
 import { isError } from "../../values/errors.ts";
-import { asJson, type Fallback } from "../../values/fallbacks.ts";
+import { asJson } from "../../values/fallbacks.ts";
 import { TAGGED } from "../../values/tags.ts";
 import { ValueError, ValueTooLongError } from "../../values/value_error.ts";
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
-
-/** Characters of names and strings that stay far below `VALUE_LENGTH_MAX` however they are escaped. */
-const FLAT_LENGTH_MAX = 65_536;
+import { plainCopyOf } from "./plain_copy.ts";
 
 const STRICT: EncodeOptions = { lengthMax: VALUE_LENGTH_MAX };
 const LENIENT: EncodeOptions = { fallback: asJson };
@@ -27,10 +25,10 @@ export type Fields = Record<string, unknown>;
  * @throws {TypeError} If the value would not come back as it is.
  * @throws {RangeError} When it is too large.
  */
-export function encode(value: unknown, what: string, fallback?: Fallback): string | undefined {
+export function encode(value: unknown, what: string, options?: EncodeOptions): string | undefined {
   let text: string | undefined;
   try {
-    text = textOfValue(value, fallback === undefined ? STRICT : { ...STRICT, fallback });
+    text = textOfValue(value, options === undefined ? STRICT : { lengthMax: VALUE_LENGTH_MAX, ...options });
   } catch (error) {
     throw storeError(error, what);
   }
@@ -139,31 +137,6 @@ export function partsOf(value: object): readonly unknown[] {
 }
 
 /**
- * A copy of a plain object that has only short strings, booleans and numbers that JSON keeps; undefined for any other
- * value. Most messages qualify, and a round trip through JSON would take a quarter of the time of a read.
- */
-export function flatCopyOf<T extends object>(value: T): T | undefined {
-  if (Object.getPrototypeOf(value) !== Object.prototype || Object.getOwnPropertySymbols(value).length > 0) {
-    return undefined;
-  }
-  const copy = { ...value };
-  let length = 0;
-  // In a for-in loop V8 reads fields by index.
-  for (const name in copy) {
-    if (!Object.prototype.hasOwnProperty.call(copy, name)) continue;
-    const field = copy[name];
-    if (!isKept(field)) return undefined;
-    length += name.length + (typeof field === "string" ? field.length : 0);
-  }
-  return length < FLAT_LENGTH_MAX ? copy : undefined;
-}
-
-/** Whether a value is a string, a boolean, or a number that JSON brings back unchanged. */
-export function isKept(value: unknown): boolean {
-  return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
-}
-
-/**
  * A checked copy of something that a handler hands out. It may refer to the actor's `state`, which later turns change.
  * A state of a class is copied as its fields and getters.
  */
@@ -171,7 +144,7 @@ export function copyForSender(value: unknown, what: string, state: object): unkn
   if (value === undefined || typeof value === "boolean") return value;
   if (Number.isFinite(value)) return (value as number) + 0;
   try {
-    return decode(encode(value, what));
+    return plainCopyOf(value) ?? decode(encode(value, what));
   } catch (error) {
     const withFields = withoutState(value, state);
     if (withFields === value) throw error;

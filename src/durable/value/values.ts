@@ -4,12 +4,12 @@
  * @module
  */
 
-import { type ArrayLoss, lossOfArray, warnOfArrayLoss } from "../../values/array_fields.ts";
-import { typeOfValue } from "../../values/classes.ts";
+import { warnOfArrayLoss } from "../../values/array_fields.ts";
+import type { EncodeOptions } from "../../values/encode.ts";
 import { asFields, type Fallback } from "../../values/fallbacks.ts";
 import { inOlderForm, OLDER_FORM, valueOfOlderForm } from "../../values/older_form.ts";
 import { RESULT_LENGTH_MAX } from "../common/limits.ts";
-import { decode, encode, partsOf } from "./storable.ts";
+import { decode, encode } from "./storable.ts";
 
 export { isEqual } from "./storable.ts";
 
@@ -20,32 +20,22 @@ export { isEqual } from "./storable.ts";
  * @throws {RangeError} If it is too large.
  */
 export function encodeValue(value: unknown, what: string, fallback: Fallback = asFields): string | undefined {
-  return encodeChecked(value, what, fallback, warnOfArrayLoss);
+  return storedForm(value, what, { fallback, onArrayLoss: (loss) => warnOfArrayLoss(loss, what) });
 }
 
 /** Like {@linkcode encodeValue}, but it refuses an array that would lose its class or its named fields. */
 export function encodeWholeValue(value: unknown, what: string): string | undefined {
-  return encodeChecked(value, what, asFields, ({ text }) => {
-    throw new TypeError(`Cannot store ${what}: it has ${text}`);
+  return storedForm(value, what, {
+    fallback: asFields,
+    onArrayLoss: ({ text }) => {
+      throw new TypeError(`Cannot store ${what}: it has ${text}`);
+    },
   });
 }
 
-function encodeChecked(
-  value: unknown,
-  what: string,
-  fallback: Fallback,
-  onLoss: (loss: ArrayLoss, what: string) => void,
-): string | undefined {
-  const text = encode(value, what, fallback);
-  const stored = checkSize(text && inOlderForm(text), what);
-  if (typeof value !== "object" || !text?.includes("[")) return stored;
-  const objects = new Set([value as object]);
-  for (const object of objects) {
-    const loss = Array.isArray(object) && typeOfValue(object) === undefined ? lossOfArray(object) : undefined;
-    if (loss !== undefined) onLoss(loss, what);
-    for (const part of partsOf(object)) if (typeof part === "object" && part !== null) objects.add(part);
-  }
-  return stored;
+function storedForm(value: unknown, what: string, options: EncodeOptions): string | undefined {
+  const text = encode(value, what, options);
+  return checkSize(text && inOlderForm(text), what);
 }
 
 /** Returns the text, or throws a `RangeError` if it is too long for a history. */

@@ -4,6 +4,7 @@ import { assert, assertEquals } from "@std/assert";
 import { deepStrictEqual } from "node:assert";
 import { Buffer } from "node:buffer";
 import { registerClass, Rejection } from "../../../mod.ts";
+import { plainCopyOf } from "../../../src/durable/value/plain_copy.ts";
 import { decodeValue, encodeValue } from "../../../src/durable/value/values.ts";
 import { valueOfText } from "../../../src/values/decode.ts";
 import { textOfValue } from "../../../src/values/encode.ts";
@@ -80,6 +81,20 @@ function valueFrom(random: Seeded, levels: number): unknown {
   return pick<() => unknown>(random, levels === 0 || random.below(4) === 0 ? leaves : parents)();
 }
 
+function mostlyPlainFrom(random: Seeded, levels: number): unknown {
+  const some = () => Array.from({ length: random.below(4) }, () => mostlyPlainFrom(random, levels - 1));
+  const fields = () => Object.fromEntries(some().map((part) => [pick(random, NAMES), part]));
+  const leaf = () => pick(random, [null, undefined, false, 0, -0, 1.5, ...NAMES]);
+  const odd = () => pick(random, [NaN, Array(1), { [Symbol()]: 1 }, Object.create(null), valueFrom(random, 1)]);
+  return pick<() => unknown>(random, random.below(8) === 0 ? [odd] : levels === 0 ? [leaf] : [leaf, some, fields])();
+}
+
+function objectsIn(value: object): Set<object> {
+  const objects = new Set([value]);
+  for (const object of objects) for (const part of Object.values(object)) if (part instanceof Object) objects.add(part);
+  return objects;
+}
+
 function damaged(random: Seeded, text: string): string {
   const at = 1 + random.below(text.length);
   const tokens = text.match(/"[^"]*"|\d+/g) ?? PIECES;
@@ -99,6 +114,23 @@ Deno.test({
         assertEquals(textOfValue(copy), text);
       }
     }),
+});
+
+Deno.test({
+  name: "a direct copy is what the text would give, and shares no object with its value",
+  permissions: "none",
+  async fn() {
+    const counts = { copied: 0, left: 0 };
+    await forSeeds(SEEDS, (random) => {
+      const value = [mostlyPlainFrom(random, 3)];
+      const copy = plainCopyOf(value);
+      counts[copy === undefined ? "left" : "copied"]++;
+      if (copy === undefined) return;
+      deepStrictEqual(copy, valueOfText(textOfValue(value)!));
+      assert(objectsIn(copy).isDisjointFrom(objectsIn(value)));
+    });
+    assert(counts.copied > SEEDS / 5 && counts.left > SEEDS / 5, JSON.stringify(counts));
+  },
 });
 
 Deno.test({

@@ -1,0 +1,75 @@
+/**
+ * Copies plain data directly. Most messages and replies are plain, and a round trip through their text would take a
+ * quarter of the time of a read.
+ * @module
+ */
+
+import { checkArray } from "../../values/array_fields.ts";
+import { VALUE_LENGTH_MAX } from "../common/limits.ts";
+
+/** Deeper values, and therefore cycles, are left to the codec. */
+const LEVELS_COPIED = 64;
+
+/** The most characters that JSON needs for one character of a string, and for any other part with its punctuation. */
+const ESCAPE_LENGTH = 6;
+const PART_LENGTH = 32;
+
+/** How many more characters the JSON of the value could have without being too long. */
+interface Room {
+  length: number;
+}
+
+/**
+ * Returns what the codec would make of a value, if the value has only plain objects, arrays and what JSON keeps, and is
+ * certainly not too long. Returns `undefined` for any other value, which the codec must then write or refuse.
+ */
+export function plainCopyOf<T>(value: T): T | undefined {
+  return copyPart(value, { length: VALUE_LENGTH_MAX }, 0) as T | undefined;
+}
+
+/** Whether a value is a string, a boolean, or a number that JSON brings back unchanged. */
+export function isKept(value: unknown): boolean {
+  return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
+}
+
+function copyPart(value: unknown, room: Room, level: number): unknown {
+  room.length -= typeof value === "string" ? PART_LENGTH + value.length * ESCAPE_LENGTH : PART_LENGTH;
+  if (room.length < 0) return undefined;
+  if (value === null || isKept(value)) return value;
+  if (typeof value !== "object") return value === 0 ? 0 : undefined;
+  if (level === LEVELS_COPIED || "toJSON" in value) return undefined;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype && !Array.isArray(value)) return copyFields(value, room, level + 1);
+  return prototype === Array.prototype && Array.isArray(value) ? copyItems(value, room, level + 1) : undefined;
+}
+
+function copyFields(fields: object, room: Room, level: number): object | undefined {
+  if (Object.getOwnPropertySymbols(fields).length > 0) return undefined;
+  // The copy has `__proto__` as a field of its own, if the original has, so no assignment below sets a prototype.
+  const copy: Record<string, unknown> = { ...fields };
+  // In a for-in loop V8 reads fields by index.
+  for (const name in copy) {
+    if (!Object.prototype.hasOwnProperty.call(copy, name)) continue;
+    const field = copy[name];
+    if (field === undefined) {
+      delete copy[name];
+      continue;
+    }
+    room.length -= name.length * ESCAPE_LENGTH;
+    const part = copyPart(field, room, level);
+    if (part === undefined) return undefined;
+    if (!Object.is(part, field)) copy[name] = part;
+  }
+  return copy;
+}
+
+function copyItems(items: readonly unknown[], room: Room, level: number): unknown[] | undefined {
+  const copy: unknown[] = [];
+  for (let at = 0; at < items.length; at++) {
+    const part = copyPart(items[at], room, level);
+    if (part === undefined) return undefined;
+    copy.push(part);
+  }
+  checkArray(items);
+  return copy;
+}
