@@ -184,7 +184,10 @@ export class Directory {
     // The directory is full: nothing of this entry is kept, so that a node with endless names cannot fill the memory.
     if (before === undefined && this.#size >= this.#entriesMax) return void this.#partial.add(node);
     owned.log.add(name, owned.version, undefined, owned.entries.size);
-    const location = { name, node, uid, actorType, entryUid, ...addedIn && { addedIn } };
+    // A literal is much faster than a spread.
+    const location = addedIn
+      ? { name, node, uid, actorType, entryUid, addedIn }
+      : { name, node, uid, actorType, entryUid };
     const isReplaced = before !== undefined && !isSameActor(before, location);
     if (before?.actorType === actorType && !isReplaced) return;
     owned.entries.set(name, location);

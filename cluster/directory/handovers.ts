@@ -56,6 +56,11 @@ export class Handovers {
     if (addedIn !== undefined) this.add({ ...location, addedIn, reason: reason || "stopped" });
   }
 
+  /** Whether a handover of the name is known. */
+  has(name: string): boolean {
+    return this.#names.has(name);
+  }
+
   /** The handovers of a name, one for each node. */
   of(name: string): Handover[] {
     return this.#names.get(name)?.map(({ handover }) => handover) ?? [];

@@ -325,7 +325,7 @@ export class Core {
       }
       if (location === undefined) continue;
       // A page can bring any number of old names, which must not displace the recent ones.
-      if (this.handovers.of(name).length > 0) this.handovers.registered(location);
+      if (this.handovers.has(name)) this.handovers.registered(location);
       this.#emit({ kind: "appeared", location });
       this.#checkIfNameLost(name, now);
     }
@@ -368,11 +368,12 @@ export class Core {
    * answers: it may be a predecessor that hangs, and a program that gave way to it would leave the name without owner.
    */
   #checkIfNameLost(name: string, now: number): void {
+    const own = this.#ownLocation(name);
+    if (own === undefined) return;
     const rivals = this.#directory.lookup(name);
     if (rivals.length === 0) return this.#lost.forget(name);
-    const own = this.#ownLocation(name);
-    const winner = own && winnerOf(rivals.filter((one) => !this.handovers.isVacated(one)));
-    const member = own !== undefined && this.#lost.isNews(own, winner) ? this.member(winner!.node) : undefined;
+    const winner = winnerOf(rivals.filter((one) => !this.handovers.isVacated(one)));
+    const member = this.#lost.isNews(own, winner) ? this.member(winner!.node) : undefined;
     if (member !== undefined) this.#collectEffects(this.#swim.check(member, now), now);
   }
 

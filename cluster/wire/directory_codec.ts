@@ -192,12 +192,9 @@ function readChange(reader: Reader, strings: StringCache): DirectoryChange {
   if (name === "") throw malformed("an entry of the directory has no name");
   // Drop the fields that do not apply, so that a change is unambiguously a removal or a registration.
   if (isRemoved) return { name, actorType: undefined, entryUid: 0, reason };
-  return {
-    name,
-    actorType,
-    entryUid,
-    reason: "",
-    ...addedIn && { addedIn },
-    ...predecessorReason && { predecessorReason },
-  };
+  // A literal is much faster than a spread.
+  const change = addedIn === 0
+    ? { name, actorType, entryUid, reason: "" }
+    : { name, actorType, entryUid, reason: "", addedIn };
+  return predecessorReason === "" ? change : { ...change, predecessorReason };
 }

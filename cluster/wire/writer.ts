@@ -94,7 +94,8 @@ export class Writer {
   #varint(value: number): void {
     this.#reserve(10);
     let rest = value;
-    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.#bytes[this.#length++] = rest % 0x80 | 0x80;
+    // The array keeps the low 8 bits. `%` would be much slower for numbers beyond 32 bits.
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.#bytes[this.#length++] = rest | 0x80;
     this.#bytes[this.#length++] = rest;
   }
 

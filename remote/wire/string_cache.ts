@@ -13,7 +13,8 @@ const CACHED_BYTES_MAX = 64;
 const SLOTS = 256;
 
 interface Entry {
-  readonly bytes: Uint8Array;
+  /** One character for each byte. A typed array would take much longer to allocate. */
+  readonly bytes: string;
   readonly text: string;
 }
 
@@ -41,15 +42,17 @@ export class StringCache {
     const slot = slotOf(bytes, start, end);
     const entry = this.#slots[slot];
     if (entry !== undefined && isSame(entry.bytes, bytes, start, end - start)) return entry;
-    const own = bytes.slice(start, end);
-    return this.#slots[slot] = { bytes: own, text: decodeShort(own) };
+    return this.#slots[slot] = newEntry(bytes, start, end);
   }
 }
 
 /** Short ASCII texts bypass `TextDecoder`, whose call takes longer than the decoding. */
-function decodeShort(bytes: Uint8Array): string {
-  for (let i = 0; i < bytes.length; i++) if (bytes[i]! > 0x7F) return decodeUtf8(bytes);
-  return Reflect.apply(String.fromCharCode, undefined, bytes);
+function newEntry(bytes: Uint8Array, start: number, end: number): Entry {
+  const codes: number[] = new Array(end - start);
+  let bits = 0;
+  for (let i = start; i < end; i++) bits |= codes[i - start] = bytes[i]!;
+  const raw = String.fromCharCode(...codes);
+  return { bytes: raw, text: bits > 0x7F ? decodeUtf8(bytes.subarray(start, end)) : raw };
 }
 
 /** FNV-1a with the upper bits folded in. Hashes every byte, because names like `node-17` differ in only one or two. */
@@ -59,9 +62,9 @@ function slotOf(bytes: Uint8Array, start: number, end: number): number {
   return (hash ^ (hash >>> 15)) & (SLOTS - 1);
 }
 
-function isSame(known: Uint8Array, bytes: Uint8Array, start: number, length: number): boolean {
+function isSame(known: string, bytes: Uint8Array, start: number, length: number): boolean {
   if (known.length !== length) return false;
-  for (let i = 0; i < length; i++) if (known[i] !== bytes[start + i]) return false;
+  for (let i = 0; i < length; i++) if (known.charCodeAt(i) !== bytes[start + i]) return false;
   return true;
 }
 
