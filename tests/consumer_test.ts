@@ -3,7 +3,7 @@
 
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import config from "../deno.json" with { type: "json" };
-import { isLong } from "./support/long.ts";
+import { longTest } from "./support/long.ts";
 import { Consumer, listedFiles, withFullSpecifiers } from "./support/pack.ts";
 import { needs } from "./support/permissions.ts";
 
@@ -487,7 +487,7 @@ async function checkedAsItShould(t: Deno.TestContext, consumer: Consumer): Promi
   });
 }
 
-Deno.test("the package works in projects that import it by name, and leaves nothing behind here", async (t) => {
+longTest("the package works in projects that import it by name, and leaves nothing behind here", async (t) => {
   let folder: string;
   {
     await using consumer = await Consumer.create({
@@ -503,9 +503,8 @@ Deno.test("the package works in projects that import it by name, and leaves noth
     folder = consumer.folder;
     await packedAsItShould(t, consumer);
     await usedAsItShould(t, consumer);
-    // Each of these checks the types of the whole package, which the gate does in steps of its own.
-    if (isLong) await checkedAsItShould(t, consumer);
-    if (isLong) await checkedForBrowsers(t, consumer);
+    await checkedAsItShould(t, consumer);
+    await checkedForBrowsers(t, consumer);
   }
   await assertRejects(() => Deno.stat(folder), Deno.errors.NotFound);
 });

@@ -5,6 +5,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Authority } from "./support/certificates.ts";
 import config from "../deno.json" with { type: "json" };
+import { longTest } from "./support/long.ts";
 import { needs } from "./support/permissions.ts";
 import { Program, type Result, runProgram } from "./support/program.ts";
 import { HANG_MS } from "./support/patience.ts";
@@ -157,7 +158,7 @@ async function serves(permission: string, says: string, ...args: string[]): Prom
   assert(/net access|NotCapable/.test(stdout + stderr), `it ran without ${permission}: ${stdout}${stderr}`);
 }
 
-Deno.test("the servers among the examples need their own address, and no other", async () => {
+longTest("the servers among the examples need their own address, and no other", async () => {
   const port = freePort();
   const net = `--allow-net=127.0.0.1:${port}`;
   await serves(net, "Listening", "examples/chat/main.ts", "--hostname", "127.0.0.1", "--port", `${port}`);
@@ -166,32 +167,38 @@ Deno.test("the servers among the examples need their own address, and no other",
   await serves(HERE, "http://127.0.0.1", "examples/observer/main.ts", "--port", `${port}`);
 });
 
-Deno.test("the clients among the examples need the address of their server, and a node of a cluster its own as well", async () => {
-  const [port, any] = [freePort(), "127.0.0.1:0"];
-  for (const [folder, net] of [["remote_calculator", []], ["cluster_pingpong", [any]]] as const) {
-    const address = `127.0.0.1:${port}`;
-    await using server = new Program(`--allow-net=${address}`, `examples/${folder}/server.ts`, `${port}`);
-    await server.until("istening");
-    const client = `examples/${folder}/client.ts`;
-    const { code, stderr } = await runProgram(`--allow-net=${[address, ...net]}`, client, `${port}`);
-    assertEquals([code, stderr], [0, ""]);
-    assert((await runProgram(client, `${port}`)).code !== 0);
-  }
-});
-
-Deno.test("the programs that play a story by themselves need this machine alone, and deno where they start processes", async () => {
-  const demos = [
-    ["examples/chat/demo.ts", HERE],
-    ["examples/crawler/main.ts", HERE],
-    ["examples/tracing/main.ts", HERE, DENO],
-  ] as const;
-  for (const [demo, ...permissions] of demos) {
-    const { code, stderr } = await runProgram(...permissions, demo);
-    assertEquals([code, stderr], [0, ""], demo);
-    for (const permission of permissions) {
-      const denied = await runProgram(...permissions.filter((other) => other !== permission), demo);
-      assertEquals(denied.code === 0, false, `${demo} ran without ${permission}`);
-      assertStringIncludes(denied.stderr, permission.split("=")[0]!);
+longTest(
+  "the clients among the examples need the address of their server, and a node of a cluster its own as well",
+  async () => {
+    const [port, any] = [freePort(), "127.0.0.1:0"];
+    for (const [folder, net] of [["remote_calculator", []], ["cluster_pingpong", [any]]] as const) {
+      const address = `127.0.0.1:${port}`;
+      await using server = new Program(`--allow-net=${address}`, `examples/${folder}/server.ts`, `${port}`);
+      await server.until("istening");
+      const client = `examples/${folder}/client.ts`;
+      const { code, stderr } = await runProgram(`--allow-net=${[address, ...net]}`, client, `${port}`);
+      assertEquals([code, stderr], [0, ""]);
+      assert((await runProgram(client, `${port}`)).code !== 0);
     }
-  }
-});
+  },
+);
+
+longTest(
+  "the programs that play a story by themselves need this machine alone, and deno where they start processes",
+  async () => {
+    const demos = [
+      ["examples/chat/demo.ts", HERE],
+      ["examples/crawler/main.ts", HERE],
+      ["examples/tracing/main.ts", HERE, DENO],
+    ] as const;
+    for (const [demo, ...permissions] of demos) {
+      const { code, stderr } = await runProgram(...permissions, demo);
+      assertEquals([code, stderr], [0, ""], demo);
+      for (const permission of permissions) {
+        const denied = await runProgram(...permissions.filter((other) => other !== permission), demo);
+        assertEquals(denied.code === 0, false, `${demo} ran without ${permission}`);
+        assertStringIncludes(denied.stderr, permission.split("=")[0]!);
+      }
+    }
+  },
+);

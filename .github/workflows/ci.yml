@@ -32,6 +32,18 @@ jobs:
       - run: npx -y deno@2.9.6 task test:slow membership
       - run: npx -y deno@2.9.6 task test:slow exhaustion
 
+  slow-tests:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npx -y deno@2.9.6 task test:slow types
+      - run: npx -y deno@2.9.6 task test:slow long
+      - run: npx -y deno@2.9.6 task test:slow postgres
+
   runtimes:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -46,10 +46,19 @@ export const SLOW_TESTS: Choices = {
   },
   "long": {
     description:
-      "The tests and the properties with all their seeds and cases, where the gate tries a sample; in ten minutes",
+      "The slowest tests, and all seeds and cases of the others and of the properties, where the gate tries a sample; in ten minutes",
     commands: [
       `${TEST} tests/ -- --long`,
       "test --no-check --config tests/properties/deno.json tests/properties/ -- --long",
+    ],
+  },
+  "types": {
+    description: "The types of the tests and the benchmarks, where the gate checks those of the source; in two minutes",
+    commands: [
+      "check --config deno.json .",
+      "check --config tests/postgres/deno.json tests/postgres/",
+      "check --config tests/properties/deno.json tests/properties/",
+      "check --config tests/browser/deno.json tests/browser/ .tools/generate/pictures.ts",
     ],
   },
   "membership": {
@@ -60,7 +69,7 @@ export const SLOW_TESTS: Choices = {
   "exhaustion": {
     description: "Peers that try to fill the memory of a server or a node; in half a minute",
     commands: [
-      `${TEST} ${["cluster", "compat", "remote"].map((part) => `tests/security/exhaustion_${part}_test.ts`).join(" ")}`,
+      `${TEST} tests/security/`,
     ],
   },
   "kills": {
@@ -97,7 +106,8 @@ export const SLOW_TESTS: Choices = {
     commands: ["run --quiet --config tests/browser/deno.json --allow-all tests/browser/main.ts"],
   },
   "postgres": {
-    description: "The PostgreSQL store with every client, and with servers that are killed, full, read-only or away",
+    description:
+      "The PostgreSQL store with every client, replicas, the command line, exports, and servers that are killed, full, read-only or away",
     commands: [`${POSTGRES} tests/postgres/main.ts --long`],
   },
 };

@@ -3,6 +3,7 @@ import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
 import { readPage } from "../../examples/import/price_list.ts";
 import { Categories, hostImports } from "../../examples/import/products.ts";
+import { longTest } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 
@@ -48,7 +49,7 @@ async function listWith(content: string | Uint8Array) {
   return { folder, path, [Symbol.asyncDispose]: () => Deno.remove(folder, { recursive: true }) };
 }
 
-Deno.test("import/: a new list under the same path is imported, and an unchanged one is not", async () => {
+longTest("import/: a new list under the same path is imported, and an unchanged one is not", async () => {
   await using list = await listWith("tea,green,450\n");
   const { folder, path } = list;
   const args = [`--allow-read=${folder}`, `--allow-write=${folder}`, "examples/import/main.ts", path, `${folder}/a.db`];

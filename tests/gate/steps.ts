@@ -5,7 +5,6 @@
  */
 
 import { exampleProblems } from "./doc_examples.ts";
-import { checkTogether } from "./joint_config.ts";
 import { benchModules, declaringModule, testModules } from "./shared_isolates.ts";
 import { snippetModule } from "./snippets.ts";
 
@@ -43,11 +42,16 @@ const WITHOUT_DENO = [
   "cluster/observer/page/script/main.js",
 ];
 
-/** These have a configuration and a lock of their own, so that nobody else downloads what they need. */
-const WITH_OWN_CONFIG = ["tests/browser/", "examples/web/", "tests/postgres/", "tests/properties/"];
+/** The gate checks the types of these. `deno task test:slow types` also checks the tests and the benchmarks. */
+const SOURCE = ["mod.ts", "src/", "remote/", "cluster/", "examples/", ".tools/", "tests/gate/", "tests/types/"];
 
 /** These take long. `deno task test:slow membership` and `exhaustion` run them. */
-const SLOW = ["tests/sim/membership/", "tests/process/membership/", "tests/security/exhaustion_"];
+const SLOW = [
+  "tests/sim/membership/",
+  "tests/process/membership/",
+  "tests/security/exhaustion_",
+  "tests/security/names_",
+];
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
 
@@ -67,7 +71,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
   return [
     { name: "format", args: ["fmt", "--check"] },
     { name: "lint", args: ["lint"] },
-    { name: "types", args: ["check", "--config=deno.json", ".", snippets] },
+    { name: "types", args: ["check", "--config=deno.json", ...SOURCE, snippets] },
     // They download clients of PostgreSQL, and need a server that is installed or named by `DATABASE_URL`.
     {
       name: "PostgreSQL",
@@ -115,8 +119,8 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       args: ["lint", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/"],
     },
     {
-      name: "types of the folders with a configuration of their own",
-      args: [...await checkTogether(directory, WITH_OWN_CONFIG), ".tools/generate/pictures.ts"],
+      name: "types of the web demo",
+      args: ["check", "--quiet", "--config", "examples/web/deno.json", "examples/web/"],
     },
     { name: "size of the client", args: ["run", "--allow-run", "tests/gate/client_size.ts"] },
     { name: "doc comments", args: ["doc", "--lint", ...entries] },

@@ -4,7 +4,7 @@ import { checkOnDatabase } from "../src/durable/collection/model_runs.ts";
 import { CLIENTS, inStore, isLong, postgresJs, serverUrl } from "./clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "./pgbouncer.ts";
 
-const MESSAGES = isLong ? 1_500 : 90;
+const MESSAGES = isLong ? 1_500 : 40;
 
 for (const [name, client] of Object.entries(CLIENTS)) {
   Deno.test(`Collections equal a Map through failed and lost commits (${name})`, () =>

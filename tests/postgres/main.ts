@@ -3,8 +3,8 @@
  * one that is started for them. Where there is none for this machine, the last line says `skipped: ...` and why, and
  * nothing has failed.
  *
- * `--long` also runs what the gate has no time for: the examples, and servers that are killed, full, read-only or away.
- * Whatever else the command line says is for `deno test`.
+ * `--long` also runs what the gate has no time for: the examples, replicas, the command line, exports and imports, and
+ * servers that are killed, full, read-only or away. Other arguments are for `deno test`.
  *
  * @module
  */
@@ -17,13 +17,23 @@ import { modulesOf } from "../gate/shared_isolates.ts";
 const isLong = Deno.args.includes("--long");
 
 const FOLDER = "tests/postgres/";
-const ONLY_LONG = [`${FOLDER}faults/`, `${FOLDER}examples_test.ts`];
+const ONLY_LONG = [
+  "faults/",
+  "replicas/",
+  "service/",
+  "command_line_",
+  "deployments_",
+  "examples_",
+  "export_",
+  "import_",
+]
+  .map((start) => FOLDER + start);
 
 /** Runs the tests. Those of the gate share a few isolates, each of which has to load the library and the clients. */
 async function test(url: string): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const directory = stack.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
-  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, { directory, count: 6, excluded: ONLY_LONG });
+  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, { directory, count: 4, excluded: ONLY_LONG });
   const args = ["--parallel", "--quiet", "--no-check", "--allow-all", "--config", `${FOLDER}deno.json`];
   const { code } = await new Deno.Command(Deno.execPath(), {
     args: ["test", ...args, ...Deno.args.filter((arg) => arg !== "--long"), ...modules],

@@ -2,6 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { among, type NodeError, type NodeProcess, startCluster } from "../support/node_process.ts";
+import { isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 
 needs("run");
@@ -18,7 +19,7 @@ function isNotDelivered({ name, outcome }: NodeError): boolean {
   return outcome === "not-delivered" && ["NoActorError", "ConnectionLostError"].includes(name);
 }
 
-for (const count of [3, 5, 12]) {
+for (const count of isLong ? [3, 5, 12] : [3]) {
   Deno.test(`ClusterNode sees a killed one of ${count} processes suspect, then down, and doubts nobody else`, async () => {
     // With the preset `local`, a process that only waits for a core while the others start is suspected.
     await among(startCluster(count, { options: { preset: "lan" } }), async (nodes) => {

@@ -6,6 +6,7 @@ import { ConnectionLostError, json, MemoryNetwork, protocol } from "../../remote
 import { encodeHandshake } from "../../remote/wire/handshake_codec.ts";
 import { framesOf } from "../support/frames.ts";
 import { DeskProtocol, type Echo, Office, roundTrip } from "../support/desk.ts";
+import { longTest } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
@@ -81,24 +82,27 @@ Deno.test("a producer that is much faster than a remote consumer is slowed down,
   assertEquals(letters, []);
 });
 
-Deno.test("a producer ten times faster than its consumer for 3 s leaves the heap within its bounds, and loses nothing", async () => {
-  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      "run",
-      "--no-check",
-      "--allow-net",
-      "--v8-flags=--expose-gc",
-      new URL("../support/overrun.ts", import.meta.url).href,
-      "3",
-    ],
-  }).output();
-  assert(success, new TextDecoder().decode(stderr));
-  const seen = JSON.parse(new TextDecoder().decode(stdout));
-  assertEquals([seen.handled, seen.lost, seen.isSorted], [seen.sent, 0, true]);
-  assert(seen.growth <= 2 * seen.bound, `the heap grew by ${seen.growth} bytes: the bounds are ${seen.bound}`);
-  // The mailbox, the window, and what is on its way.
-  assert(seen.ahead <= 256 + 1_024, `the producer was ${seen.ahead} messages ahead`);
-});
+longTest(
+  "a producer ten times faster than its consumer for 3 s leaves the heap within its bounds, and loses nothing",
+  async () => {
+    const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+      args: [
+        "run",
+        "--no-check",
+        "--allow-net",
+        "--v8-flags=--expose-gc",
+        new URL("../support/overrun.ts", import.meta.url).href,
+        "3",
+      ],
+    }).output();
+    assert(success, new TextDecoder().decode(stderr));
+    const seen = JSON.parse(new TextDecoder().decode(stdout));
+    assertEquals([seen.handled, seen.lost, seen.isSorted], [seen.sent, 0, true]);
+    assert(seen.growth <= 2 * seen.bound, `the heap grew by ${seen.growth} bytes: the bounds are ${seen.bound}`);
+    // The mailbox, the window, and what is on its way.
+    assert(seen.ahead <= 256 + 1_024, `the producer was ${seen.ahead} messages ahead`);
+  },
+);
 
 Deno.test("large messages in bursts are no reason to lose a connection, nor do they hold up small ones for long", async () => {
   await using office = await Office.open({ silenceTimeout: 1_000 });

@@ -6,6 +6,7 @@ import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
 import { DELETED } from "../../../src/durable/store/turn.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import { runText } from "../../support/own_disk.ts";
+import { longTest } from "../../support/long.ts";
 import { needs } from "../../support/permissions.ts";
 import { engineOf, event, inFolder, state, turn, Writer } from "./engines.ts";
 
@@ -160,7 +161,7 @@ Deno.test("Large rows among small ones are loaded and exported whole, and in the
     assertEquals(lines.map(({ message, data }) => JSON.stringify(message ?? data)), [...texts, ...texts]);
   }));
 
-Deno.test("Events that together exceed the heap are written, loaded and exported", () =>
+longTest("Events that together exceed the heap are written, loaded and exported", () =>
   inFolder(async (folder) => {
     const program = `
       import { ActorSystem } from "@cinema/cinema";

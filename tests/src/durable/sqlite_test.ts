@@ -5,6 +5,7 @@ import { DatabaseSync } from "node:sqlite";
 import { NotStoredError, SqliteStore, StoreError, StoreLostError } from "../../../src/durable/mod.ts";
 import { pathOf } from "../../../src/durable/store/sqlite/path.ts";
 import { hasOwnDisks, runText } from "../../support/own_disk.ts";
+import { longTest } from "../../support/long.ts";
 import { needs } from "../../support/permissions.ts";
 import { add, live, Plain } from "./accounts.ts";
 import { engineOf, inFolder, state, turn, Writer } from "./engines.ts";
@@ -108,7 +109,7 @@ Deno.test("SqliteStore follows a link to a new file, but not into a missing fold
     await assertRejects(() => SqliteStore.open(`${folder}/unmounted.db`), StoreError, "whose folder does not exist");
   }));
 
-Deno.test("SqliteStore needs the permission for the folder of its file, and no other", () =>
+longTest("SqliteStore needs the permission for the folder of its file, and no other", () =>
   inFolder(async (folder) => {
     const text = `
       import { ActorSystem } from "@cinema/cinema";

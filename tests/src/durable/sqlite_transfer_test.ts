@@ -5,6 +5,7 @@ import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
 import type { ExclusiveStore } from "../../../src/durable/store/store.ts";
 import { readImport } from "../../../src/durable/store/import_source.ts";
 import { DELETED } from "../../../src/durable/store/turn.ts";
+import { longTest } from "../../support/long.ts";
 import { needs } from "../../support/permissions.ts";
 import { Kept, live, Plain } from "./accounts.ts";
 import { add } from "./accounts.ts";
@@ -198,86 +199,96 @@ Deno.test("An actor that was written to during the import is not written over: t
     });
   }));
 
-Deno.test("An export and a backup have the store of one moment, whatever is written meanwhile", () =>
-  inFolder(async (folder) => {
-    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
-    const writer = await Writer.of(engineOf(store));
-    const text = JSON.stringify({ text: "x".repeat(3_000) });
-    const actors = Array.from({ length: 300 }, (_, n) => `k/${n}`);
-    // Each commit changes all actors, so that all of them have the same number at any moment.
-    const change = (n: number) => writer.write(...actors.map((actor) => turn(actor, { state: state(text, n) })));
-    await change(0);
-    const reader = store.export().getReader();
-    const { value: first } = await reader.read();
-    const copied: number[] = [];
-    let isOver = false;
-    const copying = store.backup(`${folder}/copy.db`, { onProgress: (pages) => copied.push(pages) }).finally(() => {
-      isOver = true;
-    });
-    let changes = 0;
-    while (!isOver || changes < 3) await change(++changes);
-    await copying;
-    assert(copied.length > 0);
-    let exported = new TextDecoder().decode(first);
-    for (let next = await reader.read(); !next.done; next = await reader.read()) {
-      exported += new TextDecoder().decode(next.value);
-    }
-    const seqsOf = (lines: string) => new Set(Array.from(lines.matchAll(/"seq":(\d+)/g), ([, seq]) => seq));
-    assertEquals(seqsOf(exported), new Set(["0"]));
-    await using copy = await SqliteStore.open(`${folder}/copy.db`);
-    assertEquals(seqsOf((await linesOf(copy)).join()).size, 1);
-    const error = await assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "already exists");
-    assertEquals(error.reason, "exists");
-    await assertRejects(() => store.backup(`${folder}/copy.db/copy.db`), StoreError, "Cannot write the backup");
-    await store.backup(`${folder}/new/folder/copy.db`);
-    // What a killed process has left of a copy is no obstacle.
-    await Deno.writeTextFile(`${folder}/next.db-part`, "a part of something");
-    await store.backup(`${folder}/next.db`);
-    await using next = await SqliteStore.open(`${folder}/next.db`);
-    assertEquals(seqsOf((await linesOf(next)).join()), new Set([`${changes}`]));
-  }));
+longTest(
+  "An export and a backup have the store of one moment, whatever is written meanwhile",
+  () =>
+    inFolder(async (folder) => {
+      await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+      const writer = await Writer.of(engineOf(store));
+      const text = JSON.stringify({ text: "x".repeat(3_000) });
+      const actors = Array.from({ length: 300 }, (_, n) => `k/${n}`);
+      // Each commit changes all actors, so that all of them have the same number at any moment.
+      const change = (n: number) => writer.write(...actors.map((actor) => turn(actor, { state: state(text, n) })));
+      await change(0);
+      const reader = store.export().getReader();
+      const { value: first } = await reader.read();
+      const copied: number[] = [];
+      let isOver = false;
+      const copying = store.backup(`${folder}/copy.db`, { onProgress: (pages) => copied.push(pages) }).finally(() => {
+        isOver = true;
+      });
+      let changes = 0;
+      while (!isOver || changes < 3) await change(++changes);
+      await copying;
+      assert(copied.length > 0);
+      let exported = new TextDecoder().decode(first);
+      for (let next = await reader.read(); !next.done; next = await reader.read()) {
+        exported += new TextDecoder().decode(next.value);
+      }
+      const seqsOf = (lines: string) => new Set(Array.from(lines.matchAll(/"seq":(\d+)/g), ([, seq]) => seq));
+      assertEquals(seqsOf(exported), new Set(["0"]));
+      await using copy = await SqliteStore.open(`${folder}/copy.db`);
+      assertEquals(seqsOf((await linesOf(copy)).join()).size, 1);
+      const error = await assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "already exists");
+      assertEquals(error.reason, "exists");
+      await assertRejects(() => store.backup(`${folder}/copy.db/copy.db`), StoreError, "Cannot write the backup");
+      await store.backup(`${folder}/new/folder/copy.db`);
+      // What a killed process has left of a copy is no obstacle.
+      await Deno.writeTextFile(`${folder}/next.db-part`, "a part of something");
+      await store.backup(`${folder}/next.db`);
+      await using next = await SqliteStore.open(`${folder}/next.db`);
+      assertEquals(seqsOf((await linesOf(next)).join()), new Set([`${changes}`]));
+    }),
+);
 
-Deno.test("What takes long ends when its signal aborts, or the store is closed, and leaves nothing behind", () =>
-  inFolder(async (folder) => {
-    const store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
-    const writer = await Writer.of(engineOf(store));
-    const text = JSON.stringify({ text: "x".repeat(100_000) });
-    await writer.write(...Array.from({ length: 20 }, (_, n) => turn(`k/${n}`, { state: state(text) })));
-    const before = (await linesOf(store)).length;
-    const reason = new Error("enough");
-    const signal = AbortSignal.abort(reason);
-    for (
-      const act of [
-        () => store.backup(`${folder}/copy.db`, { signal }),
-        () => store.import(streamOf("{}"), { signal }),
-        () => store.compact({ signal }),
-      ]
-    ) assertEquals(await assertRejects(act), reason);
-    const during = new AbortController();
-    const stop = () => during.abort(reason);
-    const endless = new ReadableStream<Uint8Array>({
-      start: (controller) => controller.enqueue(new TextEncoder().encode('{"format":"cinema-durable","version":1}\n')),
-    });
-    const options = { signal: during.signal, onProgress: stop };
-    assertEquals(await assertRejects(() => store.import(endless, options)), reason);
-    const copying = new AbortController();
-    const copy = store.backup(`${folder}/copy.db`, { signal: copying.signal, onProgress: () => copying.abort(reason) });
-    assertEquals(await assertRejects(() => copy), reason);
-    assertEquals((await linesOf(store)).length, before);
-    // An export that nobody reads to its end, and one that is taken back.
-    const reader = store.export().getReader();
-    await reader.read();
-    await store.export().cancel();
-    const late = assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "the store is closed");
-    await store.close();
-    await late;
-    const { reason: why } = await assertRejects(async () => {
-      while (!(await reader.read()).done);
-    }, StoreError);
-    assertEquals(why, "closed");
-    const names = await Array.fromAsync(Deno.readDir(folder), ({ name }) => name);
-    assertEquals(names.sort(), ["store.db", "store.db-lock"]);
-  }));
+longTest(
+  "What takes long ends when its signal aborts, or the store is closed, and leaves nothing behind",
+  () =>
+    inFolder(async (folder) => {
+      const store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+      const writer = await Writer.of(engineOf(store));
+      const text = JSON.stringify({ text: "x".repeat(100_000) });
+      await writer.write(...Array.from({ length: 20 }, (_, n) => turn(`k/${n}`, { state: state(text) })));
+      const before = (await linesOf(store)).length;
+      const reason = new Error("enough");
+      const signal = AbortSignal.abort(reason);
+      for (
+        const act of [
+          () => store.backup(`${folder}/copy.db`, { signal }),
+          () => store.import(streamOf("{}"), { signal }),
+          () => store.compact({ signal }),
+        ]
+      ) assertEquals(await assertRejects(act), reason);
+      const during = new AbortController();
+      const stop = () => during.abort(reason);
+      const endless = new ReadableStream<Uint8Array>({
+        start: (controller) =>
+          controller.enqueue(new TextEncoder().encode('{"format":"cinema-durable","version":1}\n')),
+      });
+      const options = { signal: during.signal, onProgress: stop };
+      assertEquals(await assertRejects(() => store.import(endless, options)), reason);
+      const copying = new AbortController();
+      const copy = store.backup(`${folder}/copy.db`, {
+        signal: copying.signal,
+        onProgress: () => copying.abort(reason),
+      });
+      assertEquals(await assertRejects(() => copy), reason);
+      assertEquals((await linesOf(store)).length, before);
+      // An export that nobody reads to its end, and one that is taken back.
+      const reader = store.export().getReader();
+      await reader.read();
+      await store.export().cancel();
+      const late = assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "the store is closed");
+      await store.close();
+      await late;
+      const { reason: why } = await assertRejects(async () => {
+        while (!(await reader.read()).done);
+      }, StoreError);
+      assertEquals(why, "closed");
+      const names = await Array.fromAsync(Deno.readDir(folder), ({ name }) => name);
+      assertEquals(names.sort(), ["store.db", "store.db-lock"]);
+    }),
+);
 
 Deno.test("SqliteStore.compact() keeps the states and what projections were not told, and gives the room back", () =>
   inFolder(async (folder) => {

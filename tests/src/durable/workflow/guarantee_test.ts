@@ -12,6 +12,7 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
 import { forSeeds, type Seeded } from "../../../support/seeded.ts";
+import { sample } from "./stories.ts";
 
 const SIDE_BY_SIDE_MAX = 3;
 
@@ -154,7 +155,7 @@ Deno.test({
           // Only what was under way when the process was killed comes again.
           if (kind !== "held") assert(world.repeated <= SIDE_BY_SIDE_MAX, `${world.repeated} calls were repeated`);
         },
-      });
+      }, sample(5));
     });
     assertEquals(ends, new Set(["done", "undone", "held"]));
   },
