@@ -2,6 +2,22 @@ import { type Choices, POSTGRES } from "./choice.ts";
 
 const TEST = "test --no-check --parallel --allow-net --allow-read --allow-write --allow-run";
 
+/** These must pass the type check without Deno's types. */
+const WITHOUT_DENO = [
+  "mod.ts",
+  "src/*.ts",
+  "src/internal/",
+  "src/testing/",
+  "src/durable/entities.ts",
+  "src/durable/store/memory/store.ts",
+  "remote/wire/",
+  "cluster/membership/",
+  "cluster/directory/",
+  "cluster/wire/",
+  "cluster/node/core.ts",
+  "cluster/testing/",
+];
+
 /** The choices of `deno task test:slow`: the tests that the gate has no time for. */
 export const SLOW_TESTS: Choices = {
   "rolling": {
@@ -53,9 +69,10 @@ export const SLOW_TESTS: Choices = {
     ],
   },
   "types": {
-    description: "The types of the tests and the benchmarks, where the gate checks those of the source; in two minutes",
+    description: "The types of the tests and the benchmarks, and of the core without the types of Deno; in two minutes",
     commands: [
       "check --config deno.json .",
+      `check --config tests/tidy/web.tsconfig.json ${WITHOUT_DENO.join(" ")}`,
       "check --config tests/postgres/deno.json tests/postgres/",
       "check --config tests/properties/deno.json tests/properties/",
       "check --config tests/browser/deno.json tests/browser/ .tools/generate/pictures.ts",

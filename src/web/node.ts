@@ -114,14 +114,23 @@ interface UpgradeSocket extends NodeWritable {
  *
  * @example
  * ```ts
- * import { type Gateway, nodeHandlers, type NodeSocketServer } from "@cinema/cinema/web";
+ * import { Entities } from "@cinema/cinema/durable";
+ * import { gateway, nodeHandlers, type NodeSocketServer } from "@cinema/cinema/web";
+ * import { assertEquals } from "@std/assert";
+ * import { once } from "node:events";
  * import { createServer } from "node:http";
+ * import type { AddressInfo } from "node:net";
  *
- * // `sockets` is `new WebSocketServer({ noServer: true, maxPayload: api.limits.frameBytes })`.
- * function serve(api: Gateway<unknown>, sockets: NodeSocketServer): void {
- *   const { request, upgrade } = nodeHandlers(api, sockets, { path: "/api" });
- *   createServer(request).on("upgrade", upgrade).listen(8000);
- * }
+ * await using entities = await Entities.open();
+ * await using api = gateway(entities, { origins: [], authenticate: () => ({ id: "ada" }), kinds: () => ({}) });
+ * // In your program, this is `new WebSocketServer({ noServer: true, maxPayload: api.limits.frameBytes })`.
+ * const sockets: NodeSocketServer = { handleUpgrade() {} };
+ * const { request, upgrade } = nodeHandlers(api, sockets, { path: "/api" });
+ * await using server = createServer(request).on("upgrade", upgrade).listen(0, "127.0.0.1");
+ *
+ * await once(server, "listening");
+ * const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/elsewhere`);
+ * assertEquals([response.status, await response.text()], [404, ""]);
  * ```
  */
 export function nodeHandlers(

@@ -17,46 +17,36 @@ export interface GatewaySocket {
   close(code: number, reason: string): void;
 }
 
-/** Where the events of a WebSocket go. */
+/**
+ * Where the events of a WebSocket go.
+ *
+ * @example
+ * ```ts
+ * import { Entities } from "@cinema/cinema/durable";
+ * import { gateway, type SocketListener } from "@cinema/cinema/web";
+ *
+ * function upgrade(request: Request, listener: SocketListener): Response {
+ *   const { socket, response } = Deno.upgradeWebSocket(request, { protocol: "cinema.1", idleTimeout: 0 });
+ *   socket.onopen = () => listener.open(socket);
+ *   socket.onmessage = ({ data }) => listener.message(data);
+ *   socket.onclose = () => listener.closed();
+ *   return response;
+ * }
+ * await using entities = await Entities.open();
+ * await using api = gateway(entities, { origins: [], authenticate: () => ({ id: "ada" }), kinds: () => ({}) });
+ * await using server = Deno.serve({ hostname: "127.0.0.1", port: 0 }, (request) => api.fetch(request, upgrade));
+ *
+ * const page = new WebSocket(`ws://127.0.0.1:${server.addr.port}/api`, "cinema.1");
+ * page.onopen = () => page.close();
+ * await new Promise((resolve) => page.onclose = resolve);
+ * ```
+ */
 export interface SocketListener {
-  /**
-   * Call it when the socket can send.
-   *
-   * @example
-   * ```ts
-   * import type { SocketListener } from "@cinema/cinema/web";
-   *
-   * function forward(socket: WebSocket, listener: SocketListener): void {
-   *   socket.onopen = () => listener.open(socket);
-   * }
-   * ```
-   */
+  /** Call it when the socket can send. */
   open(socket: GatewaySocket): void;
-  /**
-   * Call it with each message that arrives. Pass a text message as a string.
-   *
-   * @example
-   * ```ts
-   * import type { SocketListener } from "@cinema/cinema/web";
-   *
-   * function forward(socket: WebSocket, listener: SocketListener): void {
-   *   socket.onmessage = ({ data }) => listener.message(data);
-   * }
-   * ```
-   */
+  /** Call it with each message that arrives. Pass a text message as a string. */
   message(data: unknown): void;
-  /**
-   * Call it when the socket has closed, or has failed to open.
-   *
-   * @example
-   * ```ts
-   * import type { SocketListener } from "@cinema/cinema/web";
-   *
-   * function forward(socket: WebSocket, listener: SocketListener): void {
-   *   socket.onclose = () => listener.closed();
-   * }
-   * ```
-   */
+  /** Call it when the socket has closed, or has failed to open. */
   closed(): void;
 }
 

@@ -66,6 +66,8 @@ function memberProblems(symbols: readonly DocSymbol[]): string[] {
   const isFunction = ({ tsType }: Member): boolean =>
     tsType?.kind === "fnOrConstructor" || callable.has(tsType?.repr ?? "");
   return symbols.filter(({ name }) => !PASSED_ON.has(name) && !name.endsWith("Options")).flatMap((symbol) => {
+    // Its methods only work together, so they share one example.
+    if (symbol.name === "SocketListener" && symbol.declarations.some(hasExample)) return [];
     const members = symbol.declarations.flatMap(({ def }) => [
       ...def?.methods?.filter(({ kind }) => kind !== "getter" && kind !== "setter") ?? [],
       ...def?.properties?.filter(isFunction) ?? [],

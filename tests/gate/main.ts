@@ -26,7 +26,7 @@ const failures: string[] = [];
 /** Runs one step, prints what came of it, and returns what it counts for. */
 async function perform(step: Step): Promise<Tally> {
   const start = performance.now();
-  const result = await runDeno(step.args.flatMap((arg) => step.modules?.[arg] ?? arg), step.isOptimized);
+  const result = await runDeno(step.args.flatMap((arg) => step.modules?.[arg] ?? arg));
   const skipped = result.success ? /^skipped: .*/m.exec(result.output)?.[0] : undefined;
   if (skipped !== undefined) {
     console.log(`${step.name}: ${skipped}`);

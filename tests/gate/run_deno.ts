@@ -22,16 +22,15 @@ const ENVIRONMENT = {
   DENO_NO_UPDATE_CHECK: "1",
   // Many test files wait for other processes, so one more file than there are cores runs at a time.
   DENO_JOBS: String(navigator.hardwareConcurrency + 1),
+  // In short programs on busy cores, the top optimizer and parallel collection cost more than they save.
+  DENO_V8_FLAGS: "--no-opt,--single-threaded-gc",
 };
 
-/** In the type checker and other programs that end within seconds, V8's optimizer costs more than it saves. */
-const WITHOUT_OPTIMIZER = { DENO_V8_FLAGS: "--no-opt" };
-
 /** Runs this very `deno` (there may be none on the PATH) with the arguments given, and keeps what it prints. */
-export async function runDeno(args: readonly string[], isOptimized = false): Promise<Result> {
+export async function runDeno(args: readonly string[]): Promise<Result> {
   const command = new Deno.Command(Deno.execPath(), {
     args: [...args],
-    env: isOptimized ? ENVIRONMENT : { ...ENVIRONMENT, ...WITHOUT_OPTIMIZER },
+    env: ENVIRONMENT,
     stdin: "null",
     stdout: "piped",
     stderr: "piped",

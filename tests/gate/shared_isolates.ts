@@ -17,7 +17,7 @@ const OWN_ISOLATE = "// Needs its own isolate:";
 /** How a file says that it needs permissions; see `tests/support/permissions.ts`. */
 const DECLARATION = /\b(?:needs|mayBench)\("/;
 
-interface Split {
+interface ModuleOptions {
   readonly directory: string;
   readonly count: number;
   readonly excluded: readonly string[];
@@ -33,7 +33,7 @@ export async function testModules(directory: string, excluded: readonly string[]
 }
 
 /** Returns `count` modules that run every test of `folder` once, except in `excluded`. Writes them to `directory`. */
-export async function modulesOf(folder: string, options: Split): Promise<string[]> {
+export async function modulesOf(folder: string, options: ModuleOptions): Promise<string[]> {
   const { directory, count, excluded } = options;
   const paths = (await testFiles(excluded)).map(({ path }) => path).filter((path) => isIn(path, [folder]));
   const groups = Map.groupBy(paths, (_, at) => at % count);

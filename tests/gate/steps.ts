@@ -18,29 +18,13 @@ export interface Step {
   readonly inspect?: (output: string) => string[];
   /** Whether the tests that the command ran are counted, rather than the step. */
   readonly countsTests?: boolean;
-  /** Whether it runs with V8's optimizer, as the programs of users do. */
-  readonly isOptimized?: boolean;
 }
 
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
 const TEST_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-write", "--allow-run"];
 
-/** With the files at the top of `src/`, these must pass the type check without Deno's types. */
-const WITHOUT_DENO = [
-  "mod.ts",
-  "src/internal/",
-  "src/testing/",
-  "src/durable/entities.ts",
-  "src/durable/store/memory/store.ts",
-  "remote/wire/",
-  "src/web/browser/",
-  "cluster/membership/",
-  "cluster/directory/",
-  "cluster/wire/",
-  "cluster/node/core.ts",
-  "cluster/testing/",
-  "cluster/observer/page/script/main.js",
-];
+/** These run in a browser, so they must pass the type check without Deno's types. */
+const IN_BROWSERS = ["src/web/browser/", "cluster/observer/page/script/main.js"];
 
 /** The gate checks the types of these. `deno task test:slow types` also checks the tests and the benchmarks. */
 const SOURCE = ["mod.ts", "src/", "remote/", "cluster/", "examples/", ".tools/", "tests/gate/", "tests/types/"];
@@ -54,11 +38,6 @@ const SLOW = [
 ];
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
-
-async function filesIn(folder: string): Promise<string[]> {
-  const entries = await Array.fromAsync(Deno.readDir(folder));
-  return entries.filter(({ name }) => name.endsWith(".ts")).map(({ name }) => folder + name);
-}
 
 /**
  * The steps that can run beside each other, with the long ones early. They write the modules that they need to
@@ -103,10 +82,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       args: ["test", "--no-check", "--config=deno.json", "--filter=/^$/", "tests/"],
       modules: { "tests/": [await declaringModule(directory, config.exclude)] },
     },
-    {
-      name: "types without Deno",
-      args: ["check", "--config", "tests/tidy/web.tsconfig.json", ...WITHOUT_DENO, ...await filesIn("src/")],
-    },
+    { name: "types for browsers", args: ["check", "--config", "tests/tidy/web.tsconfig.json", ...IN_BROWSERS] },
     // The tool looks at its environment; it reads the schema and nothing is written.
     {
       name: "generated code",
@@ -148,7 +124,6 @@ export async function testStep(directory: string): Promise<Step> {
     args: ["test", "--no-check", "--config=deno.json", "--parallel", ...TEST_PERMISSIONS, "tests/"],
     modules: { "tests/": await testModules(directory, [...config.exclude, ...SLOW]) },
     countsTests: true,
-    isOptimized: true,
   };
 }
 
