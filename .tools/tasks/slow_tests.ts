@@ -5,17 +5,18 @@ const TEST = "test --no-check --parallel --allow-net --allow-read --allow-write 
 /** These must pass the type check without Deno's types. */
 const WITHOUT_DENO = [
   "mod.ts",
-  "src/*.ts",
   "src/internal/",
   "src/testing/",
   "src/durable/entities.ts",
   "src/durable/store/memory/store.ts",
   "remote/wire/",
+  "src/web/browser/",
   "cluster/membership/",
   "cluster/directory/",
   "cluster/wire/",
   "cluster/node/core.ts",
   "cluster/testing/",
+  "cluster/observer/page/script/main.js",
 ];
 
 /** The choices of `deno task test:slow`: the tests that the gate has no time for. */

@@ -23,18 +23,31 @@ export interface Step {
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
 const TEST_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-write", "--allow-run"];
 
-/** These run in a browser, so they must pass the type check without Deno's types. */
-const IN_BROWSERS = ["src/web/browser/", "cluster/observer/page/script/main.js"];
-
 /** The gate checks the types of these. `deno task test:slow types` also checks the tests and the benchmarks. */
 const SOURCE = ["mod.ts", "src/", "remote/", "cluster/", "examples/", ".tools/", "tests/gate/", "tests/types/"];
 
-/** These take long. `deno task test:slow membership` and `exhaustion` run them. */
+/** These need the types of a browser. One run checks both, because each run checks the library again. */
+const FOR_BROWSERS = ["examples/web/", "cluster/observer/page/script/main.js"];
+
+/** The gate runs every example. These have more tests, most of them with processes. */
+const EXAMPLES = [
+  "chat",
+  "cluster_pingpong",
+  "distributed_kv",
+  "import",
+  "observer",
+  "queens",
+  "remote_calculator",
+  "signup",
+];
+
+/** These take long. `deno task test:slow long` runs them all, and `membership` and `exhaustion` run theirs. */
 const SLOW = [
   "tests/sim/membership/",
   "tests/process/membership/",
   "tests/security/exhaustion_",
   "tests/security/names_",
+  ...EXAMPLES.map((name) => `tests/examples/${name}_`),
 ];
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
@@ -82,7 +95,6 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       args: ["test", "--no-check", "--config=deno.json", "--filter=/^$/", "tests/"],
       modules: { "tests/": [await declaringModule(directory, config.exclude)] },
     },
-    { name: "types for browsers", args: ["check", "--config", "tests/tidy/web.tsconfig.json", ...IN_BROWSERS] },
     // The tool looks at its environment; it reads the schema and nothing is written.
     {
       name: "generated code",
@@ -94,10 +106,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       name: "page, lint",
       args: ["lint", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/"],
     },
-    {
-      name: "types of the web demo",
-      args: ["check", "--quiet", "--config", "examples/web/deno.json", "examples/web/"],
-    },
+    { name: "types for browsers", args: ["check", "--quiet", "--config", "examples/web/deno.json", ...FOR_BROWSERS] },
     { name: "size of the client", args: ["run", "--allow-run", "tests/gate/client_size.ts"] },
     { name: "doc comments", args: ["doc", "--lint", ...entries] },
     { name: "doc examples", args: ["doc", "--json", ...entries], inspect: exampleProblems },

@@ -3,11 +3,12 @@
 import { assert } from "@std/assert";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { payUnderKills } from "../support/payments_kills.ts";
+import { isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 
 needs("read", "write", "run");
 
-for (const durability of ["power-cut", "crash"] as const) {
+for (const durability of isLong ? ["power-cut", "crash"] as const : ["power-cut"] as const) {
   Deno.test(`An answered change is there after kill -9, and everything has happened once (${durability})`, async () => {
     const folder = await Deno.makeTempDir({ prefix: "cinema-" });
     try {

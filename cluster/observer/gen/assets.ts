@@ -4071,7 +4071,7 @@ class Connection {
   /** @type {ConnectionStatus} */
   #status = "connecting";
   #reason = "";
-  /** @type {number | undefined} */
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #silence;
 
   /**
@@ -8355,7 +8355,7 @@ const AFTER_REPAIR_MS = 1_200;
 class Refresher {
   #read;
   #round = 0;
-  /** @type {number | undefined} */
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
 
   /** @param {(isCurrent: () => boolean) => Promise<void>} read Never rejects. */

@@ -40,7 +40,7 @@ export class Connection {
   /** @type {ConnectionStatus} */
   #status = "connecting";
   #reason = "";
-  /** @type {number | undefined} */
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #silence;
 
   /**

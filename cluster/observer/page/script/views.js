@@ -46,7 +46,7 @@ const AFTER_REPAIR_MS = 1_200;
 class Refresher {
   #read;
   #round = 0;
-  /** @type {number | undefined} */
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
 
   /** @param {(isCurrent: () => boolean) => Promise<void>} read Never rejects. */

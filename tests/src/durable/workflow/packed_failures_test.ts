@@ -8,6 +8,7 @@ import { countBackoffs, earliestBackoff } from "../../../../src/durable/workflow
 import { History } from "../../../../src/durable/workflow/history/history.ts";
 import { addOpen, findOpen, type Open, removeOpen } from "../../../../src/durable/workflow/history/open.ts";
 import { Packer, unpack } from "../../../../src/durable/workflow/history/packer.ts";
+import { sampleOf } from "../../../support/long.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 
 const PARTS = [
@@ -56,7 +57,7 @@ Deno.test("similar texts take little room", { permissions: "none" }, () => {
 });
 
 Deno.test("a large history has the same failures as a small one", { permissions: "none" }, async () => {
-  await forSeeds(8, (random) => {
+  await forSeeds(sampleOf(8), (random) => {
     // The large one stops being wide on the way.
     let histories = [historyOf(20), historyOf(PACKED_FAILURES_MIN + 10)];
     const names = Array.from({ length: 20 }, (_, n) => `s${n}`);
