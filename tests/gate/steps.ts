@@ -76,6 +76,17 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       args: ["test", "--no-check", "--allow-all", "tests/runtimes/main.ts", "--", "--short"],
       countsTests: true,
     },
+    // They need Linux, and tools of Debian; where there are none, the line says so.
+    {
+      name: "several hosts",
+      args: ["run", "--allow-run", "--allow-sys=uid", "tests/hosts/main.ts"],
+      countsTests: true,
+    },
+    {
+      name: "properties",
+      args: ["test", "--no-check", "--config", "tests/properties/deno.json", "tests/properties/"],
+      countsTests: true,
+    },
     {
       name: "snippets",
       args: [
@@ -112,17 +123,6 @@ export async function checkSteps(directory: string): Promise<Step[]> {
     { name: "doc examples", args: ["doc", "--json", ...entries], inspect: exampleProblems },
     // The step "types" has checked these files, with `isolatedDeclarations`.
     { name: "publish, dry run", args: ["publish", "--dry-run", "--allow-dirty", "--no-check"] },
-    // They need Linux, and tools of Debian; where there are none, the line says so.
-    {
-      name: "several hosts",
-      args: ["run", "--allow-run", "--allow-sys=uid", "tests/hosts/main.ts"],
-      countsTests: true,
-    },
-    {
-      name: "properties",
-      args: ["test", "--no-check", "--config", "tests/properties/deno.json", "tests/properties/"],
-      countsTests: true,
-    },
   ];
 }
 
