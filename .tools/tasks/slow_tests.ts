@@ -5,6 +5,7 @@ const TEST = "test --no-check --parallel --allow-net --allow-read --allow-write 
 /** These must pass the type check without Deno's types. */
 const WITHOUT_DENO = [
   "mod.ts",
+  "src/spi.ts",
   "src/internal/",
   "src/testing/",
   "src/durable/entities.ts",
