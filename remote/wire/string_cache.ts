@@ -49,10 +49,10 @@ export class StringCache {
 /** Short ASCII texts bypass `TextDecoder`, whose call takes longer than the decoding. */
 function newEntry(bytes: Uint8Array, start: number, end: number): Entry {
   const codes: number[] = new Array(end - start);
-  let bits = 0;
-  for (let i = start; i < end; i++) bits |= codes[i - start] = bytes[i]!;
+  for (let i = start; i < end; i++) codes[i - start] = bytes[i]!;
+  const isAscii = codes.every((code) => code <= 0x7F);
   const raw = String.fromCharCode(...codes);
-  return { bytes: raw, text: bits > 0x7F ? decodeUtf8(bytes.subarray(start, end)) : raw };
+  return { bytes: raw, text: isAscii ? raw : decodeUtf8(bytes.subarray(start, end)) };
 }
 
 /** FNV-1a with the upper bits folded in. Hashes every byte, because names like `node-17` differ in only one or two. */
