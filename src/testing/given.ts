@@ -193,7 +193,7 @@ export function given<M extends AnyMessage, S extends object>(
       if (mode === undefined) {
         throw new TypeError(`Cannot handle "${message.type}": the actor has no method for it`);
       }
-      between.finish();
+      between.finish(0);
       const turn = new GivenTurn({ actor: durable, initial, rows: newRun() }, message, options ?? {});
       between = undefined;
       if (mode === "async") return turn.handleAsync().finally(endTurn) as never;
@@ -272,7 +272,7 @@ class GivenTurn {
     const { now, turn } = this.#context;
     const { tells = [], timers = new Map(), isDeleted = false } = turn ?? {};
     if (isDeleted) rows.finishDeleted();
-    else rows.finish();
+    else rows.finish(Infinity);
     // A timer that was cancelled is `undefined`.
     const setTimers = [...timers.values()].filter((timer) => timer !== undefined);
     return {

@@ -64,7 +64,7 @@ export function adviseOfLateUse(to: Adviser, kind: HostedKind, stream: string, t
   to.slow(stream, "unawaited", advice);
 }
 
-/** Reports a row that was changed after the async handler that read it had returned. */
+/** Reports a row that was changed after the async handler that used it had returned. */
 export function adviseOfLateRow(to: Adviser, kind: HostedKind, stream: string, type: string, row: string): void {
   if (!addNew(kind.reported, `late row ${type}`)) return;
   const advice = `After the handler of "${type}" had returned, ${row} was changed, and that change is not stored. ` +
@@ -79,6 +79,15 @@ export function adviseOfStaleField(to: Adviser, kind: HostedKind, stream: string
   const advice = "A field of the actor refers to an object of its state from before an async handler threw a " +
     "Rejection, so a turn may have read old values. From now on, such a Rejection resets the fields of this kind. " +
     "Derive the field in started(), or keep a key in it instead of the object";
+  to.slow(stream, "stale-field", advice);
+}
+
+/** Reports that a rejection has reset the fields of an actor, because they may refer to objects of its state. */
+export function adviseOfReset(to: Adviser, kind: HostedKind, stream: string, type: string): void {
+  if (!addNew(kind.reported, "reset")) return;
+  const advice = `The async handler of "${type}" threw a Rejection, and the actor got a new instance, because its ` +
+    "constructor or started() reads the state. That is harmless if its other fields are only derived from the state. " +
+    "To keep them, read the state only in handlers, or return the refusal as a value";
   to.slow(stream, "stale-field", advice);
 }
 

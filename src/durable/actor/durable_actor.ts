@@ -259,8 +259,8 @@ export interface DurableContext<in M extends AnyMessage> {
  * - After a failed turn, such work sees a discarded copy of the state, and `persist` and collections throw.
  * - After a reply, it sees the real state, so its changes are stored with a later turn. `persist` and collections then
  *   count for the running turn, and throw if there is none.
- * - A row that it changes is not stored. That is reported if it happens before the actor's next turn or unloading, for
- *   up to about 25 rows or 4,000 characters that the turn has read and not set.
+ * - A row that it changes is not stored. That is reported if it happens before the actor's next turn or unloading, and
+ *   while the row is among the last 2 MB that async turns of its kind have used.
  * - A client that was first used in a turn may call later callbacks in that turn's async context, so they count as such
  *   work. Create it in `started()`, or wrap the callbacks in `AsyncResource.bind` of `node:async_hooks`.
  *
@@ -269,8 +269,9 @@ export interface DurableContext<in M extends AnyMessage> {
  *
  * **Build an index of the state's objects in the constructor or `started()`.** After a `Rejection` of an async handler,
  * a state without events is replaced by a copy, which work of that handler cannot reach. An actor that reads its state
- * in either place then gets a new instance, and so a new index. If a handler has built the index, a field that still
- * refers to the old objects is reported, and a change through it fails the turn.
+ * in either place then gets a new instance, and so a new index; that is reported once, since its other fields are
+ * reset too. If a handler has built the index, a field that still refers to the old objects is reported, and a change
+ * through it fails the turn.
  *
  * @typeParam M The messages.
  */

@@ -13,7 +13,7 @@ import type { ActorRows } from "../collection/actor_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { type TimerRow, UNKNOWN_VERSION } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
-import { adviseOfLateRow, adviseOfLateUse, adviseOfStaleField, reportUnconverted } from "./advice.ts";
+import { adviseOfLateRow, adviseOfLateUse, adviseOfReset, adviseOfStaleField, reportUnconverted } from "./advice.ts";
 import { ActorMemory, type Ran, type Stopped } from "./actor_memory.ts";
 import { answerAgain, answerTellAgain, NOTHING, type TurnResult } from "./answers.ts";
 import { AsyncTurn, repeatedAnswer } from "./async_turn.ts";
@@ -76,6 +76,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   usedStaleField(): void {
     adviseOfStaleField(this.#host, this.#kind, this.#stream);
+  }
+
+  resetFields(messageType: string): void {
+    adviseOfReset(this.#host, this.#kind, this.#stream, messageType);
   }
 
   /** Waits for pending late replies, which would fail if the actor stopped first. */

@@ -7,7 +7,8 @@ import { checkNumber } from "../../internal/check_number.ts";
 import { classNameOf } from "../../internal/incarnation.ts";
 import { declaredBy } from "../collection/collection.ts";
 import { type InitialRow, initialRowsOf } from "../collection/initial_row.ts";
-import { HANDLER_TIMEOUT_MS, IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
+import { RecentRows } from "../collection/recent_rows.ts";
+import { HANDLER_TIMEOUT_MS, IDLE_TIMEOUT_MS, SAMPLES, TURNS_PER_SEARCH } from "../common/limits.ts";
 import type { CollectionRow } from "../store/rows.ts";
 import type { EventRow } from "../store/turn.ts";
 import { copyOf, decode } from "../value/storable.ts";
@@ -77,6 +78,8 @@ export class HostedKind {
   readonly extensionOf: KindOptions["extensionOf"];
   /** The types of the messages whose handlers were seen to change the state only through events. */
   readonly auditedTypes: Set<string> = new Set();
+  /** The rows that its async handlers have used last. */
+  readonly recentRows: RecentRows = new RecentRows();
   /** The warnings that were already reported for this kind. Each is reported only once. */
   readonly reported: Set<string> = new Set();
   /** Whether one of its actors has persisted an event. */
@@ -91,6 +94,8 @@ export class HostedKind {
    */
   timerPassed: ((stream: string) => Promise<void> | undefined) | undefined;
   readonly #migrations: readonly Migration[];
+  /** How many turns of each message type its actors have had. */
+  readonly #turns: Map<string, { count: number }> = new Map();
 
   /**
    * Makes a few actors, to check the factory and to learn their initial state.
@@ -145,6 +150,13 @@ export class HostedKind {
   /** Why its actors have no events to follow; undefined if they may have some. */
   get whyNoEvents(): string | undefined {
     return hasEventMethods(Object.getPrototypeOf(this.initial.sample)) ? undefined : NO_EVENT_METHODS;
+  }
+
+  /** Counts a turn, and returns whether it is one that searches the whole state and all its rows for getters. */
+  takeSearchTurn(messageType: string): boolean {
+    let turns = this.#turns.get(messageType);
+    if (turns === undefined) this.#turns.set(messageType, turns = { count: 0 });
+    return turns.count++ % TURNS_PER_SEARCH === 0;
   }
 
   /** Whether a migration asks to rebuild a state of this version from its events. */

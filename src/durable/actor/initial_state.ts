@@ -104,6 +104,11 @@ export class InitialState {
     }
   }
 
+  /** Whether `shape` defines the field `name` of `parent`, which is an object of `state`, as a getter. */
+  restoresGetter(state: object, parent: object, name: string): boolean {
+    return this.#getters.some((getter) => getter.name === name && valueAt(state, getter.parent) === parent);
+  }
+
   /**
    * The fields that `state` lacks although their parent is there: of the initial state, and of those deleted before.
    */

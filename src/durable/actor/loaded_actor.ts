@@ -9,8 +9,8 @@ import type { Cell } from "../../internal/cell.ts";
 import { takeSendFlag } from "../../internal/send_flag.ts";
 import type { AnyMessage } from "../../message.ts";
 import { declaredBy } from "../collection/collection.ts";
-import { isChanged, type ReadRow, rowName, type RowRun } from "../collection/row_run.ts";
-import { AUDITED_ROWS_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
+import type { RowRun } from "../collection/row_run.ts";
+import { AUDITED_ROWS_MAX, SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
 import { TurnScope } from "../common/turn_scope.ts";
 import { detachRejection } from "../value/rejections.ts";
 import { copyForSender, copyOf } from "../value/storable.ts";
@@ -54,10 +54,12 @@ export interface ActorOwner {
   hookFailed(hook: Hook, error: unknown): void;
   /** Reports that work of an async handler has used the actor after its turn. */
   usedLate(messageType: string): void;
-  /** Reports that a row which an async handler has read was changed after its turn. */
+  /** Reports that a row which an async handler has used was changed after its turn. */
   changedRowLate(messageType: string, row: string): void;
   /** Reports that a turn has used an object of a state that was replaced. */
   usedStaleField(): void;
+  /** Reports that a rejection has reset the fields of an actor that reads its state when it starts. */
+  resetFields(messageType: string): void;
 }
 
 /** What an async handler runs with. */
@@ -87,8 +89,8 @@ export class LoadedActor {
   #readType: string | undefined;
   /** Counts down from the last watched turn to the one that speeds the state up again. */
   #slowTurns = 0;
-  /** Rows that the last turn has read, if that was async. */
-  #lastRead: { readonly type: string; readonly rows: readonly ReadRow[] } | undefined;
+  /** Whether the kind keeps the rows of the last turn, which was async. */
+  #hasRecentRows = false;
 
   constructor(kind: HostedKind, recovered: Recovered, owner: ActorOwner) {
     const { forgets } = owner;
@@ -122,7 +124,7 @@ export class LoadedActor {
     const result = rows === undefined
       ? this.#callHandler(message, context, events)
       : this.#callWithRows(message, context, events, rows);
-    if (result?.kind === "reply") this.#write(context, events, rows);
+    if (result?.kind === "reply") this.#write(message, context, events, rows);
     else this.#rollBack(events, rows);
     // A handler that was stopped may have left any field half changed.
     if (result === undefined && !this.isSpoilt) this.end();
@@ -158,10 +160,13 @@ export class LoadedActor {
     if (rows?.held !== undefined) throw rows.held;
     if (rows !== undefined) this.#checkRows(rows);
     if (result!.kind === "reply") {
-      this.#write(context, events, rows);
+      this.#write(message, context, events, rows);
       // If the turn is voided or refused after all, the instance is dropped, so its code finds no later turn.
       scope.hasSucceeded = true;
-      if (rows?.readRows !== undefined) this.#lastRead = { type: message.type, rows: rows.readRows };
+      if (rows?.usedRows !== undefined) {
+        this.#kind.recentRows.keep(this, rows.usedRows, this.#owner.changedRowLate.bind(this.#owner, message.type));
+        this.#hasRecentRows = true;
+      }
       return result!;
     }
     // The listeners of its signal run outside its scope, so they must run before the rollback.
@@ -175,7 +180,7 @@ export class LoadedActor {
   }
 
   #begin({ type }: AnyMessage): void {
-    this.#checkLastRead();
+    this.#checkRecentRows();
     if (this.#hasStaleFields) this.end();
     this.#writer.begin(this.#state, type);
     if (!this.#isStarted) this.#start();
@@ -185,12 +190,10 @@ export class LoadedActor {
    * No handler has run since those rows were stored, so a change in one of them comes from work that outlived its
    * handler.
    */
-  #checkLastRead(): void {
-    if (this.#lastRead === undefined) return;
-    const { type, rows } = this.#lastRead;
-    this.#lastRead = undefined;
-    const changed = rows.find(isChanged);
-    if (changed !== undefined) this.#owner.changedRowLate(type, rowName(changed.name, changed.key));
+  #checkRecentRows(): void {
+    if (!this.#hasRecentRows) return;
+    this.#hasRecentRows = false;
+    this.#kind.recentRows.check(this);
   }
 
   /**
@@ -202,6 +205,7 @@ export class LoadedActor {
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;
     if (whole === undefined || this.isSpoilt || this.#instance !== scope.actor) return;
+    if (this.#seenParts !== undefined) this.#owner.resetFields(scope.messageType);
     // The fields that were derived from the state must be derived again.
     if (this.#seenParts !== undefined || this.#kind.keepsPartsInFields) return this.#replaceState(whole);
     const discarded = scope.discardedState = this.#state;
@@ -240,7 +244,7 @@ export class LoadedActor {
   }
 
   /** Adds the changes of a handler that has replied to its turn. */
-  #write(context: TurnContext, events: readonly PersistedEvent[], rows: RowRun | undefined): void {
+  #write({ type }: AnyMessage, context: TurnContext, events: readonly PersistedEvent[], rows?: RowRun): void {
     const writer = this.#writer;
     const { whole } = writer;
     if (hasFailedEvent(this.#instance!)) {
@@ -254,9 +258,11 @@ export class LoadedActor {
       rows?.finishDeleted();
       this.#delete(context, events);
     } else {
-      const collections = rows?.finish();
+      const isSearched = this.#kind.takeSearchTurn(type) || this.#owner.forgets;
+      const collections = rows?.finish(isSearched ? Infinity : SCANNED_LENGTH_MAX);
       if (collections !== undefined) context.open("change a collection").collections = collections;
       writer.write(context, this.#state, events);
+      if (isSearched) writer.search(this.#state);
     }
     this.hasOnlyRead = !hasEffects && !rows?.hasChanged && events.length === 0 && writer.whole === whole;
     // A whole state was made equal to its row. It keeps its objects, so that a test sees what they are shared with.
@@ -270,7 +276,7 @@ export class LoadedActor {
 
   /** Drops the instance, after its `stopped()`. */
   end(): void {
-    this.#checkLastRead();
+    this.#checkRecentRows();
     const actor = this.#isStarted ? this.#instance : undefined;
     this.#instance = undefined;
     this.#isStarted = this.#hasStaleFields = false;

@@ -9,6 +9,7 @@ import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import type { EventRow, StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, valueAt } from "../value/paths.ts";
 import { copyOf, hasTags, partsOf } from "../value/storable.ts";
+import { parsedParts, type Parts } from "./added_parts.ts";
 import { addAgain, type Addition } from "./additions.ts";
 import { type AnyDurable, applyEvent, stateOf } from "./durable_actor.ts";
 import { EXTENSION_MAX, type HostedKind } from "./hosted_kind.ts";
@@ -42,6 +43,8 @@ export interface StoredState {
   readonly length: number;
   /** Whether that has tags. */
   readonly hasTags: boolean;
+  /** Its objects, if they are known to need no search for getters. */
+  readonly parts: Parts | undefined;
   /** Whether events come between its base and the state. */
   readonly hasEvents: boolean;
   /** See {@linkcode Upgraded.isRolledBack}. */
@@ -103,6 +106,8 @@ export async function recover(
   const defaults = start.added.map((path): [Path, unknown] => [path, copyOf(valueAt(start.fields, path))]);
   const stateBeforeEvents = () => kind.initial.stateFrom(kind.releases.upgrade(row, start.notes, own).fields);
   const history = { store: source.store, stream, after: row.seq, firstPage: row === last ? loaded.events : undefined };
+  const isAsParsed = row === base && !start.isChanged && row.version === kind.version && start.notes.same === undefined;
+  const parts = isAsParsed && loaded.events.length === 0 ? parsedParts(start.fields, row.text) : undefined;
   const replay = new EventReplay(kind, start);
   await forEachEvent(history, (event) => replay.apply(event));
   const state = replay.finish();
@@ -131,6 +136,7 @@ export async function recover(
     stored: {
       ...stored,
       hasTags: hasTags(row.text),
+      parts,
       hasEvents: seq > base.seq,
       isRolledBack: start.isRolledBack === true,
     },

@@ -15,6 +15,7 @@ import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
 import { ValueError } from "../../values/value_error.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
+import { hasLostField, warnOfGetter, warnOfLostFields } from "../value/lost_fields.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "../value/paths.ts";
 import { isKept } from "../value/plain_copy.ts";
 import {
@@ -27,6 +28,7 @@ import {
   membersOf,
   storeError,
 } from "../value/storable.ts";
+import { addedParts, hasSameParts, type Parts } from "./added_parts.ts";
 import { fitsOutline, type Outline, outlineOf } from "./outline.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
@@ -53,6 +55,8 @@ export interface Notes extends Links {
 export interface EncodedState {
   readonly text: string;
   readonly links: Links | undefined;
+  /** The objects of the state that were searched for getters, if they are known. */
+  parts?: Parts | undefined;
   /** How many turns in a row have left this large state as it was. */
   reads?: number;
   /** Made at the second of them. It is weak, so that it takes no memory from an idle actor. */
@@ -61,6 +65,9 @@ export interface EncodedState {
 
 /** Items up to which all keys of an array are listed. */
 const LISTED_ITEMS_MAX = 32;
+
+/** How warnings name a state. */
+const STATE = "the state of a durable actor";
 
 /** The getters of initial states. Every state of their kind gets them back when it is loaded. */
 const initialGetters: WeakSet<object> = new WeakSet();
@@ -88,7 +95,7 @@ export function encodeSnapshot(state: object): EncodedState | undefined {
 
 /** Like {@linkcode encodeState}, but undefined if the state is the same as `before`. */
 export function encodeChange(state: object, before: EncodedState): EncodedState | undefined {
-  if (hasTags(before.text)) return changeOf(encodeTagged(state, before.text.length), before);
+  if (hasTags(before.text)) return changeOf(encodeTagged(state, before), before);
   if (before.text.length <= SMALL_STATE_LENGTH) return changeOfPlain(state, before);
   // A large state is only read most of the time.
   const outline = before.outline?.deref();
@@ -105,9 +112,12 @@ function changeOfPlain(state: object, before: EncodedState): EncodedState | unde
   const text = jsonOfState(state);
   if (text === undefined) return changeOf(encodeState(state, "the state"), before);
   const isSameText = text === before.text;
-  if ((isSameText || text.length > SCANNED_LENGTH_MAX) && isOrdinary(state as Fields, undefined, 0)) {
+  if (isSameText && text.length > SMALL_STATE_LENGTH && hasSameParts(state, before.parts ?? [])) return undefined;
+  const parts: object[] = [];
+  const needsScan = !isSameText && text.length <= SCANNED_LENGTH_MAX;
+  if (!needsScan && isOrdinary(state as Fields, parts, 0) && searchAdded(state, before, parts)) {
     checkLength(text, "the state");
-    return isSameText && linksText(before) === "" ? undefined : { text, links: undefined };
+    return isSameText && linksText(before) === "" ? undefined : { text, links: undefined, parts };
   }
   const after = new Scan("the state", "freeze").encode(state, text);
   // Comparing two texts of the same length is not free, and has been done.
@@ -118,19 +128,44 @@ function changeOf(after: EncodedState, before: EncodedState): EncodedState | und
   return after.text === before.text && linksText(after) === linksText(before) ? undefined : after;
 }
 
-/** Encodes a state that had tags and `length` characters before. A large one is only scanned if that is needed. */
-function encodeTagged(state: object, length: number): EncodedState {
-  if (length > SCANNED_LENGTH_MAX && Object.values(state).every((part) => !Array.isArray(part) || !strayKeyOf(part))) {
-    const { encoded, hasOddParts } = write(state, "the state");
-    if (!hasOddParts) return encoded;
+/** Encodes a state that had tags before. A large one is only scanned if that is needed. */
+function encodeTagged(state: object, before: EncodedState): EncodedState {
+  const isLarge = before.text.length > SCANNED_LENGTH_MAX;
+  if (isLarge && Object.values(state).every((part) => !Array.isArray(part) || !strayKeyOf(part))) {
+    const trees = new Map<object, unknown>();
+    const { encoded, hasOddParts } = write(state, "the state", trees);
+    const parts = [...trees.keys()];
+    if (!hasOddParts && searchAdded(state, before, parts)) return { ...encoded, parts };
   }
   return encodeState(state, "the state");
 }
 
-/** Encodes a state by the codec, which checks it and finds its links. */
-function write(state: object, what: string): { readonly encoded: EncodedState; readonly hasOddParts: boolean } {
+/**
+ * Warns of getters and symbols in the `parts` that a state has gained since `before`. Returns false if one of them is
+ * in two places.
+ */
+function searchAdded(state: object, before: EncodedState, parts: readonly object[]): boolean {
+  if (parts.length === 0) return true;
+  const added = addedParts(before.parts ?? [], parts);
+  if (added === undefined) return false;
+  if (added.some((part) => hasLostField(part, isInitialGetter))) warnOfLostFields(state, () => STATE, isInitialGetter);
+  // If the text is the same, `before` stays in use.
+  if (added.length > 0) before.parts = parts;
+  return true;
+}
+
+function isInitialGetter(parent: object, name: string): boolean {
+  return initialGetters.has(Object.getOwnPropertyDescriptor(parent, name)!.get!);
+}
+
+/** Encodes a state by the codec, which checks it and finds its links. `trees` receives its objects. */
+function write(
+  state: object,
+  what: string,
+  trees: Map<object, unknown> = new Map(),
+): { readonly encoded: EncodedState; readonly hasOddParts: boolean } {
   const fields = { ...state };
-  const writer = new Writer({ lengthMax: VALUE_LENGTH_MAX, isComputed: computedIn(state, fields) }, new Map());
+  const writer = new Writer({ lengthMax: VALUE_LENGTH_MAX, isComputed: computedIn(state, fields) }, trees);
   try {
     const tree = writer.tree(fields) as object;
     const text = writer.text(fields, tree)!;
@@ -144,8 +179,7 @@ function write(state: object, what: string): { readonly encoded: EncodedState; r
 /** Distinguishes the getters of initial states from fields. `fields` stands for `state` itself. */
 function computedIn(state: object, fields: object): EncodeOptions["isComputed"] {
   if (!hasInitialGetters) return undefined;
-  return (parent, name) =>
-    initialGetters.has(Object.getOwnPropertyDescriptor(parent === fields ? state : parent, name)!.get!);
+  return (parent, name) => isInitialGetter(parent === fields ? state : parent, name);
 }
 
 /** Whether a state is the same as `before`. */
@@ -303,28 +337,29 @@ function tooDeep(what: string, path: Path): TypeError {
 }
 
 /**
- * Whether a state needs no {@linkcode Scan}: it is a tree of plain objects, arrays and values that JSON keeps. This
- * takes a third of the time, because it does not look for getters and symbols.
+ * Whether a state has only plain objects, arrays and values that JSON keeps, and so may need no {@linkcode Scan}. This
+ * takes a third of the time, because it does not look for getters and symbols. It adds the objects to `parts`.
  */
-function isOrdinary(parent: Fields, seen: Set<object> | undefined, level: number): boolean {
+function isOrdinary(parent: Fields, parts: object[], level: number): boolean {
   for (const name in parent) {
     if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
     const value = parent[name];
-    if (typeof value === "object" ? !isOrdinaryObject(value, seen ??= new Set(), level) : !isKept(value)) return false;
+    if (typeof value === "object" ? !isOrdinaryObject(value, parts, level) : !isKept(value)) return false;
   }
   return true;
 }
 
-function isOrdinaryObject(value: object | null, seen: Set<object>, level: number): boolean {
+function isOrdinaryObject(value: object | null, parts: object[], level: number): boolean {
   if (value === null) return true;
-  if (!addNew(seen, value) || level === LEVELS_MAX) return false;
+  if (level === LEVELS_MAX) return false;
+  parts.push(value);
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype) return isOrdinary(value as Fields, seen, level + 1);
+  if (prototype === Object.prototype) return isOrdinary(value as Fields, parts, level + 1);
   if (prototype !== Array.prototype) return false;
   if (level > 0) checkArray(value as unknown[]);
   else if (strayKeyOf(value as unknown[]) !== undefined) return false;
   for (const item of value as unknown[]) {
-    if (typeof item === "object" ? !isOrdinaryObject(item, seen, level + 1) : !isKept(item)) return false;
+    if (typeof item === "object" ? !isOrdinaryObject(item, parts, level + 1) : !isKept(item)) return false;
   }
   return true;
 }
@@ -340,17 +375,6 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   const isRefused = key !== undefined && (key !== "index" || !("input" in array));
   if (!isRefused && (isLong || key !== undefined)) checkArray(array);
   return isRefused ? key : undefined;
-}
-
-let hasWarnedOfGetter = false;
-
-function warnOfGetter(path: string): void {
-  if (hasWarnedOfGetter) return;
-  hasWarnedOfGetter = true;
-  console.warn(
-    `The getter ${path} in the state of a durable actor is stored as its present value, and no longer computed. ` +
-      "Use a function, or define the getter in the initial state",
-  );
 }
 
 /** Walks a state, tidies it and finds its links. If it has any but the usual values, the codec checks and writes it. */
@@ -385,7 +409,7 @@ class Scan {
       if (field.get !== undefined) {
         if (initialGetters.has(field.get)) continue;
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
-        warnOfGetter(pathText([...this.#path, name]));
+        warnOfGetter([...this.#path, name], STATE);
         setField(parent, name, parent[name]);
       }
       const value: unknown = field.get === undefined ? field.value : parent[name];

@@ -12,6 +12,7 @@ import {
 } from "../common/limits.ts";
 import { lengthOfRows } from "../store/rows.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
+import { warnOfLostFields } from "../value/lost_fields.ts";
 import type { Path } from "../value/paths.ts";
 import { decode } from "../value/storable.ts";
 import { EventAudit, unshareParts } from "./audit.ts";
@@ -80,14 +81,15 @@ export class StateWriter {
       this.whole = kind.initial.encode(stateOf(fresh), hasReadState(fresh));
       return;
     }
-    const { state, notes, length, hasEvents, since, upgrade } = stored;
+    const { state, notes, length, hasEvents, since, upgrade, parts } = stored;
     this.#deleted = notes.deleted;
     this.#snapshotLength = length;
     if (stored.isRolledBack) this.#snapshot = "put off";
     if (notes.isLoose) this.#names = "loose";
     else if (notes.release === undefined && upgrade === undefined) this.#names ??= "unknown";
     if (hasEvents) this.#names ??= kind.initial.namesIn(state);
-    else this.whole = upgrade ?? { text: (!stored.hasTags && jsonOfState(state)) || textOfState(state), links: notes };
+    else {this.whole = upgrade ??
+        { text: (!stored.hasTags && jsonOfState(state)) || textOfState(state), links: notes, parts };}
     if (upgrade?.seq !== seq) [this.#eventsSince, this.#lengthSince] = [since.events, since.length];
     if (upgrade === undefined) return;
     const row = {
@@ -153,6 +155,16 @@ export class StateWriter {
     if (this.#auditedType === undefined) return;
     if (!hasSnapshot) this.#audit?.check(textOfState(state), this.#kind.initial);
     this.#kind.auditedTypes.add(this.#auditedType);
+  }
+
+  /**
+   * Warns of what a whole state would lack after a load. Every turn searches its new objects, and this finds what was
+   * done to the others, as with `Object.defineProperty`.
+   */
+  search(state: object): void {
+    const { initial, isBuiltIn, name } = this.#kind;
+    if (isBuiltIn || this.whole === undefined) return;
+    warnOfLostFields(state, () => `the state of "${name}"`, (...field) => initial.restoresGetter(state, ...field));
   }
 
   /** If the actor had events, adds those of the turn and one for projections. Returns the last sequence number. */

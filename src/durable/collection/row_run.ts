@@ -6,15 +6,10 @@
 import { ignore } from "../../internal/ignore.ts";
 import { interceptRejections } from "../../internal/rejections.ts";
 import { HeldBy } from "../common/errors.ts";
-import {
-  RECHECKED_ROWS_LENGTH_MAX,
-  ROW_LENGTH_MAX,
-  ROWS_LENGTH_MAX,
-  ROWS_PER_TURN_MAX,
-  STOPS_MAX,
-} from "../common/limits.ts";
+import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from "../common/limits.ts";
 import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
+import { warnOfLostFields } from "../value/lost_fields.ts";
 import { decode, encode } from "../value/storable.ts";
 import type { AwaitedReads } from "./awaited_reads.ts";
 import type { InitialRow } from "./initial_row.ts";
@@ -48,22 +43,12 @@ export interface RowCodec {
   readonly initialRows: ReadonlyMap<string, InitialRow>;
 }
 
-/** An object that a handler has read as a row, and its text when that handler returned. */
-export interface ReadRow {
+/** An object that a handler has read or set as a row, and its text when that handler returned. */
+export interface UsedRow {
   readonly name: string;
   readonly key: string;
   readonly value: object;
   readonly text: string;
-}
-
-/** Whether a row was changed after its handler had returned. */
-export function isChanged({ value, text }: ReadRow): boolean {
-  try {
-    return encode(value, "a row") !== text;
-  } catch {
-    // It could be stored before.
-    return true;
-  }
 }
 
 /** What stops a run. It is made once, because a stack trace would cost more than the read. */
@@ -133,8 +118,8 @@ export class RowRun {
   isBetweenTurns = false;
   /** Whether it has written a key of which nothing was known. */
   hasWrittenUnseen = false;
-  /** The objects that an async handler has read, as far as they fit a limit; known after `finish`. */
-  readRows: ReadRow[] | undefined;
+  /** The objects that an async handler has read or set; known after `finish`. */
+  usedRows: UsedRow[] | undefined;
   readonly #cache: RowCaches;
   readonly #codec: RowCodec;
   readonly #drafts: Map<string, Draft> = new Map();
@@ -252,25 +237,24 @@ export class RowRun {
   /**
    * Ends the run, and returns what it has written or changed in place.
    *
+   * @param searchedLength How many characters of those rows are searched for getters.
    * @throws {TypeError | RangeError} If that cannot be stored. The run can then still be rolled back.
    */
-  finish(): Map<string, RowWrites> | undefined {
+  finish(searchedLength: number): Map<string, RowWrites> | undefined {
     const writes = new Writes(this.#codec.version);
     const migrated: [name: string, key: string, text: string][] = [];
-    let room = this.awaited === undefined ? 0 : RECHECKED_ROWS_LENGTH_MAX;
     for (const [name, { isCleared, used }] of this.#drafts) {
       if (isCleared) writes.clear(name);
       for (const [key, { value, read, before }] of used) {
         const text = read !== undefined && typeof value !== "object" ? read : textOf(name, key, value);
-        if (read && text && typeof value === "object" && value !== null && ROW_OVERHEAD + text.length <= room) {
-          room -= ROW_OVERHEAD + text.length;
-          (this.readRows ??= []).push({ name, key, value, text });
-        }
+        const isObject = typeof value === "object" && value !== null;
+        if (isObject && this.awaited !== undefined) (this.usedRows ??= []).push({ name, key, value, text: text! });
         const isSame = text === undefined ? before === null : text === (read ?? this.#currentText(before));
         if (!isSame) {
           const refusal = text && this.#codec.initialRows.get(name)?.refusal(value);
           if (refusal !== undefined) throw new TypeError(`Cannot store ${rowName(name, key)}: ${refusal}`);
           if (!writes.add(name, key, text)) throw tooManyWrites(name);
+          if (isObject && (searchedLength -= text!.length) >= 0) warnOfLostFields(value, () => rowName(name, key));
         } else if (read && read !== before?.text) migrated.push([name, key, read]);
       }
     }

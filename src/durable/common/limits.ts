@@ -151,8 +151,14 @@ export const AUDITED_LENGTH_MAX = 65_536;
 /** Rows that a turn may set and still have them searched for shared objects, which doubles their cost. */
 export const AUDITED_ROWS_MAX = 8;
 
-/** Characters up to which a changed state is searched for getters and symbols, which triples the cost of its check. */
+/**
+ * Characters of a changed state, or of changed rows, that every turn searches for getters and symbols. In a larger
+ * state it searches only the new objects.
+ */
 export const SCANNED_LENGTH_MAX = 1_024;
+
+/** The first turn of each message type searches the whole state and all changed rows, and then one in this many. */
+export const TURNS_PER_SEARCH = 100;
 
 /**
  * How many actors `host` creates to learn which initial values vary. A random boolean goes unnoticed once in 30,000
@@ -660,7 +666,7 @@ export const BUILD_OPEN_MS = 500;
 export const BUILD_LOCK_MS = 30_000;
 
 /**
- * Characters of rows that are kept after an async turn, to detect a late change. They do not count towards the row
- * cache's budget, and are encoded a second time.
+ * Characters of rows that a kind keeps after async turns, to detect a late change. The rows of its latest turn are kept
+ * whatever their size. They do not count towards the row cache's budget, and are encoded a second time.
  */
-export const RECHECKED_ROWS_LENGTH_MAX = 4_096;
+export const RECENT_ROWS_LENGTH_MAX = 4_194_304;

@@ -11,7 +11,7 @@ import {
 } from "@std/assert";
 import { ActorFailedError, ActorSystem, HandlerTimeoutError, type Message, Rejection } from "../../../mod.ts";
 import { systemClock } from "../../../src/clock.ts";
-import { HELD_ROWS_LENGTH_MAX } from "../../../src/durable/common/limits.ts";
+import { HELD_ROWS_LENGTH_MAX, RECENT_ROWS_LENGTH_MAX } from "../../../src/durable/common/limits.ts";
 import {
   Collection,
   DurableActor,
@@ -283,6 +283,41 @@ Deno.test("a row that is changed after its handler has returned is reported once
   }
 });
 
+Deno.test("a late change is reported for the last of many rows, for a large row, and for one that was set", async () => {
+  const text = "x".repeat(100_000);
+  const picks: ((rows: Box["rows"]) => Promise<{ n: number } | undefined>)[] = [
+    async (rows) => (await Promise.all(Array.from({ length: 1_000 }, (_, n) => rows.read(n)))).at(-1),
+    (rows) => rows.read("large"),
+    (rows) => rows.read(1).then((row) => (rows.set(1, row!), row)),
+    (rows) => Promise.resolve({ n: 0 }).then((row) => (rows.set("new", row), row)),
+  ];
+  for (const pick of picks) {
+    await using world = await open();
+    await world.send(({ rows }) => Array.from({ length: 1_000 }, (_, n) => rows.set(n, { n })).length);
+    await world.send(({ rows }) => rows.set("large", { n: 0, text }));
+    await world.send(async ({ rows }) => {
+      const row = (await pick(rows))!;
+      world.sleep(50).then(() => row.n++);
+    });
+    await world.clock.advance(100);
+    assertEquals(world.events, []);
+    await world.send(() => 0);
+    assertEquals(causesIn(world.events), ["unawaited"]);
+  }
+});
+
+Deno.test("the rows of an idle actor are checked and let go once other actors have used many", async () => {
+  await using world = await open();
+  const [row, text] = [{ n: 0 }, "x".repeat(RECENT_ROWS_LENGTH_MAX / 8)];
+  await world.send(({ rows }) => rows.set(1, row));
+  row.n++;
+  for (let key = 0; key < 8; key++) {
+    assertEquals(world.events, []);
+    await world.until(world.entities.at(Boxes, `${key}`).send(run(({ rows }) => rows.set(1, { n: 0, text }))));
+  }
+  assertEquals(causesIn(world.events), ["unawaited"]);
+});
+
 Deno.test("a later turn can await a promise of a rejected one; fields are reset once that uses the state", async () => {
   await using world = await open();
   let shared!: Promise<unknown>;
@@ -320,7 +355,19 @@ Deno.test("an index that started() derives refers to the state after a Rejection
   await using world = indexed.world;
   await assertRejects(() => indexed.send(refuse), Rejection);
   const first = await indexed.send((box) => (box.first!.isDone = true, box.s.items[0]));
-  assertEquals([first, world.events], [{ isDone: true }, []]);
+  assertEquals([first, causesIn(world.events)], [{ isDone: true }, ["stale-field"]]);
+});
+
+Deno.test("a Rejection that resets the fields of an actor with an index is reported once", async () => {
+  const indexed = await openIndexed();
+  await using world = indexed.world;
+  await assertRejects(() => world.send(refuse), Rejection);
+  assertEquals(world.events, []);
+  for (let round = 0; round < 2; round++) {
+    await assertRejects(() => indexed.send((box) => (box.field++, refuse())), Rejection);
+    assertEquals([await indexed.send(({ field }) => field), causesIn(world.events)], [0, ["stale-field"]]);
+  }
+  assertStringIncludes(JSON.stringify(world.events), "got a new instance");
 });
 
 Deno.test("what a rejected handler has left running changes no object of an index", async () => {

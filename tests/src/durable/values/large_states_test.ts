@@ -3,7 +3,9 @@
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
+import { decodeFields, encodeChange, encodeState } from "../../../../src/durable/actor/state_codec.ts";
 import { DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { forSeeds } from "../../../support/seeded.ts";
 
 const AT = "2027-01-31T09:00:00.000Z";
 const Things = entity<any>("thing" as never);
@@ -30,6 +32,7 @@ for (const [name, [change, isStored]] of Object.entries(CHANGES)) {
           more,
         );
       }
+      count = () => void (this.state.count = 1);
       change = () => void change(this.state);
       check = () => isStored(this.state);
     }
@@ -45,6 +48,34 @@ for (const [name, [change, isStored]] of Object.entries(CHANGES)) {
     for (const reads of [0, 1, 2, 3]) {
       await run(`${reads}`, ["fill", ...Array(reads).fill("check"), "change"]);
       assertEquals([reads, await run(`${reads}`, ["check"])], [reads, true]);
+      await run(`loaded ${reads}`, ["fill"]);
+      await run(`loaded ${reads}`, [...Array(reads).fill("check"), "change"]);
+      await run(`loaded ${reads}`, ["count"]);
+      assertEquals([reads, await run(`loaded ${reads}`, ["check"])], [reads, true]);
     }
   });
 }
+
+Deno.test("a large state keeps the objects that it has twice, however its turns move and replace them", () =>
+  forSeeds(30, (random) => {
+    const state = { list: Array.from({ length: 60 }, () => ({ pad: "x".repeat(80) })) };
+    const anyPlace = () => random.below(state.list.length);
+    const firstPlaces = ({ list }: any) => list.map((item: object) => list.indexOf(item));
+    const changes = [
+      () => {},
+      () => state.list.reverse(),
+      () => state.list.push(state.list.shift()!),
+      () => state.list.splice(anyPlace(), 1),
+      () => state.list.splice(anyPlace(), 0, { pad: "new" }),
+      () => state.list[anyPlace()] = random.pick(state.list),
+      () => state.list = state.list.map((item) => ({ ...item })),
+      () => state.list = state.list.map((item) => ({ ...item })).concat(state.list[0]!, state.list[0]!),
+    ];
+    let stored = encodeState(state, "the state");
+    for (let turn = 0; turn < 60; turn++) {
+      random.pick(changes)();
+      stored = encodeChange(state, stored) ?? stored;
+      const loaded = decodeFields(stored.text, stored.links);
+      assertEquals([JSON.stringify(loaded), firstPlaces(loaded)], [JSON.stringify(state), firstPlaces(state)]);
+    }
+  }));
