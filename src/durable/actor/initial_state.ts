@@ -6,6 +6,7 @@
 
 import { unixMs } from "../../clock.ts";
 import { WATCHED_FIELDS_MAX } from "../common/limits.ts";
+import { holdingGetters } from "../value/lost_fields.ts";
 import { differences, fieldsIn, isWithin, type Path, setField, valueAt } from "../value/paths.ts";
 import { decode, type Fields, isFields, partsOf } from "../value/storable.ts";
 import { decodeFields, type EncodedState, encodeState, stateLike, textOfState } from "./state_codec.ts";
@@ -71,7 +72,7 @@ export class InitialState {
    */
   encode(state: object, mayHaveChanged: boolean): EncodedState {
     const usual = this.#encoded;
-    if (!mayHaveChanged && usual.links === undefined && textOfState(state) === usual.text) return usual;
+    if (!mayHaveChanged && usual.links === undefined && textOfState(state) === usual.text) return { ...usual };
     const encoded = encodeState(state, "the initial state");
     if (encoded.text === usual.text) return encoded;
     for (const path of differences(decode(usual.text), decode(encoded.text))) {
@@ -161,7 +162,13 @@ export class InitialState {
         value = assigned;
       };
       Reflect.defineProperty(parent, name, { get, set });
-      restorers.push(() => Object.getOwnPropertyDescriptor(parent, name)?.get === get && setField(parent, name, value));
+      restorers.push(() => {
+        const field = Object.getOwnPropertyDescriptor(parent, name);
+        if (field?.get !== get) return;
+        // The handler may have frozen or sealed the object.
+        if (field.configurable) setField(parent, name, value);
+        else holdingGetters.add(get);
+      });
     }
     Reflect.defineProperty(state, INSPECT, { value: () => decode(textOfState(state)), configurable: true });
     restorers.push(() => Reflect.deleteProperty(state, INSPECT));

@@ -89,8 +89,6 @@ export class LoadedActor {
   #readType: string | undefined;
   /** Counts down from the last watched turn to the one that speeds the state up again. */
   #slowTurns = 0;
-  /** Whether the kind keeps the rows of the last turn, which was async. */
-  #hasRecentRows = false;
 
   constructor(kind: HostedKind, recovered: Recovered, owner: ActorOwner) {
     const { forgets } = owner;
@@ -165,7 +163,6 @@ export class LoadedActor {
       scope.hasSucceeded = true;
       if (rows?.usedRows !== undefined) {
         this.#kind.recentRows.keep(this, rows.usedRows, this.#owner.changedRowLate.bind(this.#owner, message.type));
-        this.#hasRecentRows = true;
       }
       return result!;
     }
@@ -180,20 +177,10 @@ export class LoadedActor {
   }
 
   #begin({ type }: AnyMessage): void {
-    this.#checkRecentRows();
+    this.#kind.recentRows.check(this);
     if (this.#hasStaleFields) this.end();
     this.#writer.begin(this.#state, type);
     if (!this.#isStarted) this.#start();
-  }
-
-  /**
-   * No handler has run since those rows were stored, so a change in one of them comes from work that outlived its
-   * handler.
-   */
-  #checkRecentRows(): void {
-    if (!this.#hasRecentRows) return;
-    this.#hasRecentRows = false;
-    this.#kind.recentRows.check(this);
   }
 
   /**
@@ -276,7 +263,7 @@ export class LoadedActor {
 
   /** Drops the instance, after its `stopped()`. */
   end(): void {
-    this.#checkRecentRows();
+    this.#kind.recentRows.check(this);
     const actor = this.#isStarted ? this.#instance : undefined;
     this.#instance = undefined;
     this.#isStarted = this.#hasStaleFields = false;

@@ -6,7 +6,8 @@
 
 import { addNew } from "../../internal/add_new.ts";
 import { checkArray } from "../../values/array_fields.ts";
-import { hasOwnType } from "../../values/classes.ts";
+import { MAP } from "../../values/built_ins.ts";
+import { hasOwnType, typeOfValue } from "../../values/classes.ts";
 import { treeOfText, valueOfTree } from "../../values/decode.ts";
 import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts";
 import { isError } from "../../values/errors.ts";
@@ -112,12 +113,15 @@ function changeOfPlain(state: object, before: EncodedState): EncodedState | unde
   const text = jsonOfState(state);
   if (text === undefined) return changeOf(encodeState(state, "the state"), before);
   const isSameText = text === before.text;
-  if (isSameText && text.length > SMALL_STATE_LENGTH && hasSameParts(state, before.parts ?? [])) return undefined;
+  const isLargeRead = isSameText && text.length > SMALL_STATE_LENGTH;
+  if (isLargeRead && hasSameParts(state, before.parts ?? []) && !hasStrayKey(state)) return undefined;
   const parts: object[] = [];
   const needsScan = !isSameText && text.length <= SCANNED_LENGTH_MAX;
   if (!needsScan && isOrdinary(state as Fields, parts, 0) && searchAdded(state, before, parts)) {
     checkLength(text, "the state");
-    return isSameText && linksText(before) === "" ? undefined : { text, links: undefined, parts };
+    return isSameText
+      ? changeOf({ text: before.text, links: undefined, parts }, before)
+      : { text, links: undefined, parts };
   }
   const after = new Scan("the state", "freeze").encode(state, text);
   // Comparing two texts of the same length is not free, and has been done.
@@ -125,13 +129,15 @@ function changeOfPlain(state: object, before: EncodedState): EncodedState | unde
 }
 
 function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
-  return after.text === before.text && linksText(after) === linksText(before) ? undefined : after;
+  if (after.text !== before.text || linksText(after) !== linksText(before)) return after;
+  // The objects may be new ones, although they are equal.
+  before.parts = after.parts;
+  return undefined;
 }
 
 /** Encodes a state that had tags before. A large one is only scanned if that is needed. */
 function encodeTagged(state: object, before: EncodedState): EncodedState {
-  const isLarge = before.text.length > SCANNED_LENGTH_MAX;
-  if (isLarge && Object.values(state).every((part) => !Array.isArray(part) || !strayKeyOf(part))) {
+  if (before.text.length > SCANNED_LENGTH_MAX && !hasStrayKey(state)) {
     const trees = new Map<object, unknown>();
     const { encoded, hasOddParts } = write(state, "the state", trees);
     const parts = [...trees.keys()];
@@ -149,8 +155,6 @@ function searchAdded(state: object, before: EncodedState, parts: readonly object
   const added = addedParts(before.parts ?? [], parts);
   if (added === undefined) return false;
   if (added.some((part) => hasLostField(part, isInitialGetter))) warnOfLostFields(state, () => STATE, isInitialGetter);
-  // If the text is the same, `before` stays in use.
-  if (added.length > 0) before.parts = parts;
   return true;
 }
 
@@ -377,6 +381,11 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   return isRefused ? key : undefined;
 }
 
+/** Whether an array at the top of a state has such a field. */
+function hasStrayKey(state: object): boolean {
+  return Object.values(state).some((part) => Array.isArray(part) && strayKeyOf(part) !== undefined);
+}
+
 /** Walks a state, tidies it and finds its links. If it has any but the usual values, the codec checks and writes it. */
 class Scan {
   /** The total length of the strings, to refuse a huge state before it is encoded. */
@@ -387,6 +396,8 @@ class Scan {
   #links: Links | undefined;
   #hasSame = false;
   #isPlain = true;
+  /** Whether the state has objects that it has not entered: keys of a map, and what a registered object holds. */
+  #hasSkipped = false;
   #seen: Set<object> | undefined;
 
   constructor(what: string, getters: "freeze" | "refuse") {
@@ -398,7 +409,11 @@ class Scan {
     this.fields(state as Fields);
     if (knownText === undefined) checkLength(this, this.#what);
     const text = this.#isPlain ? knownText ?? jsonOfState(state) : undefined;
-    if (text === undefined) return write(state, this.#what).encoded;
+    if (text === undefined) {
+      const { encoded } = write(state, this.#what);
+      if (this.#hasSkipped && this.#getters === "freeze") warnOfLostFields(state, () => STATE, isInitialGetter);
+      return encoded;
+    }
     checkLength(text, this.#what);
     return { text, links: this.#hasSame ? linksIn(state) : this.#links };
   }
@@ -409,7 +424,7 @@ class Scan {
       if (field.get !== undefined) {
         if (initialGetters.has(field.get)) continue;
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
-        warnOfGetter([...this.#path, name], STATE);
+        warnOfGetter([...this.#path, name], field.get, STATE);
         setField(parent, name, parent[name]);
       }
       const value: unknown = field.get === undefined ? field.value : parent[name];
@@ -451,6 +466,10 @@ class Scan {
 
   #instance(value: object): void {
     this.#isPlain = false;
+    const type = typeOfValue(value);
+    if (type === MAP) {
+      this.#hasSkipped ||= [...(value as Map<unknown, unknown>).keys()].some((key) => typeof key === "object");
+    } else this.#hasSkipped ||= type?.hasCodec === true || isError(value);
     if (value instanceof Map || value instanceof Set) {
       const parts = [...value.values()];
       for (const [at, part] of parts.entries()) this.#value(parts, at, part);

@@ -88,8 +88,8 @@ export class StateWriter {
     if (notes.isLoose) this.#names = "loose";
     else if (notes.release === undefined && upgrade === undefined) this.#names ??= "unknown";
     if (hasEvents) this.#names ??= kind.initial.namesIn(state);
-    else {this.whole = upgrade ??
-        { text: (!stored.hasTags && jsonOfState(state)) || textOfState(state), links: notes, parts };}
+    else if (upgrade !== undefined) this.whole = upgrade;
+    else this.whole = { text: (!stored.hasTags && jsonOfState(state)) || textOfState(state), links: notes, parts };
     if (upgrade?.seq !== seq) [this.#eventsSince, this.#lengthSince] = [since.events, since.length];
     if (upgrade === undefined) return;
     const row = {

@@ -5,6 +5,7 @@
 
 import { RECENT_ROWS_LENGTH_MAX } from "../common/limits.ts";
 import { ROW_OVERHEAD } from "../store/rows.ts";
+import { warnOfLostFields } from "../value/lost_fields.ts";
 import { encode } from "../value/storable.ts";
 import { rowName, type UsedRow } from "./row_run.ts";
 
@@ -34,8 +35,9 @@ export class RecentRows {
     this.#length += length;
   }
 
-  /** Reports a row of an actor that has changed since its turn, and forgets the rows. */
+  /** Reports a row of an actor that has changed since its turn, and forgets the rows. Call it before the next turn. */
   check(actor: object): void {
+    if (this.#length === 0) return;
     const turn = this.#turns.get(actor);
     if (turn === undefined) return;
     this.#turns.delete(actor);
@@ -45,9 +47,10 @@ export class RecentRows {
   }
 }
 
-function isChanged({ value, text }: UsedRow): boolean {
+function isChanged({ name, key, value, text }: UsedRow): boolean {
   try {
-    return encode(value, "a row") !== text;
+    // A getter may change by itself, and has a warning of its own.
+    return encode(value, "a row") !== text && !warnOfLostFields(value, () => rowName(name, key));
   } catch {
     // It could be stored before.
     return true;

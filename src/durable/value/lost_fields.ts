@@ -6,6 +6,7 @@
 
 import { addNew } from "../../internal/add_new.ts";
 import { checkArray } from "../../values/array_fields.ts";
+import { MAP } from "../../values/built_ins.ts";
 import { typeOfValue } from "../../values/classes.ts";
 import { type Path, pathText } from "./paths.ts";
 import { isFields } from "./storable.ts";
@@ -13,34 +14,38 @@ import { isFields } from "./storable.ts";
 /** Whether a getter is defined again when its value is loaded. */
 export type IsRestored = (parent: object, name: string) => boolean;
 
+/** Getters of the library that only hold a value, so that nothing is lost with them. */
+export const holdingGetters: WeakSet<object> = new WeakSet();
+
 /** Fields may be named after data, so there may be no end of names. */
 const WARNINGS_MAX = 20;
 
+const warnedOf: Set<string> = new Set();
+
 /** Unlike `Object.getOwnPropertyDescriptor`, it allocates nothing. */
-const getterOf: (this: object, name: string) => unknown = Reflect.get(Object.prototype, "__lookupGetter__");
+const getterOf: (this: object, name: string) => object | undefined = Reflect.get(Object.prototype, "__lookupGetter__");
 
-const warnedOf: Set<string | number | symbol> = new Set();
-
-function isDue(name: string | number | symbol): boolean {
-  return warnedOf.size < WARNINGS_MAX && !warnedOf.has(name);
+function isDue(name: string | symbol): boolean {
+  return warnedOf.size < WARNINGS_MAX && !warnedOf.has(String(name));
 }
 
-function warn(name: string | number | symbol, text: string): void {
+function warn(name: string | symbol, text: string): void {
   if (!isDue(name)) return;
-  warnedOf.add(name);
+  warnedOf.add(String(name));
   console.warn(text);
 }
 
 /** Warns once for each name of a getter. `what` names the state or the row. */
-export function warnOfGetter(path: Path, what: string): void {
+export function warnOfGetter(path: Path, getter: object, what: string): void {
+  if (holdingGetters.has(getter)) return;
   warn(
-    path.at(-1)!,
+    String(path.at(-1)),
     `The getter ${pathText(path)} in ${what} is stored as its current value, and is not computed again after it is ` +
       "loaded. Use a function that takes the object, or a class that is passed to registerClass()",
   );
 }
 
-/** Whether `warnOfLostFields` would warn of a field of this object itself. */
+/** Whether an object itself has a field that `warnOfLostFields` may warn of. */
 export function hasLostField(part: object, isRestored: IsRestored): boolean {
   if (!isFields(part)) return false;
   for (const name in part) {
@@ -50,45 +55,53 @@ export function hasLostField(part: object, isRestored: IsRestored): boolean {
   return symbolsOf(part).some(isDue);
 }
 
-/** Searches a storable value, which `what` names, and warns of what it finds. It calls no getter. */
-export function warnOfLostFields(value: object, what: () => string, isRestored?: IsRestored): void {
+/**
+ * Searches what is stored of a value, which `what` names, and warns of what it finds. The value must be storable.
+ * Returns whether it has a getter.
+ */
+export function warnOfLostFields(value: object, what: () => string, isRestored?: IsRestored): boolean {
   const path: (string | number)[] = [];
   const seen = new Set<object>();
+  let hasGetter = false;
 
-  function searchPart(name: string | number, part: unknown): void {
-    if (typeof part !== "object" || part === null || !addNew(seen, part)) return;
+  function searchAt(name: string | number, part: unknown): void {
+    if (typeof part !== "object") return;
     path.push(name);
     search(part);
     path.pop();
   }
 
-  function search(parent: object): void {
-    if (Array.isArray(parent) || parent instanceof Map || parent instanceof Set) {
-      if (Array.isArray(parent)) checkArray(parent);
-      let at = 0;
-      for (const item of parent.values()) searchPart(at++, item);
-    } else if (isFields(parent)) {
-      for (const name of Object.keys(parent)) {
-        const field = Object.getOwnPropertyDescriptor(parent, name)!;
-        if (field.get === undefined) searchPart(name, field.value);
-        else if (!isRestored?.(parent, name)) warnOfGetter([...path, name], what());
-      }
-      for (const symbol of symbolsOf(parent)) {
-        warn(symbol, `The field ${pathText(path)}[${String(symbol)}] in ${what()} is not stored. Name it by a string`);
-      }
-    } else {
-      const data = typeOfValue(parent)!.encode(parent as never);
-      if (typeof data === "object" && data !== null && addNew(seen, data)) search(data);
+  function search(part: unknown): void {
+    if (typeof part !== "object" || part === null || !addNew(seen, part)) return;
+    const type = typeOfValue(part);
+    if (type === MAP) [...part as Map<unknown, unknown>].flat().forEach((item, at) => searchAt(at >> 1, item));
+    else if (type !== undefined) search(type.encode(part as never));
+    else if (!Array.isArray(part)) searchFields(part);
+    else {
+      checkArray(part);
+      for (let at = 0; at < part.length; at++) searchAt(at, part[at]);
+    }
+  }
+
+  function searchFields(parent: object): void {
+    for (const name of Object.keys(parent)) {
+      const { get, value } = Object.getOwnPropertyDescriptor(parent, name)!;
+      hasGetter ||= get !== undefined;
+      if (get === undefined) searchAt(name, value);
+      else if (!isRestored?.(parent, name)) warnOfGetter([...path, name], get, what());
+    }
+    for (const symbol of symbolsOf(parent)) {
+      warn(symbol, `The field ${pathText(path)}[${String(symbol)}] in ${what()} is not stored. Name it by a string`);
     }
   }
 
   search(value);
+  return hasGetter;
 }
 
 /** A field that is not enumerable is not meant to be stored. */
 function symbolsOf(fields: object): symbol[] {
   const symbols = Object.getOwnPropertySymbols(fields);
-  return symbols.length === 0
-    ? symbols
-    : symbols.filter((key) => Object.getOwnPropertyDescriptor(fields, key)!.enumerable);
+  if (symbols.length === 0) return symbols;
+  return symbols.filter((key) => Object.getOwnPropertyDescriptor(fields, key)!.enumerable);
 }

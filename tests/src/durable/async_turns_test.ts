@@ -306,6 +306,15 @@ Deno.test("a late change is reported for the last of many rows, for a large row,
   }
 });
 
+Deno.test("a row whose getter gives another value is not taken for a late change", async () => {
+  await using world = await open();
+  let n = 0;
+  await world.send(({ rows }) => rows.set(1, Object.defineProperty({ n }, "n", { get: () => n })));
+  n++;
+  await world.send(() => 0);
+  assertEquals(world.events, []);
+});
+
 Deno.test("the rows of an idle actor are checked and let go once other actors have used many", async () => {
   await using world = await open();
   const [row, text] = [{ n: 0 }, "x".repeat(RECENT_ROWS_LENGTH_MAX / 8)];

@@ -2,7 +2,7 @@
 // What a durable actor would lose in silence is warned of.
 
 // deno-lint-ignore-file no-explicit-any
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ActorSystem, registerClass } from "../../../../mod.ts";
 import { TURNS_PER_SEARCH } from "../../../../src/durable/common/limits.ts";
 import { Collection, DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
@@ -68,11 +68,11 @@ Deno.test("a getter in a large state is warned of in the turn that adds it, and 
 
 Deno.test("a getter is found wherever a turn adds it to a large state", async () => {
   class Holder {
-    cart = cartWith("held");
+    constructor(readonly cart: object) {}
   }
   registerClass("Holder", Holder, {
     encode: (held) => ({ ...held }),
-    decode: (data) => Object.assign(new Holder(), data),
+    decode: (data) => new Holder(data.cart),
   });
   const dated: Turn = (state) => void (state.by = new Map([["a", { at: new Date(0) }]]));
   const cases: [string, ...Turn[][]][] = [
@@ -80,8 +80,12 @@ Deno.test("a getter is found wherever a turn adds it to a large state", async ()
     ["list[500].among", [fill, (state) => void (state.list = many(1_000).with(500, cartWith("among") as any))]],
     ["list[999].moved", [fill, ({ list }) => void (list.reverse()[999] = cartWith("moved"))]],
     ["by[0].cart.mapped", [fill, dated, idle, ({ by }) => void (by.get("a").cart = cartWith("mapped"))]],
-    ["holder.cart.held", [fill, dated, idle, (state) => void (state.holder = new Holder())]],
+    ["holder.cart.held", [fill, dated, idle, (state) => void (state.holder = new Holder(cartWith("held")))]],
   ];
+  cases.push(
+    ["by[0].keyed", [idle, (state) => void (state.by = new Map([[cartWith("keyed"), 1]]))]],
+    ["holder.cart.few", [idle, (state) => void (state.holder = new Holder(cartWith("few")))]],
+  );
   for (const [path, ...processes] of cases) assertEquals(await logOf(processes), [`The getter ${path}`]);
 });
 
@@ -98,8 +102,8 @@ Deno.test("a getter is found although its value is that of the field that it rep
 
 Deno.test("a symbol in a new object of a large state is warned of, unless it is not enumerable", async () => {
   const hidden: Turn = (state) => void (state.a = Object.defineProperty({}, Symbol("hidden"), { value: 1 }));
-  const shown: Turn = (state) => void (state.b = { [Symbol("shown")]: 1 });
-  assertEquals(await logOf([[fill, hidden, shown]]), ["The field b[Symbol(shown)]"]);
+  const shown: Turn = (state) => void (state.b = many(30).map(() => ({ [Symbol("shown")]: 1 })));
+  assertEquals(await logOf([[fill, hidden, shown]]), ["The field b[0][Symbol(shown)]"]);
 });
 
 Deno.test("a getter that is defined on an old object of a large state is found by a later turn", async () => {
@@ -115,11 +119,25 @@ Deno.test("a getter of the initial state is warned of only in a place where a lo
   assertEquals(await logOf([[archive]], initial), ["The getter old.initial"]);
 });
 
+Deno.test("an item at -1 fails the turn that sets it, although a large state keeps its text", async () => {
+  const { cause } = await assertRejects(() => logOf([[fill, ({ list }) => void (list[-1] = 1)]]), Error);
+  assertMatch(String(cause), /list\["-1"\] is a named field of an array/);
+});
+
 Deno.test("a getter in a row is warned of", async () => {
   const setSmall: Turn = (_, rows) => void rows.set("a", cartWith("inRow"));
   assertEquals(await logOf([[idle, setSmall]]), ["The getter inRow"]);
   const setLarge: Turn = (_, rows) => void rows.set("a", { list: many(1_000), cart: cartWith("inLargeRow") });
   assertEquals(await logOf([[setLarge]]), ["The getter cart.inLargeRow"]);
+});
+
+Deno.test("nothing is warned of that is not stored, or that loses nothing", async () => {
+  class Cache extends Map<string, object> {}
+  registerClass("Cache", Cache, { encode: () => 0, decode: () => new Cache() });
+  const setCache: Turn = (_, rows) => void rows.set("a", new Cache([["a", cartWith("cached")]]));
+  assertEquals(await logOf([[setCache]]), []);
+  const seal: Turn = ({ limits }) => ++Object.seal(limits).most;
+  assertEquals(await logOf([[seal, seal], [seal]], () => ({ limits: { most: 1 } })), [2, 3, 4]);
 });
 
 Deno.test("a method that hides the state is warned of", async () => {
