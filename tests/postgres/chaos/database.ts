@@ -5,13 +5,16 @@
  */
 
 import { delay } from "@std/async";
-import { postgresJs } from "../clients.ts";
+import { pgPool, postgresJs } from "../clients.ts";
 import { behindPgBouncer } from "../pgbouncer.ts";
 import { Relay } from "../relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 
 /** The round-trip time from the nodes. */
 const LATENCY_MS = 25;
+
+/** After a failed login PgBouncer refuses its clients for 15 s, which is longer than a store waits when it opens. */
+const POOLER_WAIT_MS = 30_000;
 
 /** A span of `performance.now()` whose commits a failover may have lost. */
 export interface Gap {
@@ -81,12 +84,14 @@ export class Database implements AsyncDisposable {
     this.#address.target = this.#primary.url;
   }
 
-  /** After a promotion, removes the former primary and makes a new replica. */
+  /** After a promotion, removes the former primary and makes a new replica. Resolves when nodes can connect. */
   async heal(): Promise<void> {
-    if (this.#former === undefined) return;
-    await this.#former[Symbol.asyncDispose]();
-    this.#former = undefined;
-    await this.#addReplica();
+    if (this.#former !== undefined) {
+      await this.#former[Symbol.asyncDispose]();
+      this.#former = undefined;
+      await this.#addReplica();
+    }
+    await this.#waitForPooler();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -109,6 +114,17 @@ export class Database implements AsyncDisposable {
     stack.defer(() => (over.resolve(), pooling));
     this.url = stack.use(new Relay(this.#address.url, { latencyMs: LATENCY_MS })).url;
     this.pooledUrl = stack.use(new Relay(pooler, { latencyMs: LATENCY_MS })).url;
+  }
+
+  async #waitForPooler(): Promise<void> {
+    await using pool = pgPool(this.pooledUrl);
+    for (const end = performance.now() + POOLER_WAIT_MS;; await delay(250)) {
+      try {
+        return void await pool.run("select 1");
+      } catch (error) {
+        if (performance.now() > end) throw error;
+      }
+    }
   }
 
   async #addReplica(): Promise<void> {
