@@ -68,7 +68,10 @@ Deno.test("a getter in a large state is warned of in the turn that adds it, and 
 
 Deno.test("a getter is found wherever a turn adds it to a large state", async () => {
   class Holder {
-    constructor(readonly cart: object) {}
+    cart;
+    constructor(cart: object) {
+      this.cart = cart;
+    }
   }
   registerClass("Holder", Holder, {
     encode: (held) => ({ ...held }),
