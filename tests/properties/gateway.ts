@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import * as fc from "fast-check";
+import { ClientFailure } from "../../src/web/failure.ts";
 import { hazardIn, parseFrame } from "../../src/web/frames.ts";
 import { SECRET } from "../src/web/kinds.ts";
 import { Site } from "../src/web/site.ts";
@@ -66,8 +67,13 @@ export const GATEWAY: readonly Property[] = [
       assertEquals(await site.run(room.send({ type: "count" })), 0);
       const heard = JSON.stringify(wires.map(({ frames }) => frames));
       assert(!heard.includes(SECRET) && !heard.includes('"user":"bob"'), heard);
-      // Only a handler that throws, a question that writes, and a timeout of nothing are for the operator.
-      const names = site.reports.map(({ error }) => (error as Error).name);
+      // The operator hears only of a handler that throws, a question that writes, a timeout of nothing, and a refused
+      // presence that came with a subscription.
+      const names = site.reports
+        .filter(({ action, error }) =>
+          !(action.startsWith("restore a page's presence") && error instanceof ClientFailure)
+        )
+        .map(({ error }) => (error as Error).name);
       assertEquals(names.filter((name) => !/^(?:ActorFailed|MessageRefused|AskTimeout)Error$/.test(name)), []);
     },
   ),
