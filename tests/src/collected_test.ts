@@ -4,6 +4,7 @@ import { assertEquals } from "@std/assert";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Actor, ActorSystem, type Addr, type AnyAddr, type Context, type Message } from "../../mod.ts";
+import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
 
 interface Ping extends Message<string> {
   type: "ping";
@@ -17,6 +18,18 @@ class Idle extends Actor<Ping> {
   }
 }
 
+/** How many of the objects survive garbage collection. */
+async function leftOf(refs: readonly WeakRef<object>[]): Promise<number> {
+  setFlagsFromString("--expose-gc");
+  const collect: () => void = runInNewContext("gc");
+  const left = () => refs.filter((ref) => ref.deref() !== undefined).length;
+  for (let round = 0; round < 20 && left() > 0; round++) {
+    await new Promise((resolve) => setTimeout(resolve, 10));
+    collect();
+  }
+  return left();
+}
+
 /** A system that nobody shuts down, whose actors have all had messages; all that is left of them. */
 async function forgotten(): Promise<WeakRef<object>[]> {
   const system = new ActorSystem();
@@ -27,20 +40,11 @@ async function forgotten(): Promise<WeakRef<object>[]> {
 }
 
 Deno.test("idle actors that nobody has the address of any more are collected with their system, without a shutdown", async () => {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   const refs = await forgotten();
-  const left = () => refs.filter((ref) => ref.deref() !== undefined).length;
-  for (let round = 0; round < 20 && left() > 0; round++) {
-    await new Promise((resolve) => setTimeout(resolve, 0));
-    collect();
-  }
-  assertEquals(left(), 0);
+  assertEquals(await leftOf(refs), 0);
 });
 
 Deno.test("the address of an ended actor keeps nothing of what it or its parent was made of", async () => {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   await using system = new ActorSystem();
   const refs: WeakRef<object>[] = [];
   /** Something that must go; `use` keeps it as long as its closure lives. */
@@ -78,11 +82,28 @@ Deno.test("the address of an ended actor keeps nothing of what it or its parent 
     await system.stop(parent);
   };
   await run();
-  const left = () => refs.filter((ref) => ref.deref() !== undefined).length;
-  for (let round = 0; round < 20 && left() > 0; round++) {
-    await new Promise((resolve) => setTimeout(resolve, 10));
-    collect();
-  }
-  assertEquals([refs.length, left()], [8, 0]);
+  assertEquals([refs.length, await leftOf(refs)], [8, 0]);
   assertEquals(kept.map(({ id, isAlive }) => [id, isAlive]), Array(2).fill(["/Parent-1/child", false]));
+});
+
+Deno.test("a kind keeps none of the objects in the state of a deleted actor", async () => {
+  type Command = Message<void> & { type: "renew" } | Message<void> & { type: "drop" };
+  const refs: WeakRef<object>[] = [];
+  class List extends DurableActor<Command, { items: object[] }> {
+    renew() {
+      // The state stays equal to the initial one, whose text all actors of the kind share.
+      this.state.items = [];
+      refs.push(new WeakRef(this.state.items));
+    }
+    drop(_: Command, ctx: DurableContext<Command>) {
+      ctx.delete();
+    }
+  }
+  const Lists = entity<Command>("list");
+  await using system = new ActorSystem();
+  await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
+  entities.host(Lists, () => new List({ items: [] }));
+  await entities.at(Lists, "a").send({ type: "renew" });
+  await entities.at(Lists, "a").send({ type: "drop" });
+  assertEquals([refs.length, await leftOf(refs)], [1, 0]);
 });
