@@ -72,6 +72,7 @@ export class InitialState {
    */
   encode(state: object, mayHaveChanged: boolean): EncodedState {
     const usual = this.#encoded;
+    // Each actor gets a copy, because it records its own objects in it.
     if (!mayHaveChanged && usual.links === undefined && textOfState(state) === usual.text) return { ...usual };
     const encoded = encodeState(state, "the initial state");
     if (encoded.text === usual.text) return encoded;

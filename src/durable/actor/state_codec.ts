@@ -119,18 +119,17 @@ function changeOfPlain(state: object, before: EncodedState): EncodedState | unde
   const needsScan = !isSameText && text.length <= SCANNED_LENGTH_MAX;
   if (!needsScan && isOrdinary(state as Fields, parts, 0) && searchAdded(state, before, parts)) {
     checkLength(text, "the state");
-    return isSameText
-      ? changeOf({ text: before.text, links: undefined, parts }, before)
-      : { text, links: undefined, parts };
+    if (!isSameText) return { text, links: undefined, parts };
+    return changeOf({ text: before.text, links: undefined, parts }, before);
   }
   const after = new Scan("the state", "freeze").encode(state, text);
   // Comparing two texts of the same length is not free, and has been done.
   return !isSameText && after.text === text ? after : changeOf(after, before);
 }
 
+/** Returns `after` if it differs. Otherwise `before` stays in use, and takes over the parts, which may be new. */
 function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
   if (after.text !== before.text || linksText(after) !== linksText(before)) return after;
-  // The objects may be new ones, although they are equal.
   before.parts = after.parts;
   return undefined;
 }
@@ -381,7 +380,7 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   return isRefused ? key : undefined;
 }
 
-/** Whether an array at the top of a state has such a field. */
+/** Whether an array at the top of a state has a named field that fails the turn. */
 function hasStrayKey(state: object): boolean {
   return Object.values(state).some((part) => Array.isArray(part) && strayKeyOf(part) !== undefined);
 }
@@ -396,7 +395,7 @@ class Scan {
   #links: Links | undefined;
   #hasSame = false;
   #isPlain = true;
-  /** Whether the state has objects that it has not entered: keys of a map, and what a registered object holds. */
+  /** Whether the walk has skipped objects: the keys of a map, or the contents of an error or a registered object. */
   #hasSkipped = false;
   #seen: Set<object> | undefined;
 

@@ -74,12 +74,19 @@ export function warnOfLostFields(value: object, what: () => string, isRestored?:
   function search(part: unknown): void {
     if (typeof part !== "object" || part === null || !addNew(seen, part)) return;
     const type = typeOfValue(part);
-    if (type === MAP) [...part as Map<unknown, unknown>].flat().forEach((item, at) => searchAt(at >> 1, item));
+    if (type === MAP) searchEntries(part as Map<unknown, unknown>);
     else if (type !== undefined) search(type.encode(part as never));
     else if (!Array.isArray(part)) searchFields(part);
     else {
       checkArray(part);
       for (let at = 0; at < part.length; at++) searchAt(at, part[at]);
+    }
+  }
+
+  function searchEntries(map: Map<unknown, unknown>): void {
+    for (const [at, [key, item]] of [...map].entries()) {
+      searchAt(at, key);
+      searchAt(at, item);
     }
   }
 

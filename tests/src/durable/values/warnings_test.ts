@@ -84,11 +84,9 @@ Deno.test("a getter is found wherever a turn adds it to a large state", async ()
     ["list[999].moved", [fill, ({ list }) => void (list.reverse()[999] = cartWith("moved"))]],
     ["by[0].cart.mapped", [fill, dated, idle, ({ by }) => void (by.get("a").cart = cartWith("mapped"))]],
     ["holder.cart.held", [fill, dated, idle, (state) => void (state.holder = new Holder(cartWith("held")))]],
-  ];
-  cases.push(
     ["by[0].keyed", [idle, (state) => void (state.by = new Map([[cartWith("keyed"), 1]]))]],
     ["holder.cart.few", [idle, (state) => void (state.holder = new Holder(cartWith("few")))]],
-  );
+  ];
   for (const [path, ...processes] of cases) assertEquals(await logOf(processes), [`The getter ${path}`]);
 });
 
@@ -134,7 +132,7 @@ Deno.test("a getter in a row is warned of", async () => {
   assertEquals(await logOf([[setLarge]]), ["The getter cart.inLargeRow"]);
 });
 
-Deno.test("nothing is warned of that is not stored, or that loses nothing", async () => {
+Deno.test("a getter that a registered class does not store, and a sealed object, cause no warning", async () => {
   class Cache extends Map<string, object> {}
   registerClass("Cache", Cache, { encode: () => 0, decode: () => new Cache() });
   const setCache: Turn = (_, rows) => void rows.set("a", new Cache([["a", cartWith("cached")]]));
