@@ -115,7 +115,7 @@ export function registerClass<T extends object, D>(
 ): void;
 export function registerClass(name: string, type: { readonly prototype: object }, codec?: Codec): void {
   const problem = problemOf(name, type, codec);
-  if (problem !== undefined) throw new TypeError(`Cannot register the class "${String(name)}": ${problem}`);
+  if (problem !== undefined) throw new TypeError(`Cannot register the class "${shownName(name)}": ${problem}`);
   const { prototype } = type;
   const tag = CLASS_PREFIX + name;
   const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, type, codec);
@@ -146,7 +146,12 @@ function recognizeNamesakes(type: object, name: string): void {
 
 type Codec = Omit<ValueType, "name">;
 
+function shownName(name: unknown): string {
+  return typeof name === "function" ? name.name : String(name);
+}
+
 function problemOf(name: unknown, type: unknown, codec: Codec | undefined): string | undefined {
+  if (typeof name === "function") return "pass a name as the first argument, and the class as the second";
   if (typeof name !== "string" || !/^[A-Za-z][\w.]{0,99}$/.test(name)) {
     return 'the name must begin with a letter, and have at most 100 letters, digits, "_" and "."';
   }

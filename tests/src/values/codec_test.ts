@@ -180,6 +180,10 @@ test("registerClass() refuses what it could not keep apart or restore", () => {
   const codec = { encode: () => 0, decode: () => undefined as any };
   const register: any = registerClass;
   assertThrows(() => register("a b", class {}, codec), TypeError, "must begin with a letter");
+  assertEquals(
+    assertThrows(() => register(Money, codec), TypeError).message,
+    'Cannot register the class "Money": pass a name as the first argument, and the class as the second',
+  );
   assertThrows(() => register("codec.Money", class {}, codec), TypeError, "another class has this name");
   assertThrows(() => register("Other", Money, codec), TypeError, 'already registered as "codec.Money"');
   assertThrows(() => register("Other", class {}), TypeError, "pass { encode, decode }");
