@@ -188,6 +188,9 @@ export class LoadedActor {
    * keeps the objects, and the actor gets a copy. If the actor's own fields refer to the objects too, it also gets a
    * new instance: nothing could tell a key that such work adds from one that a later handler adds. A state with events
    * needs neither, because only `persist` changes it.
+   *
+   * This happens after every rejection, because no runtime tells whether work is unfinished. The async hooks of Deno
+   * miss promises, and those of Node.js count the timers that a finished `fetch` leaves behind.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;
