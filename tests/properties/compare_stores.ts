@@ -19,10 +19,10 @@ const HERE = "tests/properties";
 /** How many of the rows that differ are shown for each side of a scene. */
 const SHOWN_MAX = 6;
 
-async function writtenIn(root: string, args: readonly string[]): Promise<Written[]> {
+async function writtenIn(root: string, args: readonly string[], ...flags: string[]): Promise<Written[]> {
   const program = ["--config", `${HERE}/deno.json`, `${HERE}/workflows/scenes/write_stores.ts`];
   const { success, stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--quiet", "--no-check", "--allow-read", "--allow-write", ...program, ...args],
+    args: ["run", "--quiet", "--no-check", "--allow-read", "--allow-write", ...flags, ...program, ...args],
     cwd: root,
     stderr: "inherit",
   }).output();
@@ -35,7 +35,8 @@ async function writtenAt(commit: string, args: readonly string[]): Promise<Writt
   try {
     await checkOut(commit, folder, []);
     await cp(HERE, `${folder}/${HERE}`, { recursive: true });
-    return await writtenIn(folder, args);
+    // The lock file is today's, and lists dependencies that the earlier library may not have.
+    return await writtenIn(folder, args, "--frozen=false");
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
