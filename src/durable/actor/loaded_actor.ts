@@ -189,8 +189,8 @@ export class LoadedActor {
    * new instance: nothing could tell a key that such work adds from one that a later handler adds. A state with events
    * needs neither, because only `persist` changes it.
    *
-   * This happens after every rejection, because no runtime tells whether work is unfinished. The async hooks of Deno
-   * miss promises, and those of Node.js count the timers that a finished `fetch` leaves behind.
+   * It does so even if no work is unfinished, because async hooks cannot tell: those of Deno miss promises, and those
+   * of Node.js count the timers that a finished `fetch` leaves behind.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;
