@@ -6,8 +6,8 @@
  */
 
 import { type Clock, systemClock } from "@cinema/cinema";
-import { Deadline, Deadlines } from "../src/internal/deadlines.ts";
-import { Scheduler } from "../src/internal/scheduler.ts";
+import { Deadline, Deadlines } from "../src/internal/waiting/deadlines.ts";
+import { Scheduler } from "../src/internal/running/scheduler.ts";
 
 /** What the floor is to do beyond queueing. */
 export interface Features {

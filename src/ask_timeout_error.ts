@@ -3,7 +3,7 @@
  * @module
  */
 
-import { brand } from "./internal/brand.ts";
+import { brand } from "./internal/platform/brand.ts";
 import { MessageError, type MessageErrorOptions } from "./message_errors.ts";
 
 /** The details of an {@linkcode AskTimeoutError}: the message, and what the actor was doing. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { brand } from "./internal/brand.ts";
+import { brand } from "./internal/platform/brand.ts";
 
 /**
  * The base class of Cinema's errors. Use `instanceof` to distinguish them from other errors.

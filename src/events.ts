@@ -4,7 +4,7 @@
  */
 
 import type { AnyAddr } from "./addr.ts";
-import { Queue } from "./internal/queue.ts";
+import { Queue } from "./internal/data/queue.ts";
 import { EVENT_BUFFER } from "./limits.ts";
 import type { AnyMessage } from "./message.ts";
 import type { StopReason } from "./watch.ts";

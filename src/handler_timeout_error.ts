@@ -4,7 +4,7 @@
  */
 
 import { CinemaError } from "./errors.ts";
-import { brand } from "./internal/brand.ts";
+import { brand } from "./internal/platform/brand.ts";
 
 /**
  * A handler, or a hook, did not settle within the `handlerTimeout` of its actor, which counts as a failure of the

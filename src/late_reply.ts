@@ -4,12 +4,12 @@
  */
 
 import { isRejection } from "./errors.ts";
-import { isAbortBy } from "./internal/aborts.ts";
-import { type Ask, holdOpen } from "./internal/ask.ts";
-import type { Cell } from "./internal/cell.ts";
-import { REPORTS_LATE_ERRORS } from "./internal/described.ts";
-import { abortAs } from "./internal/sender.ts";
-import { isThenable } from "./internal/thenable.ts";
+import { isAbortBy } from "./internal/waiting/aborts.ts";
+import { type Ask, holdOpen } from "./internal/sending/ask.ts";
+import type { Cell } from "./internal/life/cell.ts";
+import { REPORTS_LATE_ERRORS } from "./internal/life/described.ts";
+import { abortAs } from "./internal/sending/sender.ts";
+import { isThenable } from "./internal/waiting/thenable.ts";
 
 /** The result of a late reply, kept because it may be settled before the handler returns it. */
 type Settlement = { readonly value: unknown } | { readonly error: unknown };

@@ -4,7 +4,7 @@
  */
 
 import { CinemaError } from "./errors.ts";
-import { brand } from "./internal/brand.ts";
+import { brand } from "./internal/platform/brand.ts";
 import type { Outcome } from "./outcome.ts";
 
 /** The details of a {@linkcode MessageError}: the target and the type of the message. */

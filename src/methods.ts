@@ -6,8 +6,8 @@
 import { Actor, type ReservedType } from "./actor.ts";
 import type { SendOptions, SendResult } from "./addr.ts";
 import type { Context } from "./context.ts";
-import { markTakesFields } from "./internal/dispatch.ts";
-import { MethodCaller } from "./internal/method_caller.ts";
+import { markTakesFields } from "./internal/running/dispatch.ts";
+import { MethodCaller } from "./internal/sending/method_caller.ts";
 import type { LateReply } from "./late_reply.ts";
 import type { AnyMessage, Message, Reply } from "./message.ts";
 

@@ -5,12 +5,12 @@
  */
 
 import type { ActorRef, SendOptions, SendResult, TrySendResult } from "./addr.ts";
-import { closedError } from "./internal/ask.ts";
-import { loadOf } from "./internal/load.ts";
-import { rendezvous } from "./internal/rendezvous.ts";
-import { cellOf, fullError, refusedError } from "./internal/sending.ts";
-import { showAs } from "./internal/shown.ts";
-import { typeOf } from "./internal/envelope.ts";
+import { closedError } from "./internal/sending/ask.ts";
+import { loadOf } from "./internal/running/load.ts";
+import { rendezvous } from "./internal/data/rendezvous.ts";
+import { cellOf, fullError, refusedError } from "./internal/sending/sending.ts";
+import { showAs } from "./internal/reporting/shown.ts";
+import { typeOf } from "./internal/sending/envelope.ts";
 import type { AnyMessage } from "./message.ts";
 import { MessageRefusedError } from "./message_errors.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { NameTakenError } from "./errors.ts";
-import type { Cell } from "./internal/cell.ts";
+import type { Cell } from "./internal/life/cell.ts";
 
 /** Names of living actors. An entry is removed in the turn in which its actor ends. */
 export class Registry {

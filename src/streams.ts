@@ -3,9 +3,9 @@
  * @module
  */
 
-import { type Source, sourceOf } from "./internal/stream_source.ts";
-import { runThen } from "./internal/thenable.ts";
-import { LocalEnvelope, type Turn } from "./internal/envelope.ts";
+import { type Source, sourceOf } from "./internal/running/stream_source.ts";
+import { runThen } from "./internal/waiting/thenable.ts";
+import { LocalEnvelope, type Turn } from "./internal/sending/envelope.ts";
 
 /**
  * The callbacks for a stream that an actor has attached with `ctx.addStream`. They run as turns of the actor, one at a

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { brand } from "./internal/brand.ts";
-import { checkDelay, checkNumber } from "./internal/check_number.ts";
+import { brand } from "./internal/platform/brand.ts";
+import { checkDelay, checkNumber } from "./internal/options/check_number.ts";
 
 /**
  * Options of {@linkcode SupervisorStrategy.restart}.

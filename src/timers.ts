@@ -4,9 +4,9 @@
  */
 
 import { type Clock, type ClockTimer, isFaked } from "./clock.ts";
-import type { Incarnation } from "./internal/incarnation.ts";
-import { runThen } from "./internal/thenable.ts";
-import { LocalEnvelope, type Turn } from "./internal/envelope.ts";
+import type { Incarnation } from "./internal/life/incarnation.ts";
+import { runThen } from "./internal/waiting/thenable.ts";
+import { LocalEnvelope, type Turn } from "./internal/sending/envelope.ts";
 import type { AnyMessage } from "./message.ts";
 
 /**

@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import config from "../deno.json" with { type: "json" };
 import { needs } from "./support/permissions.ts";
-import { ROOT } from "./tidy/source_tree.ts";
+import { ROOT } from "../.tools/lint/source_tree.ts";
 
 needs("read", "run");
 

@@ -5,7 +5,7 @@ import { SLOW_TESTS } from "../.tools/tasks/slow_tests.ts";
 import { SOAKS } from "../.tools/tasks/soak.ts";
 import { needs } from "./support/permissions.ts";
 import { runProgram } from "./support/program.ts";
-import { isThere } from "./tidy/source_tree.ts";
+import { isThere } from "../.tools/lint/source_tree.ts";
 
 needs("read", "run");
 

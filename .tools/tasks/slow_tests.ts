@@ -74,7 +74,7 @@ export const SLOW_TESTS: Choices = {
     description: "The types of the tests and the benchmarks, and of the core without the types of Deno; in two minutes",
     commands: [
       "check --config deno.json .",
-      `check --config tests/tidy/web.tsconfig.json ${WITHOUT_DENO.join(" ")}`,
+      `check --config .tools/lint/web.tsconfig.json ${WITHOUT_DENO.join(" ")}`,
       "check --config tests/postgres/deno.json tests/postgres/",
       "check --config tests/properties/deno.json tests/properties/",
       "check --config tests/browser/deno.json tests/browser/ .tools/generate/pictures.ts",

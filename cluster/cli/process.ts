@@ -5,7 +5,7 @@
 
 import process from "node:process";
 import { systemClock } from "../../src/clock.ts";
-import { ignore } from "../../src/internal/ignore.ts";
+import { ignore } from "../../src/internal/waiting/ignore.ts";
 import { useStandIns } from "../../src/values/classes.ts";
 import { codeOf, Interruption } from "./errors.ts";
 import type { Outlet } from "./output/terminal.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../clock.ts";
-import type { ScheduleTimes } from "../internal/instrument.ts";
+import type { ScheduleTimes } from "../internal/reporting/instrument.ts";
 import type { HostedKind } from "./actor/hosted_kind.ts";
 import type { DurableEvent } from "./common/events.ts";
 import type { Entities } from "./entities.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ScheduleTimes } from "../internal/instrument.ts";
+import type { ScheduleTimes } from "../internal/reporting/instrument.ts";
 import type { ActorSystem } from "../system.ts";
 import type { DurableEvent } from "./common/events.ts";
 import type { Entities } from "./entities.ts";

@@ -4,9 +4,9 @@
  */
 
 import type { Clock } from "../clock.ts";
-import { waitAtMost } from "../internal/delay.ts";
-import { ignore } from "../internal/ignore.ts";
-import type { ScheduleTimes } from "../internal/instrument.ts";
+import { waitAtMost } from "../internal/waiting/delay.ts";
+import { ignore } from "../internal/waiting/ignore.ts";
+import type { ScheduleTimes } from "../internal/reporting/instrument.ts";
 import { workflow } from "./workflow/api/declare.ts";
 import { METRICS_WAIT_MS, SCHEDULES_MEASURED_MAX } from "./common/limits.ts";
 import type { Entities } from "./entities.ts";

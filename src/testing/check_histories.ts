@@ -27,7 +27,7 @@ import type { WorkflowCode } from "../durable/workflow/api/code.ts";
 import { codeAndOptions, type WorkflowWithCode } from "../durable/workflow/api/declare.ts";
 import type { WorkflowOptions } from "../durable/workflow/api/kind.ts";
 import { type AnyCode, Versions } from "../durable/workflow/history/versions.ts";
-import { refuseUnknown } from "../internal/check_options.ts";
+import { refuseUnknown } from "../internal/options/check_options.ts";
 import type { AnyMessage } from "../message.ts";
 
 /**

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { checkNumber } from "../internal/check_number.ts";
+import { checkNumber } from "../internal/options/check_number.ts";
 import { play, type Story } from "./story.ts";
 
 /** Options of {@linkcode killEverywhere}. */

@@ -5,7 +5,7 @@
 
 import type { Clock, ClockTimer } from "../clock.ts";
 import type { Store } from "../durable/store/store.ts";
-import { drivingClocks } from "../internal/virtual_time.ts";
+import { drivingClocks } from "../internal/waiting/virtual_time.ts";
 import { interceptedStore } from "./intercepted_store.ts";
 
 /** On which side of a commit a kill point is. */

@@ -4,9 +4,9 @@
  */
 
 import { type Clock, type ClockTimer, systemClock } from "../clock.ts";
-import { refuseText } from "../internal/check_number.ts";
-import { type Due, Heap, isDueBefore } from "../internal/heap.ts";
-import { busyMacrotasks, virtualTimes } from "../internal/virtual_time.ts";
+import { refuseText } from "../internal/options/check_number.ts";
+import { type Due, Heap, isDueBefore } from "../internal/data/heap.ts";
+import { busyMacrotasks, virtualTimes } from "../internal/waiting/virtual_time.ts";
 
 /**
  * Options of {@linkcode ManualClock.runUntilIdle}.

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { textOf } from "../internal/error_text.ts";
-import { keepStart } from "../internal/short_text.ts";
+import { textOf } from "../internal/data/error_text.ts";
+import { keepStart } from "../internal/data/short_text.ts";
 import { CAUSE_LENGTH_MAX } from "../limits.ts";
 import { valueOfText } from "./decode.ts";
 import { textOfValue } from "./encode.ts";

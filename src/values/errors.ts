@@ -4,7 +4,7 @@
  */
 
 import { Rejection } from "../errors.ts";
-import { classesStoodInFor, standInFor } from "../internal/brand.ts";
+import { classesStoodInFor, standInFor } from "../internal/platform/brand.ts";
 import { refuseDamage, type ValueType } from "./built_ins.ts";
 
 type Fields = Record<string, unknown>;

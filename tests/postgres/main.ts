@@ -12,7 +12,7 @@
 import postgres from "postgres";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
-import { modulesOf } from "../gate/shared_isolates.ts";
+import { modulesOf } from "../../.tools/gate/shared_isolates.ts";
 
 const isLong = Deno.args.includes("--long");
 

@@ -2,8 +2,8 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { Entities, workflow } from "@cinema/cinema/durable";
-import { databaseSnippetsOf } from "../gate/snippets.ts";
-import { readSources } from "../tidy/source_tree.ts";
+import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
+import { readSources } from "../../.tools/lint/source_tree.ts";
 import { newDatabase } from "./clients.ts";
 
 const PAGES = ["examples/guide/caller.md", "examples/guide/transactions.md"];

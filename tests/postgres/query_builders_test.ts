@@ -8,7 +8,7 @@ import { pgSchema, text, unionAll } from "drizzle-orm/pg-core";
 import { drizzle as overPostgres } from "drizzle-orm/postgres-js";
 import { type Kysely, sql as raw } from "kysely";
 import type { Database } from "@cinema/cinema/durable";
-import { ignore } from "../../src/internal/ignore.ts";
+import { ignore } from "../../src/internal/waiting/ignore.ts";
 import type { Code } from "../src/durable/workflow/jobs.ts";
 import { type Books, errorOf, hosting, resultOf, until, withBooks } from "./books.ts";
 

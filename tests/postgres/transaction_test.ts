@@ -4,7 +4,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import postgres3 from "postgres-3";
 import { Rejection } from "@cinema/cinema";
 import { type Database, MemoryStore, SqliteStore } from "@cinema/cinema/durable";
-import { ignore } from "../../src/internal/ignore.ts";
+import { ignore } from "../../src/internal/waiting/ignore.ts";
 import { killEverywhere } from "../../src/testing/mod.ts";
 import { type Code, Jobs } from "../src/durable/workflow/jobs.ts";
 import { errorOf, hosting, resultOf, until, withBooks } from "./books.ts";

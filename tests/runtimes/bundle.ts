@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertLess, assertMatch } from "@std/assert";
-import { ROOT } from "../tidy/source_tree.ts";
+import { ROOT } from "../../.tools/lint/source_tree.ts";
 import { read } from "./pages.ts";
 import { HOME, type Project } from "./project.ts";
 

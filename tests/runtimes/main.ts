@@ -5,12 +5,12 @@
 
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { RUNTIMES } from "../../src/internal/requirements.ts";
+import { RUNTIMES } from "../../src/internal/platform/requirements.ts";
 import { pack } from "../../.tools/package/compile.ts";
 import { checkTag, makePackage } from "../../.tools/package/release.ts";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
-import { ROOT } from "../tidy/source_tree.ts";
+import { ROOT } from "../../.tools/lint/source_tree.ts";
 import { testBundle } from "./bundle.ts";
 import { testCommandLine } from "./command_line.ts";
 import { testFrameworks } from "./frameworks.ts";

@@ -1,7 +1,7 @@
 // The commands and programs of the manual, so that the tests follow it word for word.
 
 import { assert } from "@std/assert";
-import { readSources, ROOT } from "../tidy/source_tree.ts";
+import { readSources, ROOT } from "../../.tools/lint/source_tree.ts";
 
 /** Reads a file of the repository. */
 export function read(path: string): Promise<string> {

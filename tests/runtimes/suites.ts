@@ -3,8 +3,8 @@
 import { glob } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isIn, LIBRARY } from "../tidy/layers.ts";
-import { ROOT } from "../tidy/source_tree.ts";
+import { isIn, LIBRARY } from "../../.tools/lint/layers.ts";
+import { ROOT } from "../../.tools/lint/source_tree.ts";
 import { read } from "./pages.ts";
 import type { Project } from "./project.ts";
 

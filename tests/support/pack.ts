@@ -7,7 +7,7 @@
  * @module
  */
 
-import { ROOT } from "../tidy/source_tree.ts";
+import { ROOT } from "../../.tools/lint/source_tree.ts";
 import { toLines } from "./to_lines.ts";
 import { HANG_MS } from "./patience.ts";
 

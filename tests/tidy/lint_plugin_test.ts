@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import plugin from "./lint_plugin.ts";
+import plugin from "../../.tools/lint/lint_plugin.ts";
 
 /** The rules, without the name of the plugin, that `source` breaks when it stands in `file`. */
 function broken(file: string, source: string): string[] {

@@ -11,9 +11,9 @@ import {
   checkWidth,
   LINE_CHARS_MAX,
   type SourceFile,
-} from "./shape.ts";
-import { importRefusal } from "./layers.ts";
-import { isThere, readSources, readText } from "./source_tree.ts";
+} from "../../.tools/lint/shape.ts";
+import { importRefusal } from "../../.tools/lint/layers.ts";
+import { isThere, readSources, readText } from "../../.tools/lint/source_tree.ts";
 
 const isGranted = needs("read");
 
@@ -23,7 +23,7 @@ const texts = isGranted ? await readSources(".md") : [];
 
 // What may stand in these files is what the others may not contain: they name it.
 const speaksOfRules = (path: string): boolean =>
-  path.startsWith("tests/tidy/") || path.startsWith(".github/") || path === "tests/support/permissions.ts";
+  ["tests/tidy/", ".tools/lint/", ".github/", "tests/support/permissions.ts"].some((start) => path.startsWith(start));
 
 /** Registers a test that fails with one line for each problem that `check` finds in `files`. */
 function tidy(rule: string, files: readonly SourceFile[], check: (file: SourceFile) => string[]): void {

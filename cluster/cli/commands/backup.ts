@@ -3,7 +3,7 @@
  * @module
  */
 
-import { textOf } from "../../../src/internal/error_text.ts";
+import { textOf } from "../../../src/internal/data/error_text.ts";
 import type { Command, Context } from "../command.ts";
 import { Interruption } from "../errors.ts";
 import { PROGRESS_MS } from "../limits.ts";

@@ -4,8 +4,8 @@
  */
 
 import { StoreError } from "../../../src/durable/common/errors.ts";
-import { backoffMs } from "../../../src/internal/backoff.ts";
-import { Delay } from "../../../src/internal/delay.ts";
+import { backoffMs } from "../../../src/internal/waiting/backoff.ts";
+import { Delay } from "../../../src/internal/waiting/delay.ts";
 import type { WorkflowDocument } from "../../observer/stored/documents.ts";
 import type { Context } from "../command.ts";
 import { nameOf, noWorkflow, UnavailableError } from "../errors.ts";

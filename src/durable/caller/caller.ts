@@ -5,7 +5,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { systemClock } from "../../clock.ts";
-import { refuseUnknown } from "../../internal/check_options.ts";
+import { refuseUnknown } from "../../internal/options/check_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import { StoreError } from "../common/errors.ts";
 import { checkKey, checkKindName, type Entity, isWorkflow, type Kind, typeIn, type Workflow } from "../common/kind.ts";

@@ -5,10 +5,10 @@
 
 import type { SendOptions } from "../../addr.ts";
 import type { Clock } from "../../clock.ts";
-import { backoffMs } from "../../internal/backoff.ts";
-import { onAbort } from "../../internal/abort_listeners.ts";
-import { Delay } from "../../internal/delay.ts";
-import { ignore } from "../../internal/ignore.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { onAbort } from "../../internal/waiting/abort_listeners.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
 import type { AnyDurable } from "../actor/durable_actor.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import { recover } from "../actor/recovery.ts";

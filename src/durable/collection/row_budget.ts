@@ -3,7 +3,7 @@
  * @module
  */
 
-import { Semaphore } from "../../internal/semaphore.ts";
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { HELD_ROWS_LENGTH_MAX, LARGE_LOADINGS_MAX, LOADINGS_MAX } from "../common/limits.ts";
 
 /** The cache of an actor. */

@@ -4,7 +4,7 @@
  */
 
 import { CinemaError } from "../../errors.ts";
-import { brand } from "../../internal/brand.ts";
+import { brand } from "../../internal/platform/brand.ts";
 import { MessageError } from "../../message_errors.ts";
 
 /**

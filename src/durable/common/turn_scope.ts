@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type AsyncVariable, newAsyncVariable } from "../../internal/async_variable.ts";
+import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/async_variable.ts";
 
 /** Why code runs in the context of a turn that is over, and what to do about it. */
 export const LATE_USE_CAUSES: string = "Either the handler did not await this work: await it, or have it send the " +

@@ -5,11 +5,11 @@
 
 import type { SendOptions } from "../../addr.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { backoffMs } from "../../internal/backoff.ts";
-import { Delay } from "../../internal/delay.ts";
-import { ignore } from "../../internal/ignore.ts";
-import { queueInRootContext } from "../../internal/root_context.ts";
-import { Semaphore } from "../../internal/semaphore.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
+import { queueInRootContext } from "../../internal/platform/root_context.ts";
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { codeOf } from "../common/error_codes.ts";
 import {
   FOLLOW_LEASE_MS,

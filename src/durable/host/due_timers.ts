@@ -5,9 +5,9 @@
 
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { Rejection } from "../../errors.ts";
-import { backoffMs } from "../../internal/backoff.ts";
-import { Semaphore } from "../../internal/semaphore.ts";
-import { virtualTimes } from "../../internal/virtual_time.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
+import { virtualTimes } from "../../internal/waiting/virtual_time.ts";
 import { DELIVERIES_MAX, RETRY, TIME_CHECK_MS, TIMER_RETRIES_AT_A_TIME } from "../common/limits.ts";
 import { type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
 import { AT_START, type TimerRow } from "../store/turn.ts";

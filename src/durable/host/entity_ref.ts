@@ -4,13 +4,13 @@
  */
 
 import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../../addr.ts";
-import { noteSend } from "../../internal/send_flag.ts";
-import { showAs } from "../../internal/shown.ts";
-import { warnOfUnknown } from "../../internal/check_options.ts";
+import { noteSend } from "../../internal/sending/send_flag.ts";
+import { showAs } from "../../internal/reporting/shown.ts";
+import { warnOfUnknown } from "../../internal/options/check_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../message_errors.ts";
-import { textHash } from "../actor/answers.ts";
-import { Delivery, type Origin } from "../actor/delivery.ts";
+import { textHash } from "../actor/messages/answers.ts";
+import { Delivery, type Origin } from "../actor/messages/delivery.ts";
 import { typeIn } from "../common/kind.ts";
 import { OPTIONS } from "../common/known_options.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "../common/limits.ts";

@@ -5,8 +5,8 @@
 
 import type { Actor } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
-import { AFTER_TURN, type Described, IS_RESENT_TO, LABEL } from "../../internal/described.ts";
-import { classNameOf } from "../../internal/incarnation.ts";
+import { AFTER_TURN, type Described, IS_RESENT_TO, LABEL } from "../../internal/life/described.ts";
+import { classNameOf } from "../../internal/life/incarnation.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
 import { checkIdleTimeout } from "../actor/hosted_kind.ts";

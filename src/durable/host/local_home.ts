@@ -4,7 +4,7 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
-import { virtualTimes } from "../../internal/virtual_time.ts";
+import { virtualTimes } from "../../internal/waiting/virtual_time.ts";
 import type { RunStore } from "../store/runs.ts";
 import type { Claim, ExclusiveStore, KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import { storeTime } from "../store/store_time.ts";

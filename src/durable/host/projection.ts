@@ -4,13 +4,13 @@
  */
 
 import type { Clock } from "../../clock.ts";
-import { backoffMs } from "../../internal/backoff.ts";
-import { Delay } from "../../internal/delay.ts";
-import { checksum } from "../../internal/short_text.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { checksum } from "../../internal/data/short_text.ts";
 import { STOP_TIMEOUT_MS } from "../../limits.ts";
 import type { EventOf } from "../actor/durable_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
-import type { MigratedEvent } from "../actor/migration.ts";
+import type { MigratedEvent } from "../actor/upgrade/migration.ts";
 import type { DurableEvent } from "../common/events.ts";
 import { PROJECTION_STUCK_MS, RETRY } from "../common/limits.ts";
 import type { RecordedEvent, ShardStore } from "../store/store.ts";

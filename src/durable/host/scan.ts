@@ -4,8 +4,8 @@
  */
 
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { backoffMs } from "../../internal/backoff.ts";
-import { queueInRootContext } from "../../internal/root_context.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { queueInRootContext } from "../../internal/platform/root_context.ts";
 import { RETRY, ROWS_PER_MACROTASK } from "../common/limits.ts";
 import { isLastPage } from "../store/store.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import type { ClockTimer } from "../../clock.ts";
-import { backoffMs } from "../../internal/backoff.ts";
-import { Delay } from "../../internal/delay.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
 import { StoreError } from "../common/errors.ts";
 import { BEAT_MS, DELIVERIES_MAX, HOSTING_GRACE_MS, INBOX_PACE } from "../common/limits.ts";
 import type { Hosting } from "../host/features.ts";

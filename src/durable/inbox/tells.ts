@@ -6,8 +6,8 @@
 
 import { within } from "../../values/encode.ts";
 import { OLDER_FORM } from "../../values/older_form.ts";
-import { keyedTell } from "../actor/keyed_tells.ts";
-import type { StartByActor } from "../actor/turn_context.ts";
+import { keyedTell } from "../actor/messages/keyed_tells.ts";
+import type { StartByActor } from "../actor/turn/turn_context.ts";
 import { checkKey, shown, typeIn } from "../common/kind.ts";
 import { type Hosting, isHostedWorkflow } from "../host/features.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";

@@ -5,11 +5,11 @@
 
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { systemClock } from "../../clock.ts";
-import { onAbort } from "../../internal/abort_listeners.ts";
-import { Delay } from "../../internal/delay.ts";
-import { ignore } from "../../internal/ignore.ts";
+import { onAbort } from "../../internal/waiting/abort_listeners.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
-import { Delivery } from "../actor/delivery.ts";
+import { Delivery } from "../actor/messages/delivery.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../host/routes.ts";
 import { kindOf } from "../store/turn.ts";
 import type { WorkflowOperation } from "../workflow/run/operations.ts";

@@ -4,14 +4,14 @@
  */
 
 import { systemClock } from "../../clock.ts";
-import { type AsyncVariable, newAsyncVariable } from "../../internal/async_variable.ts";
-import { contextOwner } from "../../internal/async_context.ts";
-import { waitAtMost } from "../../internal/delay.ts";
-import { ignore } from "../../internal/ignore.ts";
-import { RUNTIMES } from "../../internal/requirements.ts";
+import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/async_variable.ts";
+import { contextOwner } from "../../internal/platform/async_context.ts";
+import { waitAtMost } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
+import { RUNTIMES } from "../../internal/platform/requirements.ts";
 import type { AnyMessage } from "../../message.ts";
 import { ActorSystem, runtimeOf } from "../../system.ts";
-import { Delivery } from "../actor/delivery.ts";
+import { Delivery } from "../actor/messages/delivery.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "../common/limits.ts";
 import type { Entities, EntitiesOptions } from "../entities.ts";
 import type { Feeds } from "../feed/feeds.ts";

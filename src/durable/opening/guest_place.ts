@@ -6,8 +6,8 @@
 
 import { systemClock } from "../../clock.ts";
 import { CinemaError } from "../../errors.ts";
-import { Delay } from "../../internal/delay.ts";
-import { ignore } from "../../internal/ignore.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
 import { RELOAD_HOSTING_MS } from "../common/limits.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";

@@ -5,8 +5,8 @@
  */
 
 import { systemClock } from "../../clock.ts";
-import { Delay } from "../../internal/delay.ts";
-import { textOf } from "../../internal/error_text.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { textOf } from "../../internal/data/error_text.ts";
 import { StoreError } from "../common/errors.ts";
 import { BUILD_LOCK_MS, BUILD_OPEN_MS } from "../common/limits.ts";
 import type { Generation } from "./generation.ts";

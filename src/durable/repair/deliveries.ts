@@ -5,7 +5,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
-import { Delivery } from "../actor/delivery.ts";
+import { Delivery } from "../actor/messages/delivery.ts";
 import type { TurnOutcome } from "../actor/gate.ts";
 import { ActorHeldError, NotStoredError, StoreLostError } from "../common/errors.ts";
 import { PAGE_LENGTH } from "../common/limits.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { refuseUnknown } from "../../internal/check_options.ts";
+import { refuseUnknown } from "../../internal/options/check_options.ts";
 import { randomUuid } from "../../random.ts";
 import { KeyedRef } from "../host/entity_ref.ts";
 import type { Routes } from "../host/routes.ts";

@@ -9,7 +9,7 @@ import type { Message } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
 import { DurableActor } from "../actor/durable_actor.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
-import type { TurnContext } from "../actor/turn_context.ts";
+import type { TurnContext } from "../actor/turn/turn_context.ts";
 import type { DurableEvent } from "../common/events.ts";
 import {
   CALENDARS_KEPT_MAX,

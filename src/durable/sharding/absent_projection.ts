@@ -4,7 +4,7 @@
  */
 
 import { CinemaError } from "../../errors.ts";
-import { ignore } from "../../internal/ignore.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
 import { PROJECTION_ABSENT_MS } from "../common/limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import type { Peers } from "./peers.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
-import type { Semaphore } from "../../internal/semaphore.ts";
+import type { Semaphore } from "../../internal/waiting/semaphore.ts";
 import type { DurableEvent } from "../common/events.ts";
 import { DUPLICATE_BEATS_MIN, LEASE_MS } from "../common/limits.ts";
 import type { Lease } from "../store/shared_store.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { type Backoff, backoffMs } from "../../internal/backoff.ts";
+import { type Backoff, backoffMs } from "../../internal/waiting/backoff.ts";
 import { STRAGGLERS_MS } from "../common/limits.ts";
 
 /** The result of a delivery attempt: finished, or safe to retry. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hash } from "../../internal/rendezvous.ts";
+import { hash } from "../../internal/data/rendezvous.ts";
 import { MOVING_SHARE, STABLE_MS } from "../common/limits.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
 

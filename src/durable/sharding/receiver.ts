@@ -3,7 +3,7 @@
  * @module
  */
 
-import { reportToOwnSystem } from "../../internal/delivery.ts";
+import { reportToOwnSystem } from "../../internal/sending/delivery.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import { asJsonResponse } from "./json_askers.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "./own_shards.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { textHash } from "../actor/answers.ts";
+import { textHash } from "../actor/messages/answers.ts";
 import type { PeerResponse } from "./peer_response.ts";
 import type { Call, PeerRequest, Peers } from "./peers.ts";
 

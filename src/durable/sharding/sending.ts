@@ -6,7 +6,7 @@
 import type { SendOptions, SendResult } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { onAbort } from "../../internal/abort_listeners.ts";
+import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { MailboxClosedError, MessageError } from "../../message_errors.ts";
 import { OwnerLostError } from "../common/errors.ts";
 import { TRIED_KEPT_MS } from "../common/limits.ts";

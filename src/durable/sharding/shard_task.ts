@@ -7,7 +7,7 @@ import type { SendOptions, SendResult } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MailboxClosedError, MailboxFullError, MessageRefusedError } from "../../message_errors.ts";
-import { Delivery } from "../actor/delivery.ts";
+import { Delivery } from "../actor/messages/delivery.ts";
 import type { Operation } from "../host/routes.ts";
 import type { LocalShard } from "./own_shards.ts";
 import type { Call, PeerRequest } from "./peers.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { Clock } from "../../clock.ts";
-import { onAbort } from "../../internal/abort_listeners.ts";
-import { type Backoff, backoffMs } from "../../internal/backoff.ts";
-import { Delay, waitAtMost } from "../../internal/delay.ts";
-import { Semaphore } from "../../internal/semaphore.ts";
+import { onAbort } from "../../internal/waiting/abort_listeners.ts";
+import { type Backoff, backoffMs } from "../../internal/waiting/backoff.ts";
+import { Delay, waitAtMost } from "../../internal/waiting/delay.ts";
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { STOP_TIMEOUT_MS } from "../../limits.ts";
 import type { DurableEvent } from "../common/events.ts";
 import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../host/projection.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { Semaphore } from "../../internal/semaphore.ts";
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import type { TellLookup } from "../actor/entity_host.ts";
 import { TELLS_REMEMBERED_MAX } from "../common/limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";

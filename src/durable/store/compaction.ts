@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type KnownOptions, refuseUnknown, warnOfUnknown } from "../../internal/check_options.ts";
+import { type KnownOptions, refuseUnknown, warnOfUnknown } from "../../internal/options/check_options.ts";
 import { checkKey, checkKindName, type Kind, shown } from "../common/kind.ts";
 import type { ProgressOptions, ProjectionStore } from "./store.ts";
 import { kindOf, OUTPUT_KIND, streamOf } from "./turn.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { textOf } from "../../internal/error_text.ts";
-import { ignore } from "../../internal/ignore.ts";
+import { textOf } from "../../internal/data/error_text.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
 import { LINE_FEED, lineError } from "./exported_lines.ts";
 
 /** Bytes that are handled at a time, so that neither the event loop nor commits are held up. */

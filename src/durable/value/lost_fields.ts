@@ -4,7 +4,7 @@
  * @module
  */
 
-import { addNew } from "../../internal/add_new.ts";
+import { addNew } from "../../internal/data/add_new.ts";
 import { checkArray } from "../../values/array_fields.ts";
 import { MAP } from "../../values/built_ins.ts";
 import { typeOfValue } from "../../values/classes.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { isMethodName, methodOf } from "../../internal/method_stub.ts";
+import { isMethodName, methodOf } from "../../internal/sending/method_stub.ts";
 import type { CallOptions, Listing } from "./types.ts";
 
 /**

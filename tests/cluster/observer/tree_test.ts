@@ -3,7 +3,7 @@ import { ACTORS_MAX, CHILDREN_MAX, DEPTH_MAX } from "../../../cluster/observer/l
 import type { ActorState } from "../../../cluster/observer/state.ts";
 import { type Tree, treeOf } from "../../../cluster/observer/tree.ts";
 import { Actor, type Addr, type Context, SupervisorStrategy } from "../../../mod.ts";
-import { Inspection } from "../../../src/internal/inspection.ts";
+import { Inspection } from "../../../src/internal/reporting/inspection.ts";
 import { act, boom, type Do, hang, parentOf, Stage } from "../../support/scripted.ts";
 
 /** Spawns children by the number of each level, and those of the next level below each. */

@@ -1,7 +1,7 @@
 // The two recipes of `sqlite_transactions.md`, as the page has them, in a process that is killed again and again.
 
 import { assert, assertEquals } from "@std/assert";
-import { snippetsOf } from "../../gate/snippets.ts";
+import { snippetsOf } from "../../../.tools/gate/snippets.ts";
 import { isLong } from "../../support/long.ts";
 import { needs } from "../../support/permissions.ts";
 import { Program } from "../../support/program.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { onAbort } from "../../../internal/abort_listeners.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
 import { DECIDED, type MarkedAttempt, type MarkRows, type Marks, type OpenMark } from "../marks.ts";
 import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
 import type { AnsweredRow } from "../turn.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ignore } from "../../../internal/ignore.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { StoreError } from "../../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../common/limits.ts";
 import { type IncomingRow, newLineReader } from "../exported_lines.ts";

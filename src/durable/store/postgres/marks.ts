@@ -4,7 +4,7 @@
  * @module
  */
 
-import { ignore } from "../../../internal/ignore.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { FROZEN_TRANSACTION_MS, STEP_ANSWER_KEPT_MS } from "../../common/limits.ts";
 import {
   DECIDED,

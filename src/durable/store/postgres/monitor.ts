@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from "../../../clock.ts";
-import { type Backoff, backoffMs } from "../../../internal/backoff.ts";
-import { Delay } from "../../../internal/delay.ts";
+import { type Backoff, backoffMs } from "../../../internal/waiting/backoff.ts";
+import { Delay } from "../../../internal/waiting/delay.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Connection } from "./client.ts";
 import type { Pool } from "./pool.ts";

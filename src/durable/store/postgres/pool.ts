@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from "../../../clock.ts";
-import { Deadline, Deadlines } from "../../../internal/deadlines.ts";
-import { ignore } from "../../../internal/ignore.ts";
+import { Deadline, Deadlines } from "../../../internal/waiting/deadlines.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { Client, Connection, Parameter, Row } from "./client.ts";
 import { connectFaultOf, type Fault, faultOf, isOutage } from "./store_error.ts";
 

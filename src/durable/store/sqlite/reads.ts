@@ -4,7 +4,7 @@
  * @module
  */
 
-import { queueInRootContext } from "../../../internal/root_context.ts";
+import { queueInRootContext } from "../../../internal/platform/root_context.ts";
 import type { Query } from "./requests.ts";
 import type { SqliteThread } from "./thread.ts";
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ignore } from "../../../internal/ignore.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { StoreError } from "../../common/errors.ts";
 import { compactActors, type Compaction, compactionOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";

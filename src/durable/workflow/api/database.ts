@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ignore } from "../../../internal/ignore.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { Transaction } from "../../store/postgres/transaction.ts";
 
 /**

@@ -4,9 +4,9 @@
  */
 
 import { CinemaError, Rejection } from "../../../errors.ts";
-import { brand } from "../../../internal/brand.ts";
-import { textOf } from "../../../internal/error_text.ts";
-import { keepStart } from "../../../internal/short_text.ts";
+import { brand } from "../../../internal/platform/brand.ts";
+import { textOf } from "../../../internal/data/error_text.ts";
+import { keepStart } from "../../../internal/data/short_text.ts";
 import { ERROR_LENGTH_MAX } from "../../common/limits.ts";
 
 /**

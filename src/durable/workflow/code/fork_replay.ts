@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ignore } from "../../../internal/ignore.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { streamOf } from "../../store/turn.ts";
 import type { AnyCode, Versions } from "../history/versions.ts";
 import type { ForkCalls, RepeatedCall, StoredCalls } from "../journal/fork_calls.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { refuseText } from "../../../internal/check_number.ts";
+import { refuseText } from "../../../internal/options/check_number.ts";
 import type { AnyMessage } from "../../../message.ts";
 import { randomUuid } from "../../../random.ts";
 import { checkKey, isWorkflow, type Kind, typeIn } from "../../common/kind.ts";

@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { Exchangeable } from "../../../internal/exchange.ts";
+import type { Exchangeable } from "../../../internal/platform/exchange.ts";
 import { Entrant } from "../legacy/entrant.ts";
 import type { LostMessages } from "../legacy/lost_messages.ts";
 import { noteForeign, noteMade, whenForeign } from "./bare_races.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Exchangeable, unwrapped } from "../../../internal/exchange.ts";
+import { type Exchangeable, unwrapped } from "../../../internal/platform/exchange.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Moments } from "./moments.ts";
 

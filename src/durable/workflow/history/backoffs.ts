@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Heap } from "../../../internal/heap.ts";
+import { Heap } from "../../../internal/data/heap.ts";
 
 /** Times in ms since 1970, by the key of their task. Only this module may change them. */
 export type Backoffs = Record<string, number>;

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { copyOf } from "../../../internal/short_text.ts";
+import { copyOf } from "../../../internal/data/short_text.ts";
 import { SHARED_TEXTS_MAX } from "../../common/limits.ts";
 
 /** The shared form of each recent text. */

@@ -4,9 +4,9 @@
  */
 
 import { type Clock, systemClock } from "../../../clock.ts";
-import { backoffMs } from "../../../internal/backoff.ts";
-import { checkNumber } from "../../../internal/check_number.ts";
-import { Delay } from "../../../internal/delay.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
+import { checkNumber } from "../../../internal/options/check_number.ts";
+import { Delay } from "../../../internal/waiting/delay.ts";
 import { StoreError } from "../../common/errors.ts";
 import { INDEX_POLL, INDEX_WAIT_MS, LISTED_RUNS_MAX, TALLIED_RUNS_MAX } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { ClockTimer } from "../../../clock.ts";
-import { backoffMs } from "../../../internal/backoff.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
 import { RETRY } from "../../common/limits.ts";
 import type { Shard } from "../../host/shard.ts";
 import type { ListedRun, RunChange } from "../../store/runs.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { TurnContext } from "../../actor/turn_context.ts";
+import type { TurnContext } from "../../actor/turn/turn_context.ts";
 import { shortId } from "../../feed/short_id.ts";
 import { streamOf } from "../../store/turn.ts";
 import type { WriteToken } from "../history/history.ts";

@@ -7,7 +7,7 @@
 import type { Message } from "../../../message.ts";
 import { DurableActor } from "../../actor/durable_actor.ts";
 import { HostedKind } from "../../actor/hosted_kind.ts";
-import type { TurnContext } from "../../actor/turn_context.ts";
+import type { TurnContext } from "../../actor/turn/turn_context.ts";
 import { KEY_LENGTH_MAX, OUTPUT_KEPT_MS } from "../../common/limits.ts";
 import type { BuiltIn } from "../../host/built_ins.ts";
 import { OUTPUT_KIND, streamOf } from "../../store/turn.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { waitAtMost } from "../../../internal/delay.ts";
-import { ignore } from "../../../internal/ignore.ts";
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { DELIVERY_TIMEOUT_MS } from "../../common/limits.ts";
 import type { Shard } from "../../host/shard.ts";
 import { streamOf } from "../../store/turn.ts";

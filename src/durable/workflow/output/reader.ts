@@ -5,10 +5,10 @@
 
 import type { Clock } from "../../../clock.ts";
 import { CinemaError } from "../../../errors.ts";
-import { onAbort } from "../../../internal/abort_listeners.ts";
-import { backoffMs } from "../../../internal/backoff.ts";
-import { Delay, waitAtMost } from "../../../internal/delay.ts";
-import { ignore } from "../../../internal/ignore.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
+import { Delay, waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { EventOf } from "../../actor/durable_actor.ts";
 import { FOLLOW_RENEW_MS, FOLLOW_RETRY } from "../../common/limits.ts";
 import { decodeCursor, encodeCursor, NO_EVENT } from "../../feed/cursor.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { Clock } from "../../../clock.ts";
-import { backoffMs } from "../../../internal/backoff.ts";
-import { Delay } from "../../../internal/delay.ts";
-import { Queue } from "../../../internal/queue.ts";
-import { giveUpQuietly } from "../../../internal/unheard.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
+import { Delay } from "../../../internal/waiting/delay.ts";
+import { Queue } from "../../../internal/data/queue.ts";
+import { giveUpQuietly } from "../../../internal/platform/unheard.ts";
 import type { Message } from "../../../message.ts";
 import { MessageError } from "../../../message_errors.ts";
 import { FOLLOW_RETRY, OUTPUT_BUFFER_LENGTH, OUTPUT_FLUSH_MS, OUTPUT_TRIES_MAX } from "../../common/limits.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { waitAtMost } from "../../../internal/delay.ts";
-import { ignore } from "../../../internal/ignore.ts";
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { CLOSING_AWAITED_MS } from "../../common/limits.ts";
 import { type AnsweredId, streamOf } from "../../store/turn.ts";
 import type { OpenTransaction } from "../history/transactions.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../../clock.ts";
-import { ignore } from "../../../internal/ignore.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import { RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
 import type { Shard } from "../../host/shard.ts";

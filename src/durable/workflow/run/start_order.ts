@@ -4,8 +4,8 @@
  * @module
  */
 
-import { waitAtMost } from "../../../internal/delay.ts";
-import { ignore } from "../../../internal/ignore.ts";
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { AnyMessage } from "../../../message.ts";
 import { QUEUE_JOIN_MS } from "../../common/limits.ts";
 import type { TellPacer } from "../../host/features.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../../clock.ts";
-import { onAbort } from "../../../internal/abort_listeners.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
 import { NotStoredError } from "../../common/errors.ts";
 import { RETRY } from "../../common/limits.ts";
 import { closedError } from "../../host/living_actors.ts";

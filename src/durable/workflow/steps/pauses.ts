@@ -6,9 +6,9 @@
  */
 
 import type { Clock, ClockTimer } from "../../../clock.ts";
-import { type Due, Heap, isDueBefore } from "../../../internal/heap.ts";
-import { Queue } from "../../../internal/queue.ts";
-import { queueInRootContext } from "../../../internal/root_context.ts";
+import { type Due, Heap, isDueBefore } from "../../../internal/data/heap.ts";
+import { Queue } from "../../../internal/data/queue.ts";
+import { queueInRootContext } from "../../../internal/platform/root_context.ts";
 
 /** A task, as far as its pauses are concerned. */
 export interface Pausing extends Due {

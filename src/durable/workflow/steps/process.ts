@@ -3,7 +3,7 @@
  * @module
  */
 
-import { Semaphore } from "../../../internal/semaphore.ts";
+import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 
 /** What all workflows of one `Entities` share. */
 export class WorkflowProcess {

@@ -8,8 +8,8 @@
 import type { SendOptions, SendResult, TrySendResult } from "../../../addr.ts";
 import { isRejection } from "../../../errors.ts";
 import type { AnyMessage } from "../../../message.ts";
-import { isKeyConflict, unwrapRead } from "../../actor/answers.ts";
-import { Delivery, type Origin } from "../../actor/delivery.ts";
+import { isKeyConflict, unwrapRead } from "../../actor/messages/answers.ts";
+import { Delivery, type Origin } from "../../actor/messages/delivery.ts";
 import { checkKey, type Entity } from "../../common/kind.ts";
 import { SAVED_COUNTS_MAX } from "../../common/limits.ts";
 import { type EntityRef, KeyedRef } from "../../host/entity_ref.ts";

@@ -5,11 +5,11 @@
  */
 
 import { type Clock, systemClock } from "../../../clock.ts";
-import { onAbort } from "../../../internal/abort_listeners.ts";
-import { backoffMs } from "../../../internal/backoff.ts";
-import { Delay, waitAtMost } from "../../../internal/delay.ts";
-import { ignore } from "../../../internal/ignore.ts";
-import type { VirtualTime } from "../../../internal/virtual_time.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
+import { Delay, waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import type { VirtualTime } from "../../../internal/waiting/virtual_time.ts";
 import { Rejection } from "../../../errors.ts";
 import { MARK_RETRY, TRANSACTION_IO_MS } from "../../common/limits.ts";
 import { ForeignDatabaseError, type MarkRows, markRowsOf, type OpenMark, UNDECIDED } from "../../store/marks.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { backoffMs } from "../../../internal/backoff.ts";
-import { isKeyConflict } from "../../actor/answers.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
+import { isKeyConflict } from "../../actor/messages/answers.ts";
 import { codeOf } from "../../common/error_codes.ts";
 import { RETRY } from "../../common/limits.ts";
 import { encodeValue } from "../../value/values.ts";

@@ -5,7 +5,7 @@ import type { Message } from "../../../../mod.ts";
 import { DurableActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { LAST_BATCH_MS } from "../../../../src/durable/common/limits.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
-import { Delay } from "../../../../src/internal/delay.ts";
+import { Delay } from "../../../../src/internal/waiting/delay.ts";
 import { Nodes } from "./nodes.ts";
 
 type Add = Message<number> & { type: "add" };

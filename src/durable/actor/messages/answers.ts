@@ -1,0 +1,150 @@
+/**
+ * The answer to a message as it is kept beside its idempotency key, so that a duplicate gets the same.
+ * @module
+ */
+
+import { Rejection } from "../../../errors.ts";
+import type { AnyMessage } from "../../../message.ts";
+import { textOfCause, withCause } from "../../../values/causes.ts";
+import { typeOfValue } from "../../../values/classes.ts";
+import { codeOf, withCode } from "../../common/error_codes.ts";
+import type { AnsweredRow } from "../../store/turn.ts";
+import { type ClassOfRejection, classOfRejection, restoreRejection } from "../../value/rejections.ts";
+import { decode, hasTags, uncheckedText } from "../../value/storable.ts";
+import type { Origin, TellKey } from "./delivery.ts";
+
+/** What a handler has answered. */
+export type TurnResult =
+  | { readonly kind: "reply"; readonly value: unknown }
+  | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
+
+/** The reply to a stale timer or a duplicate tell. */
+export const NOTHING: TurnResult = { kind: "reply", value: undefined };
+
+/** The JSON of an `AnsweredRow`. Format 1 has only `reply`, `rejection` and `detail`. */
+interface StoredAnswer {
+  /** A text, so that `undefined` and `null` stay apart. */
+  readonly reply?: string;
+  readonly rejection?: string;
+  readonly detail?: unknown;
+  readonly of?: ClassOfRejection | undefined;
+  /** The text of the rejection's cause. */
+  readonly cause?: string | undefined;
+  /** The {@linkcode contentHash} of the message. */
+  readonly content?: string;
+  /** Whether the message has changed nothing. Only noted for a sender that asks. */
+  readonly isRead?: true | undefined;
+  /** Set if `reply` is the tagged text of a whole `StoredAnswer`: a rejection that has more than JSON. */
+  readonly isWrapped?: true;
+}
+
+/** The only field of a reply that says that its message has changed nothing. A node of format 1 never says so. */
+const READ = "~read";
+
+/** The result for a sender that asked whether its message has changed nothing, if that is so. */
+export function wrapRead(result: TurnResult): TurnResult {
+  return result.kind === "reply" ? { kind: "reply", value: { [READ]: { reply: result.value } } } : result;
+}
+
+/** The handler's reply, and whether the message is known to have changed nothing. */
+export function unwrapRead(value: unknown): { readonly reply: unknown; readonly isRead: boolean } {
+  const read = (value as { readonly [READ]?: { readonly reply: unknown } } | null | undefined)?.[READ];
+  return read === undefined ? { reply: value, isRead: false } : { reply: read.reply, isRead: true };
+}
+
+/** Whether an error says that a message was not handled, because its key belongs to a different message. */
+export function isKeyConflict(error: unknown): boolean {
+  return codeOf(error) === "key-conflict";
+}
+
+/** Whether a retry may give a different result. Such a result is not stored under the message's idempotency key. */
+export function isTemporary(result: TurnResult): boolean {
+  const code = result.kind === "rejection" ? codeOf(result.error) : undefined;
+  return code === "workflow-not-started" || code === "inbox-full" || code === "input-refused";
+}
+
+/** The text of the row that keeps the answer to `message`. */
+export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = false): string {
+  const content = contentHash(message);
+  const stored: StoredAnswer = result.kind === "reply"
+    ? { reply: uncheckedText(result.value), content, isRead: isRead || undefined }
+    : { ...storedRejection(result.error), content };
+  const text = uncheckedText(stored);
+  // The row must stay JSON. An earlier release treats this as a reply, and fails to parse it.
+  return hasTags(text) ? JSON.stringify({ reply: text, content, isWrapped: true } satisfies StoredAnswer) : text;
+}
+
+function storedRejection(error: Rejection<unknown>): StoredAnswer {
+  const { message, detail, cause } = error;
+  return { rejection: message, detail, of: classOfRejection(error), cause: textOfCause(cause) };
+}
+
+/** The answer to a message whose key is known. `origin.content` is the {@linkcode textHash} of it as it was sent. */
+export function answerAgain(
+  known: AnsweredRow,
+  message: AnyMessage,
+  origin: Extract<Origin, { kind: "key" }>,
+): TurnResult {
+  const stored: StoredAnswer = JSON.parse(known.answer);
+  const conflict = conflictOf([known.content, stored.content], message, origin.content);
+  if (conflict !== undefined) return conflict;
+  const { reply, rejection, detail, of, cause, isRead } = stored.isWrapped
+    ? decode<StoredAnswer>(stored.reply)
+    : stored;
+  if (rejection !== undefined) {
+    return { kind: "rejection", error: withCause(restoreRejection(rejection, detail, of), cause) };
+  }
+  const result = { kind: "reply", value: decode(reply) } as const;
+  return isRead && origin.marksReads ? wrapRead(result) : result;
+}
+
+/** The answer to a tell whose key is known. Nobody waits for its reply, so only a conflict matters. */
+export function answerTellAgain(known: AnsweredRow, { direct, content }: TellKey): TurnResult {
+  const stored: StoredAnswer = JSON.parse(known.answer);
+  return conflictOf([known.content, stored.content], direct, content) ?? NOTHING;
+}
+
+/** Rejects a message unless one of its two hashes is among those of the message that first had its key. */
+function conflictOf(
+  hashes: readonly (string | undefined)[],
+  message: AnyMessage,
+  content: string,
+): TurnResult | undefined {
+  if (hashes.includes(content) || hashes.includes(contentHash(message))) return undefined;
+  const why = "its idempotency key was used before for a message with other content";
+  const text = `Cannot handle "${message.type}": ${why}; use a new key for a new message`;
+  return { kind: "rejection", error: withCode("key-conflict", new Rejection<unknown>(text, undefined)) };
+}
+
+/** A 64-bit hash that detects accidental reuse of a key. It is not cryptographic. Stored rows depend on it. */
+export function textHash(text: string): string {
+  // Two FNV-1a hashes with different seeds.
+  let a = 0x811c9dc5;
+  let b = 0x9747b28c;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    a = Math.imul(a ^ code, 0x01000193);
+    b = Math.imul(b ^ code, 0x01000193) ^ (b >>> 15);
+  }
+  return (a >>> 0).toString(36) + (b >>> 0).toString(36);
+}
+
+/** A hash that is equal for equal content, whatever the order of the fields. Stored rows depend on it. */
+export function contentHash(value: unknown): string {
+  return textHash(sortedText(value));
+}
+
+function sortedText(value: unknown): string {
+  if (typeof value === "string") return `${value.length}"${value}`;
+  if (typeof value === "bigint") return `${value}n,`;
+  if (typeof value !== "object" || value === null) return `${value},`;
+  const type = typeOfValue(value);
+  if (type !== undefined) return `$${sortedText(type.name)}${sortedText(type.encode(value as never))}`;
+  if (Array.isArray(value)) return `[${value.map(sortedText).join("")}]`;
+  let text = "{";
+  for (const name of Object.keys(value).sort()) {
+    const field = (value as Record<string, unknown>)[name];
+    if (field !== undefined) text += sortedText(name) + sortedText(field);
+  }
+  return `${text}}`;
+}

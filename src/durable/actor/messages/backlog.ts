@@ -1,0 +1,160 @@
+/**
+ * The messages that a durable actor has taken from its mailbox, and must handle later or pass on.
+ * @module
+ */
+
+import type { LateReply } from "../../../late_reply.ts";
+import type { AnyMessage } from "../../../message.ts";
+import { DEFERRED_MAX } from "../../common/limits.ts";
+import { type Delivery, isUnawaited } from "./delivery.ts";
+import type { EntityHost } from "../entity_host.ts";
+import { notStoredError } from "../turn/turn_errors.ts";
+
+/** A message, with the reply that its sender waits for. */
+export interface Unanswered {
+  readonly received: AnyMessage | Delivery;
+  readonly late: LateReply<unknown>;
+}
+
+/** A message of an actor to itself: it wakes the actor, or has supervision report the failure of a repeated turn. */
+export class Reminder {
+  readonly type: string;
+  readonly failure: { readonly error: unknown } | undefined;
+
+  constructor(type: string, failure?: { readonly error: unknown }) {
+    this.type = type;
+    this.failure = failure;
+  }
+}
+
+/** Gives an error to the sender of a message, and reports it if the sender waits for no reply. */
+export function reject(host: EntityHost, stream: string, { late, received }: Unanswered, error: unknown): void {
+  if (isUnawaited(received)) host.dropped(stream, "doSend", received, error);
+  late.reject(error);
+}
+
+/**
+ * Keeps the order of messages that cannot be answered in their own turn. One is _rolled back_ if its turn was not
+ * stored and must run again. One is _deferred_ while an overdue timer waits for an earlier tell. One is _forwarded_ if
+ * another instance of the actor must handle it. Most actors never need a backlog.
+ */
+export class Backlog {
+  readonly #host: EntityHost;
+  readonly #stream: string;
+  readonly #handle: (received: AnyMessage | Delivery) => unknown;
+  #rolledBack: Unanswered[] | undefined;
+  #deferred: Unanswered[] | undefined;
+  #forwarded: Set<Promise<unknown>> | undefined;
+  #redoing: Unanswered | undefined;
+
+  /** `handle` handles a message as if it came from the mailbox. */
+  constructor(host: EntityHost, stream: string, handle: (received: AnyMessage | Delivery) => unknown) {
+    this.#host = host;
+    this.#stream = stream;
+    this.#handle = handle;
+  }
+
+  /** Whether {@linkcode Backlog.redo} must be called before any other message is handled. */
+  get isDue(): boolean {
+    return this.#rolledBack !== undefined;
+  }
+
+  /** Whether new messages must be deferred behind earlier ones. */
+  get isDeferring(): boolean {
+    return this.#deferred !== undefined;
+  }
+
+  /** Whether no further message can be deferred. */
+  get isFull(): boolean {
+    return this.#deferred !== undefined && this.#deferred.length >= DEFERRED_MAX;
+  }
+
+  /** The reply of the message that is being handled again, if there is one. */
+  get currentReply(): LateReply<unknown> | undefined {
+    return this.#redoing?.late;
+  }
+
+  /** Queues a message to be handled again before any other. */
+  rollBack(message: Unanswered): void {
+    this.#redoSoon().push(message);
+  }
+
+  /** Defers messages until `ready` resolves. If it rejects, they are refused. */
+  deferUntil(ready: Promise<void>): void {
+    const deferred: Unanswered[] = this.#deferred = [];
+    ready.then(() => this.#deferred === deferred && this.#redoSoon(), (cause) => {
+      // A closing actor handles them when it stops.
+      if (this.#deferred !== deferred || this.#host.isClosing) return;
+      this.#deferred = undefined;
+      for (const message of deferred) this.refuse(message, cause);
+    });
+  }
+
+  /** Adds a message to those that are deferred. */
+  defer(message: Unanswered): void {
+    this.#deferred!.push(message);
+  }
+
+  /** Tells the sender of a message that it had no effect. */
+  refuse(message: Unanswered, cause: unknown): void {
+    const error = notStoredError(this.#stream, message.received, { kind: "refused", cause });
+    reject(this.#host, this.#stream, message, error);
+  }
+
+  /** Sends a message to the actor's successor, on this node or another. */
+  forward(message: Unanswered): void {
+    const { late, received } = message;
+    const forwarded = this.#forwarded ??= new Set();
+    const answered = this.#host.again(this.#stream, received, late.signal)
+      .then((reply) => late.resolve(reply), (error) => reject(this.#host, this.#stream, message, error))
+      .finally(() => forwarded.delete(answered));
+    forwarded.add(answered);
+  }
+
+  /** Handles the rolled-back and deferred messages. A nested call first handles those that are rolled back again. */
+  async redo(): Promise<void> {
+    const outer = this.#redoing;
+    for (const next of this.#takeAll()) {
+      const { late, received } = this.#redoing = next;
+      if (late.signal.aborted) continue;
+      try {
+        const reply = await this.#handle(received);
+        if (reply !== late) late.resolve(reply);
+      } catch (error) {
+        if (!late.isWanted) this.#host.notify(this.#stream, new Reminder(received.type, { error }));
+        late.reject(error);
+      }
+    }
+    this.#redoing = outer;
+  }
+
+  /**
+   * Answers all messages, because the actor is stopping. If its shard `isClosing`, no successor can take them. Calls
+   * `onlyRelays` if its successor has the rest, and only their replies remain to be passed back.
+   */
+  async finish(isClosing: boolean, onlyRelays: () => void): Promise<void> {
+    while (this.isDue || this.isDeferring) {
+      if (isClosing) await this.redo();
+      // A successor may be running already, and only one instance may write.
+      else for (const message of this.#takeAll()) this.forward(message);
+      await this.#host.gate.idle();
+    }
+    if (!this.#forwarded?.size) return;
+    const answered = Promise.allSettled(this.#forwarded);
+    await Promise.race([answered, this.#host.passOn(this.#stream).then(onlyRelays)]);
+    await answered;
+  }
+
+  /** Wakes the actor, so that it calls `redo`. Returns the rolled-back messages, to add to. */
+  #redoSoon(): Unanswered[] {
+    if (this.#rolledBack !== undefined) return this.#rolledBack;
+    this.#host.notify(this.#stream, new Reminder("~redo"));
+    return this.#rolledBack = [];
+  }
+
+  #takeAll(): Unanswered[] {
+    const taken = [...this.#rolledBack ?? [], ...this.#deferred ?? []];
+    this.#rolledBack = this.#deferred = undefined;
+    return taken;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * A message with the data needed to deduplicate it: an idempotency key, a timer, or the id of a tell.
+ * @module
+ */
+
+import type { AnyMessage } from "../../../message.ts";
+import type { TellId, TimerRow } from "../../store/turn.ts";
+
+/** The source of a message that must be handled only once. */
+export type Origin =
+  /**
+   * An idempotency key, whose answer is kept for `keptMs`. `content` is a hash that detects reuse of the key for
+   * another message. With `marksReads`, the reply says if the message has changed nothing; see `unwrapRead`.
+   * With `isRepeat`, it may have been handled before, so an in-memory actor, which cannot tell, does not get it.
+   */
+  | {
+    readonly kind: "key";
+    readonly id: string;
+    readonly content: string;
+    readonly keptMs: number;
+    readonly marksReads?: boolean;
+    readonly isRepeat?: boolean;
+  }
+  /** A timer of the actor itself is due. One that `isGivenUp` has used up its attempts, and is only deleted. */
+  | { readonly kind: "timer"; readonly timer: Pick<TimerRow, "name" | "dueAt">; readonly isGivenUp?: boolean }
+  | TellOrigin;
+
+/** Another actor has sent the message within its turn. Nodes of earlier versions send only the id. */
+export interface TellOrigin {
+  readonly kind: "tell";
+  readonly id: TellId;
+  /** When it was sent, and its version, as in its row. */
+  readonly at?: number;
+  readonly version?: number;
+  /** The tell of the same shard that the actor must have taken just before, because that may not be stored yet. */
+  readonly after?: string | undefined;
+  /** Whether it has used up its attempts, and is only deleted. */
+  readonly isGivenUp?: boolean | undefined;
+  /** Set by the receiver, once it has found that the key is new. */
+  readonly key?: TellKey;
+}
+
+/** The idempotency key of a tell. */
+export interface TellKey extends Pick<Extract<Origin, { kind: "key" }>, "id" | "content" | "keptMs"> {
+  /** The message as it would arrive if it were sent directly. */
+  readonly direct: AnyMessage;
+}
+
+/** The reply to a tell that has arrived before an earlier one. */
+export const SEND_AGAIN = "~send again";
+
+/** A constructor that returns its argument, so that a subclass adds its private fields to that. */
+class Existing {
+  constructor(object: object) {
+    return object;
+  }
+}
+
+/**
+ * Marks messages with a private field, which copies do not inherit. A `WeakSet` would add a tenth to the time of a
+ * `doSend`.
+ */
+class Unawaited extends Existing {
+  readonly #isUnawaited = true;
+
+  static has(received: object): boolean {
+    return #isUnawaited in received;
+  }
+}
+
+/** Marks the engine's own copy of a message of `doSend` or `trySend`, whose failures reach no caller. */
+export function markUnawaited(received: AnyMessage | Delivery): AnyMessage {
+  if (!Unawaited.has(received)) new Unawaited(received);
+  return received;
+}
+
+/** Whether a message has that mark. */
+export function isUnawaited(received: AnyMessage | Delivery): boolean {
+  return Unawaited.has(received);
+}
+
+/** The same sort of mark, for a message whose turn must not write. */
+class Query extends Existing {
+  readonly #isQuery = true;
+
+  static has(message: object): boolean {
+    return #isQuery in message;
+  }
+}
+
+/** Marks the engine's own copy of a message as a query, which must leave its actor as it is. */
+export function markQuery(message: AnyMessage): AnyMessage {
+  if (!Query.has(message)) new Query(message);
+  return message;
+}
+
+/** Whether a message has that mark. */
+export function isQuery(message: AnyMessage | Delivery): boolean {
+  return Query.has(message);
+}
+
+const begun: WeakSet<object> = new WeakSet();
+
+/** Marks a message whose async handler was called. That may have had effects, so only its sender may send it again. */
+export function markBegun(received: AnyMessage | Delivery): void {
+  begun.add(received);
+}
+
+/** Whether a message has that mark. */
+export function hasBegun(received: AnyMessage | Delivery): boolean {
+  return begun.has(received);
+}
+
+/** A message that must be handled only once, with its origin. */
+export class Delivery {
+  /** The type of the message. */
+  readonly type: string;
+  readonly message: AnyMessage;
+  readonly origin: Origin;
+
+  /** Creates a delivery. */
+  constructor(message: AnyMessage, origin: Origin) {
+    this.type = message.type;
+    this.message = message;
+    this.origin = origin;
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Tells that have an idempotency key. Their receiver keeps the same answer as for a message that is sent to it directly
+ * with that key, so a key counts once, whichever way its messages come.
+ * @module
+ */
+
+import type { AnyMessage } from "../../../message.ts";
+import { ANSWER_KEPT_MS } from "../../common/limits.ts";
+import type { TellRow } from "../../store/turn.ts";
+import { contentHash } from "./answers.ts";
+import type { TellKey } from "./delivery.ts";
+
+/**
+ * The version in the row of such a tell. No kind has that many migrations, so a release that would ignore the key holds
+ * the tell instead. It is below the offset that marks the rows with tags, which may be added to it.
+ */
+export const KEYED_VERSION = 900_000_000;
+
+/** The field that is added to the stored message. */
+const FIELD = "~key";
+
+/** The value of that field. It is stored, so its fields never change. */
+export interface StoredKey {
+  /** The id of the answer. */
+  readonly id: string;
+  /** The version of the message. */
+  readonly version: number;
+  /** Whether the message is a `deliverByTell` for the journal of a workflow. */
+  readonly isForWorkflow?: true | undefined;
+}
+
+/** The tell for an encoded message with a key. */
+export function keyedTell(text: string, key: StoredKey): Required<Pick<TellRow, "text" | "version">> {
+  return { text: `${text.slice(0, text.lastIndexOf("}"))},"${FIELD}":${JSON.stringify(key)}}`, version: KEYED_VERSION };
+}
+
+/** The parts of a tell whose row has {@linkcode KEYED_VERSION}. */
+export function readKeyedTell(stored: AnyMessage): { message: AnyMessage; version: number; key: TellKey } {
+  const { [FIELD]: { id, version, isForWorkflow }, ...message } = stored as AnyMessage & { [FIELD]: StoredKey };
+  const direct = isForWorkflow ? { ...message, type: "deliver" } : message;
+  // A direct message to a workflow counts as the same one with and without the option `early`.
+  const content = contentHash(isForWorkflow ? { ...direct, early: true } : direct);
+  return { message, version, key: { id, content, keptMs: ANSWER_KEPT_MS, direct } };
+}

@@ -1,0 +1,81 @@
+/**
+ * Finds the objects that a turn has added to a state, so that only those need to be searched for getters.
+ * @module
+ */
+
+import { checkArray } from "../../../values/array_fields.ts";
+import { SCANNED_LENGTH_MAX } from "../../common/limits.ts";
+import { isKept } from "../../value/plain_copy.ts";
+import { hasTags } from "../../value/storable.ts";
+
+/** The objects of a state, in the order of a walk through it. None is listed twice. */
+export type Parts = readonly object[];
+
+/** Up to this many objects, looking for each in a list is faster than making a set of the list. */
+const FEW = 16;
+
+/** The objects that were parsed from the text of a state, if that is large and plain. They have no getters. */
+export function parsedParts(fields: object, text: string): Parts | undefined {
+  return text.length > SCANNED_LENGTH_MAX && !hasTags(text) ? addParts(fields, []) : undefined;
+}
+
+// These walks use for-in, because it allocates nothing.
+function addParts(parent: object, parts: object[]): Parts {
+  if (Array.isArray(parent)) { for (const item of parent) addPart(item, parts); }
+  else {
+    for (const name in parent) {
+      if (Object.prototype.hasOwnProperty.call(parent, name)) addPart(parent[name as keyof object], parts);
+    }
+  }
+  return parts;
+}
+
+function addPart(part: unknown, parts: object[]): void {
+  if (typeof part !== "object" || part === null) return;
+  parts.push(part);
+  addParts(part, parts);
+}
+
+/** Whether a state has the same objects as before, in the same order, and otherwise only values that JSON keeps. */
+export function hasSameParts(state: object, before: Parts): boolean {
+  return skipParts(state, before, 0) === before.length;
+}
+
+/** The position after the objects in `parent`, which begin at `at`; -1 if they differ. */
+function skipParts(parent: object, parts: Parts, at: number): number {
+  if (Array.isArray(parent)) {
+    checkArray(parent);
+    for (const item of parent) if ((at = skipPart(item, parts, at)) < 0) return -1;
+  } else {
+    for (const name in parent) if ((at = skipPart(parent[name as keyof object], parts, at)) < 0) return -1;
+  }
+  return at;
+}
+
+function skipPart(part: unknown, parts: Parts, at: number): number {
+  if (typeof part !== "object") return isKept(part) ? at : -1;
+  if (part === null) return at;
+  return part === parts[at] ? skipParts(part, parts, at + 1) : -1;
+}
+
+/**
+ * The objects of `now` that are not among those `before`, and perhaps a few that have only moved. Returns undefined if
+ * `now` has an object twice.
+ */
+export function addedParts(before: Parts, now: readonly object[]): Parts | undefined {
+  const unmatched: object[] = [];
+  let at = 0;
+  for (const part of now) {
+    const found = before[at] === part ? at : before.indexOf(part, at);
+    if (found >= 0) at = found + 1;
+    else if (unmatched.push(part) > FEW) return manyAddedParts(before, now);
+  }
+  return unmatched.every((part) => now.indexOf(part) === now.lastIndexOf(part)) ? unmatched : undefined;
+}
+
+function manyAddedParts(before: Parts, now: readonly object[]): Parts | undefined {
+  const added = new Set(now);
+  if (added.size < now.length) return undefined;
+  for (const part of before) added.delete(part);
+  return [...added];
+}

@@ -1,0 +1,170 @@
+/**
+ * Finds changes that would be lost in a restart: changes that bypass a state's events, changes to an object that is no
+ * longer part of the state, and changes to an object that several states share.
+ * @module
+ */
+
+import { hash } from "../../../internal/data/rendezvous.ts";
+import { AUDITED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../../common/limits.ts";
+import { differences, type Path, pathText } from "../../value/paths.ts";
+import { copyOf, decode, type Fields, isFields, partsOf, textIfStorable, uncheckedText } from "../../value/storable.ts";
+import { applyEvent, type PersistedEvent } from "../durable_actor.ts";
+import type { InitialState } from "./initial_state.ts";
+import { type EncodedState, textOfState } from "./state_codec.ts";
+
+/** An earlier state, and the events since. Replaying the events must give the state in memory. */
+export class EventAudit {
+  readonly #from: EncodedState;
+  /** The state that earlier events have led to, once they were too large to keep. */
+  #replayed: object | undefined;
+  #events: PersistedEvent[];
+  #length = 0;
+
+  constructor(from: EncodedState, events: readonly PersistedEvent[] = []) {
+    this.#from = from;
+    this.#events = [...events];
+  }
+
+  /** Adds the events of a turn. */
+  add(events: readonly PersistedEvent[], initial: InitialState): void {
+    // Many actors get no further events, and `push` would reserve room for 17.
+    if (this.#events.length === 0) this.#events = [...events];
+    else for (const event of events) this.#events.push(event);
+    for (const { text } of events) this.#length += text.length;
+    if (this.#length < Math.max(AUDITED_LENGTH_MAX, this.#from.text.length)) return;
+    this.#replayed = this.#replay(this.#replayed ?? initial.decode(this.#from));
+    this.#events = [];
+    this.#length = 0;
+  }
+
+  /** An audit that has these events too; undefined if the earlier ones were too large to keep. */
+  with(events: readonly PersistedEvent[]): EventAudit | undefined {
+    return this.#replayed === undefined ? new EventAudit(this.#from, [...this.#events, ...events]) : undefined;
+  }
+
+  #replay(state: object): object {
+    for (const { name, text } of this.#events) applyEvent(state, name, decode(text));
+    return state;
+  }
+
+  /** Throws unless replaying the events gives the state with this text. */
+  check(text: string, initial: InitialState): void {
+    let expected = this.#from.text;
+    if (this.#replayed !== undefined) {
+      expected = textOfState(this.#replay(this.#replayed));
+      this.#events = [];
+    } else if (this.#events.length > 0) expected = textOfState(this.#replay(initial.decode(this.#from)));
+    if (expected === text) return;
+    for (const path of differences(decode(expected), decode(text))) {
+      throw new TypeError(
+        `Cannot store the state: ${pathText(path)} differs from a replay of its events. Only the method of an ` +
+          "event may change it, and that must take times and random values from the event",
+      );
+    }
+  }
+}
+
+/** The objects at the top of a state that an actor saw when it started. Its fields may still refer to them. */
+export class SeenParts {
+  /** `content` is what a part held when it was found to have left the state. */
+  readonly #parts: Map<string, { readonly part: object; content?: readonly unknown[] }> = new Map();
+
+  /** `seen` is the state that the actor saw, and `state` the one that it has. */
+  constructor(seen: object, state: object) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(seen))) {
+      if (typeof value === "object" && value !== null) this.#parts.set(name, { part: value });
+    }
+    this.check(state);
+  }
+
+  /** Throws if one of them was changed after it left the state. */
+  check(state: object): void {
+    for (const [name, seen] of this.#parts) {
+      if (Reflect.get(state, name) === seen.part) continue;
+      const content = contentOf(seen.part);
+      const before = seen.content ??= content;
+      if (before.length === content.length && before.every((value, at) => Object.is(value, content[at]))) continue;
+      if (contains(state, seen.part, new Set())) this.#parts.delete(name);
+      else {
+        throw new TypeError(
+          `Cannot store a change of ${name}: a field of the actor still refers to an earlier state. ` +
+            `Use this.state.${name} in each handler`,
+        );
+      }
+    }
+  }
+}
+
+/** What an object holds at its top. A registered object may give new parts each time, so its text stands for it. */
+function contentOf(part: object): readonly unknown[] {
+  if (isFields(part) || Array.isArray(part)) return Object.entries(part).flat();
+  return part instanceof Map || part instanceof Set ? partsOf(part) : [uncheckedText(part)];
+}
+
+/**
+ * The objects seen in states, outside arrays. Each has its original content and, unless several share it, its state.
+ */
+const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
+
+/**
+ * Replaces each object of a state that another state has had, such as a constant, by a copy. It looks at the top of the
+ * state, and into the objects that are new there.
+ *
+ * @throws {TypeError} If such an object has changed since, so that one actor would get the data of another.
+ */
+export function unshareParts(state: object, parent: object = state, path: Path = []): void {
+  // This runs in every turn, and in a for-in loop V8 reads fields by index.
+  for (const name in parent) {
+    if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
+    const part = (parent as Fields)[name];
+    if (typeof part !== "object" || part === null) continue;
+    const known = parts.get(part);
+    if (known?.state === state || Object.getOwnPropertyDescriptor(parent, name)?.value !== part) continue;
+    const text = textIfStorable(part);
+    if (text === undefined) continue;
+    const content = hash(text);
+    if (known === undefined) {
+      parts.set(part, { state, hash: content });
+      if (isFields(part)) unshareParts(state, part, [...path, name]);
+    } else if (known.hash === content) {
+      known.state = undefined;
+      Reflect.set(parent, name, copyOf(part));
+    } else {
+      throw new TypeError(
+        `Cannot store the state: ${pathText([...path, name])} is an object that actors share and have changed; ` +
+          "assign a copy, such as structuredClone(value)",
+      );
+    }
+  }
+}
+
+/** The objects seen in rows and not in the state, each with the actor instance that stored it and its content then. */
+const rowParts: WeakMap<object, { readonly instance: object; readonly hash: number }> = new WeakMap();
+
+/**
+ * Throws if the value of a row has an object that has changed since another instance stored it, such as a constant. It
+ * would carry data from one row to the next, and from a discarded run to the one that counts.
+ */
+export function checkUnshared(part: unknown, instance: object, state: object, row: () => string): void {
+  if (typeof part !== "object" || part === null) return;
+  const text = textIfStorable(part);
+  if (text === undefined || text.length > SMALL_STATE_LENGTH) return;
+  if (contains(state, part, new Set())) return void rowParts.delete(part);
+  const known = rowParts.get(part);
+  if (known === undefined) rowParts.set(part, { instance, hash: hash(text) });
+  else if (known.instance !== instance && known.hash !== hash(text)) {
+    throw new TypeError(
+      `Cannot store ${row()}: it has an object that lives outside the actor and has changed, such as a part of a ` +
+        "constant; set a copy, such as structuredClone(value)",
+    );
+  }
+  if (isFields(part)) { for (const value of Object.values(part)) checkUnshared(value, instance, state, row); }
+}
+
+function contains(parent: object, part: object, seen: Set<object>): boolean {
+  if (seen.has(parent)) return false;
+  seen.add(parent);
+  return partsOf(parent).some((value) =>
+    value === part || (typeof value === "object" && value !== null && contains(value, part, seen))
+  );
+}

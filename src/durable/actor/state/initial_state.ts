@@ -1,0 +1,222 @@
+/**
+ * What the initial state of a kind says about all of its states: their class, their getters, and the defaults of their
+ * fields.
+ * @module
+ */
+
+import { unixMs } from "../../../clock.ts";
+import { WATCHED_FIELDS_MAX } from "../../common/limits.ts";
+import { holdingGetters } from "../../value/lost_fields.ts";
+import { differences, fieldsIn, isWithin, type Path, setField, valueAt } from "../../value/paths.ts";
+import { decode, type Fields, isFields, partsOf } from "../../value/storable.ts";
+import { decodeFields, type EncodedState, encodeState, stateLike, textOfState } from "./state_codec.ts";
+
+const YEAR_MS = 365 * 86_400_000;
+
+/** Makes Deno, Node.js and Bun print the values of watched fields, and not their accessors. */
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
+/** The names of the fields of a state, for each object that has fields in the initial state. */
+export type FieldNames = readonly ReadonlySet<string>[];
+
+/** What a handler has done with an initial state, besides changing it. */
+export interface Watch {
+  /** Whether the handler has read a generated value, which would differ in the next initial state. */
+  readonly hasReadDrawn: boolean;
+  /**
+   * Whether the handler has assigned a field without reading it. A later change of the default must not override that
+   * value.
+   */
+  readonly hasAssigned: boolean;
+  /** Makes the fields ordinary again. */
+  end(): void;
+}
+
+/** The initial state of a kind, learnt from samples. */
+export class InitialState {
+  /** One of the samples. Nothing may change it. */
+  readonly sample: object;
+  /** The fields whose initial values differ from actor to actor, such as a random token or the time. */
+  readonly drawn: Path[] = [];
+  /** The objects that have fields, as opposed to empty dictionaries; the state itself is the first. */
+  readonly #records: readonly Path[];
+  readonly #names: FieldNames;
+  readonly #encoded: EncodedState;
+  readonly #fields: readonly Path[];
+  readonly #getters: { readonly parent: Path; readonly name: string; readonly descriptor: PropertyDescriptor }[] = [];
+  readonly #bare: Path[] = [];
+
+  /** @throws {TypeError} If a sample cannot be stored. */
+  constructor(sample: object, otherSamples: readonly object[]) {
+    this.sample = sample;
+    this.#encoded = encodeState(sample, "the initial state");
+    const fields = [...fieldsIn(sample)];
+    for (const [path, value] of fields) if (isPresentTime(value)) this.drawn.push(path);
+    for (const other of otherSamples) this.encode(other, true);
+    this.#fields = fields.map(([path]) => path);
+    const objects = [[[], sample] as [Path, unknown], ...fields].filter(([, value]) => isFields(value));
+    this.#records = objects.filter(([path, value]) => path.length === 0 || Object.keys(value as object).length > 0)
+      .map(([path]) => path);
+    this.#names = this.#records.map((path) => new Set(Object.keys(valueAt(sample, path) as object)));
+    for (const [parent, object] of objects) {
+      if (Object.getPrototypeOf(object) === null) this.#bare.push(parent);
+      for (const [name, descriptor] of Object.entries(Object.getOwnPropertyDescriptors(object))) {
+        if (descriptor.get !== undefined) this.#getters.push({ parent, name, descriptor });
+      }
+    }
+  }
+
+  /**
+   * Encodes the initial state of one more actor, and takes note of the fields in which it differs from the sample. It
+   * was checked when it was copied, and needs another check only if a constructor `mayHaveChanged` it since.
+   */
+  encode(state: object, mayHaveChanged: boolean): EncodedState {
+    const usual = this.#encoded;
+    // Each actor gets a copy, because it records its own objects in it.
+    if (!mayHaveChanged && usual.links === undefined && textOfState(state) === usual.text) return { ...usual };
+    const encoded = encodeState(state, "the initial state");
+    if (encoded.text === usual.text) return encoded;
+    for (const path of differences(decode(usual.text), decode(encoded.text))) {
+      if (!this.#isDrawn(path)) this.drawn.push(path);
+    }
+    return encoded;
+  }
+
+  /** A state of this kind with the given fields. */
+  stateFrom(fields: Fields): object {
+    const state = stateLike(this.sample, fields);
+    this.shape(state);
+    return state;
+  }
+
+  /** The state that was encoded. */
+  decode({ text, links }: EncodedState): object {
+    return this.stateFrom(decodeFields(text, links));
+  }
+
+  /** Gives a state the getters of the initial state, and removes the prototypes that it does not have. */
+  shape(state: object): void {
+    for (const { parent, name, descriptor } of this.#getters) {
+      const object = valueAt(state, parent);
+      if (isFields(object)) Reflect.defineProperty(object, name, descriptor);
+    }
+    for (const path of this.#bare) {
+      const object = valueAt(state, path);
+      if (isFields(object) && Object.getPrototypeOf(object) === Object.prototype) Reflect.setPrototypeOf(object, null);
+    }
+  }
+
+  /** Whether `shape` defines the field `name` of `parent`, which is an object of `state`, as a getter. */
+  restoresGetter(state: object, parent: object, name: string): boolean {
+    return this.#getters.some((getter) => getter.name === name && valueAt(state, getter.parent) === parent);
+  }
+
+  /**
+   * The fields that `state` lacks although their parent is there: of the initial state, and of those deleted before.
+   */
+  deletedFrom(state: object, before: readonly Path[]): readonly Path[] {
+    if (before.length === 0 && hasFieldsOf(this.sample as Fields, state as Fields)) return before;
+    const isDeleted = (path: Path) => valueAt(state, path) === undefined && isFields(valueAt(state, path.slice(0, -1)));
+    const deleted = this.#fields.filter(isDeleted);
+    return [...deleted, ...before.filter((path) => valueAt(this.sample, path) === undefined && isDeleted(path))];
+  }
+
+  /** The names of the fields in each of a state's records. */
+  namesIn(state: object): FieldNames {
+    const names = this.#records.map((path) => Object.keys(valueAt(state, path) ?? {}));
+    // Most actors have the fields of the initial state, and share one list.
+    const isUsual = names.every((some, at) =>
+      some.length === this.#names[at]!.size && some.every((name) => this.#names[at]!.has(name))
+    );
+    return isUsual ? this.#names : names.map((some) => new Set(some));
+  }
+
+  /** Whether a state has a field that is not among `names`. */
+  hasOtherNames(state: object, names: FieldNames): boolean {
+    return this.#records.some((path, at) => {
+      const record = valueAt(state, path);
+      if (!isFields(record)) return false;
+      for (const name in record) if (!names[at]!.has(name) && record[name] !== undefined) return true;
+      return false;
+    });
+  }
+
+  /** Watches the state of an actor that was never stored, while a handler runs. */
+  watch(state: object): Watch {
+    const fields = this.#fields.slice(0, WATCHED_FIELDS_MAX);
+    const paths = this.drawn.length === 0 ? fields : [...this.drawn, ...fields.filter((path) => !this.#isDrawn(path))];
+    const restorers: (() => void)[] = [];
+    const end = () => restorers.forEach((restore) => restore());
+    const watch = { hasReadDrawn: false, hasAssigned: false, end };
+    for (const [at, path] of paths.entries()) {
+      const [parent, name] = [valueAt(state, path.slice(0, -1)), path.at(-1)!];
+      let value: unknown = isFields(parent) ? Object.getOwnPropertyDescriptor(parent, name)?.value : undefined;
+      if (!isFields(parent) || value === undefined) continue;
+      let wasRead = false;
+      const get = () => {
+        wasRead = true;
+        watch.hasReadDrawn ||= at < this.drawn.length;
+        return value;
+      };
+      const set = (assigned: unknown) => {
+        watch.hasAssigned ||= !wasRead;
+        value = assigned;
+      };
+      Reflect.defineProperty(parent, name, { get, set });
+      restorers.push(() => {
+        const field = Object.getOwnPropertyDescriptor(parent, name);
+        if (field?.get !== get) return;
+        // The handler may have frozen or sealed the object.
+        if (field.configurable) setField(parent, name, value);
+        else holdingGetters.add(get);
+      });
+    }
+    Reflect.defineProperty(state, INSPECT, { value: () => decode(textOfState(state)), configurable: true });
+    restorers.push(() => Reflect.deleteProperty(state, INSPECT));
+    watch.hasReadDrawn = false;
+    return watch;
+  }
+
+  /**
+   * Watching leaves objects in V8's slow form, and one such object makes `JSON.stringify` 50% slower for the whole
+   * state. Enumerating an object that inherits from them restores the fast form, at a cost that only a large state or a
+   * busy actor repays.
+   */
+  speedUp(state: object): void {
+    for (const path of this.#records) {
+      const record = valueAt(state, path);
+      if (isFields(record)) { for (const name in Object.create(record)) if (name !== undefined) break; }
+    }
+  }
+
+  #isDrawn(path: Path): boolean {
+    return this.drawn.some((drawn) => isWithin(path, drawn));
+  }
+}
+
+/** A quick test that `state` lacks no field of `sample`. */
+export function hasFieldsOf(sample: Fields, state: Fields): boolean {
+  for (const name in sample) {
+    if (!Object.prototype.hasOwnProperty.call(sample, name)) continue;
+    const initial = sample[name];
+    const value = state[name];
+    if (value === undefined || typeof value === "function") return false;
+    if (isFields(initial) && isFields(value) && !hasFieldsOf(initial, value)) return false;
+  }
+  return true;
+}
+
+/**
+ * Whether a value looks like a time near today: in ms or seconds since 1970, or as an ISO date. Samples cannot show
+ * that such a value varies, because they are made within one ms. A wrong guess only stores an actor earlier.
+ */
+function isPresentTime(value: unknown): boolean {
+  if (Array.isArray(value)) {
+    return value.some((item) => Object.values(isFields(item) ? item : [item]).some(isPresentTime));
+  }
+  if (typeof value === "object" && value !== null && !isFields(value)) return isPresentTime(partsOf(value));
+  if (typeof value === "bigint") return isPresentTime(Number(value));
+  const isNear = (ms: number) => Math.abs(ms - unixMs()) < 2 * YEAR_MS;
+  if (typeof value === "number") return isNear(value) || isNear(value * 1_000);
+  return typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) && isNear(Date.parse(value.slice(0, 10)));
+}

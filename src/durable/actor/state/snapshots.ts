@@ -1,0 +1,52 @@
+/**
+ * The two ways to make the snapshot of a state with events.
+ * @module
+ */
+
+import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
+import { isFields } from "../../value/storable.ts";
+import { type EncodedState, encodeSnapshot, textOfState } from "./state_codec.ts";
+
+/** The result of trying to make a snapshot. */
+export interface Snapshot {
+  /** Undefined if the state is too large, or its text would lose a part of it. */
+  readonly encoded: EncodedState | undefined;
+  /** About how many characters the state has. */
+  readonly length: number;
+}
+
+/** The snapshot of any state. */
+export function checkedSnapshot(state: object): Snapshot {
+  const encoded = encodeSnapshot(state);
+  return { encoded, length: (encoded?.text ?? textOfState(state)).length };
+}
+
+/**
+ * The snapshot of a built-in actor, whose values were all checked. For a workflow with 100,000 steps another check
+ * would take more memory than the state, and so would a text that turns out to be too long.
+ */
+export function plainSnapshot(state: object): Snapshot {
+  const least = leastLength(state);
+  if (least > VALUE_LENGTH_MAX) return { encoded: undefined, length: least };
+  const text = textOfState(state);
+  return { encoded: text.length > VALUE_LENGTH_MAX ? undefined : { text, links: undefined }, length: text.length };
+}
+
+/** A lower bound for the characters of a value as JSON. It looks at no further field once that is beyond the limit. */
+function leastLength(value: unknown): number {
+  if (typeof value === "string") return value.length + '""'.length;
+  if (typeof value !== "object" || value === null) return 1;
+  if (ArrayBuffer.isView(value)) return value.byteLength;
+  let length = 1;
+  if (Array.isArray(value)) {
+    for (const item of value) length += leastLength(item) + ",".length;
+    return length;
+  }
+  if (!isFields(value)) return length;
+  for (const name of Object.keys(value)) {
+    if (length > VALUE_LENGTH_MAX) break;
+    const field = value[name];
+    if (field !== undefined) length += name.length + '"":,'.length + leastLength(field);
+  }
+  return length;
+}

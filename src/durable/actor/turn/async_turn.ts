@@ -1,0 +1,124 @@
+/**
+ * The turn of an async handler: when it may begin, and what ends it before its handler does.
+ * @module
+ */
+
+import { type ClockTimer, systemClock } from "../../../clock.ts";
+import { HandlerTimeoutError } from "../../../handler_timeout_error.ts";
+import type { Cell } from "../../../internal/life/cell.ts";
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { virtualTimes } from "../../../internal/waiting/virtual_time.ts";
+import type { AnyMessage } from "../../../message.ts";
+import { MessageError } from "../../../message_errors.ts";
+import { REAL_IO_MS } from "../../common/limits.ts";
+import { answerAgain, NOTHING, type TurnResult } from "../messages/answers.ts";
+import type { Origin } from "../messages/delivery.ts";
+import type { EntityHost } from "../entity_host.ts";
+import type { TurnContext } from "./turn_context.ts";
+
+/** Asks the store whether a message was handled before. If so, returns the answer to it. */
+export async function repeatedAnswer(
+  host: EntityHost,
+  stream: string,
+  message: AnyMessage,
+  origin: Origin,
+): Promise<TurnResult | undefined> {
+  // A loaded actor knows all of its timers.
+  if (origin.kind === "timer") return undefined;
+  if (origin.kind === "tell") return await host.tellLookup?.isUnhandled(origin.id) === false ? NOTHING : undefined;
+  const known = await host.store.answered(stream, origin.id);
+  return known === undefined || known.until <= host.now() ? undefined : answerAgain(known, message, origin);
+}
+
+/** Waits for one async handler. A handler cannot be stopped, so a turn that ends early abandons it. */
+export class AsyncTurn {
+  readonly cell: Cell;
+  /** Set if the actor was taken away, so that the turn must not be stored. It is final after `end`. */
+  voided: { readonly cause: unknown } | undefined;
+  readonly #host: EntityHost;
+  readonly #messageType: string;
+  readonly #timeoutMs: number;
+  readonly #imports: number;
+  /** Abandons the handler. Set while the turn waits for the handler. */
+  #interrupt: ((reason: unknown) => void) | undefined;
+
+  constructor(host: EntityHost, cell: Cell, messageType: string, timeoutMs: number) {
+    this.cell = cell;
+    this.#host = host;
+    this.#messageType = messageType;
+    this.#timeoutMs = timeoutMs;
+    this.#imports = host.gate.imports;
+  }
+
+  /** Begins the turn, which must then be ended. If it cannot begin yet, resolves when it should try again. */
+  tryToBegin(): Promise<void> | undefined {
+    const { asyncTurns, gate } = this.#host;
+    const wait = asyncTurns.hold(this.cell);
+    if (wait !== undefined) return wait;
+    this.voided = gate.closed;
+    asyncTurns.add(this);
+    return undefined;
+  }
+
+  /** Calls the handler, and settles as it does, unless it times out or the turn is aborted. */
+  async run(context: TurnContext, handler: () => Promise<unknown>): Promise<unknown> {
+    const { promise, resolve, reject } = Promise.withResolvers();
+    this.#interrupt = (reason) => {
+      reject(reason);
+      context.close(reason);
+    };
+    const timer = this.#startTimeout(promise);
+    const forget = this.cell.onClosed(() => this.abort(stoppedError()));
+    try {
+      context.beginAsync();
+      if (this.voided === undefined) handler().then(resolve, (error) => reject(asOwnFailure(error)));
+      return await promise;
+    } finally {
+      this.#interrupt = undefined;
+      timer?.cancel();
+      forget();
+    }
+  }
+
+  /** Abandons the handler, because its turn can no longer be stored. */
+  abort(cause: unknown): void {
+    this.voided ??= { cause };
+    this.#interrupt?.(cause);
+  }
+
+  /** Ends the turn. Unless it is voided, it must go to the gate at once. */
+  end(): void {
+    const { asyncTurns, gate, isClosing } = this.#host;
+    asyncTurns.delete(this);
+    if (gate.imports !== this.#imports) this.voided ??= { cause: importError() };
+    // An actor that is stopped in an open shard may have a successor already, and only one of them may write.
+    if (!this.cell.addr.isAlive && !isClosing) this.voided ??= { cause: stoppedError() };
+  }
+
+  #startTimeout(outcome: Promise<unknown>): ClockTimer | undefined {
+    const timeoutMs = this.#timeoutMs;
+    if (timeoutMs === Infinity) return undefined;
+    const { id, runtime: { clock, timers } } = this.cell;
+    const timeOut = (): void => this.#interrupt?.(new HandlerTimeoutError(id, this.#messageType, timeoutMs));
+    return timers.schedule(timeoutMs, () => {
+      const virtual = virtualTimes.get(clock);
+      if (virtual === undefined) return timeOut();
+      // A test's clock reaches the timeout instantly, so it pauses briefly in case the handler waits for real I/O.
+      virtual.waitFor(waitAtMost(systemClock, Math.min(timeoutMs, REAL_IO_MS), outcome).then(timeOut));
+    });
+  }
+}
+
+/** Why the turn of an async handler is not stored if an import overlaps it. */
+export function importError(): Error {
+  return new Error("There was an import after its handler had begun");
+}
+
+function stoppedError(): Error {
+  return new Error("The actor was stopped while its handler ran");
+}
+
+/** Wraps the error of a handler's own ask, so that it is not mistaken for the outcome of the message being handled. */
+function asOwnFailure(error: unknown): unknown {
+  return error instanceof MessageError ? new Error(error.message, { cause: error }) : error;
+}

@@ -1,0 +1,148 @@
+/**
+ * Finds and calls the handlers and hooks of a user's durable actor.
+ * @module
+ */
+
+import { callMethod, takesFields } from "../../../internal/running/dispatch.ts";
+import type { AnyMessage } from "../../../message.ts";
+import type { AwaitedReads } from "../../collection/awaited_reads.ts";
+import { declaredBy } from "../../collection/collection.ts";
+import type { TurnScope } from "../../common/turn_scope.ts";
+import { membersOf } from "../../value/storable.ts";
+import {
+  type AnyDurable,
+  beginTurn,
+  checkScopes,
+  checkSynchronous,
+  type DurableContext,
+  type PersistedEvent,
+} from "../durable_actor.ts";
+
+/** The method names that no message may call. */
+const RESERVED: ReadonlySet<string> = new Set([
+  "started",
+  "stopped",
+  "terminated",
+  "state",
+  "persist",
+  ...Object.getOwnPropertyNames(Object.prototype),
+]);
+
+const DECLARE_ASYNC = "declare it async, do not wrap it in a function that is not, and compile for ES2017 or later";
+
+/** A method of the user's class, or a field that is a function. */
+function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unknown) | undefined {
+  const member = actor[name as keyof AnyDurable] as unknown;
+  return typeof member === "function" ? member as () => unknown : undefined;
+}
+
+/** Whether an actor has a handler for a message. */
+export function isHandled(actor: AnyDurable, message: AnyMessage): boolean {
+  return handlerModeOf(actor, message) !== undefined;
+}
+
+/** How a handler is declared. */
+export type HandlerMode = "sync" | "async";
+
+/** How the handler of a message is declared; undefined if the actor has none. */
+export function handlerModeOf(actor: AnyDurable, { type }: AnyMessage): HandlerMode | undefined {
+  const handler = RESERVED.has(type) ? undefined : methodOf(actor, type);
+  if (handler === undefined) return undefined;
+  return (handler as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag] === "AsyncFunction"
+    ? "async"
+    : "sync";
+}
+
+/** Refuses, or warns of, the hooks of ordinary actors that a durable one cannot have. */
+export function checkHooks(kind: string, actor: AnyDurable): void {
+  const refuse = (why: string): never => {
+    throw new TypeError(`Cannot host "${kind}": ${why}`);
+  };
+  if ((methodOf(actor, "started")?.length ?? 0) > 0) {
+    refuse("started() of a durable actor gets no context, because it runs on every load; set timers in a handler");
+  }
+  if (Object.hasOwn(actor, "state")) {
+    refuse("its field `state` hides the stored state; pass the initial state to super()");
+  }
+  if (membersOf(actor).some(([name, { value }]) => name === "state" && typeof value === "function")) {
+    console.warn(
+      `The method state() of "${kind}" hides the stored state, so nothing in this.state is stored: rename it`,
+    );
+  }
+  if (methodOf(actor, "terminated") !== undefined) {
+    console.warn(
+      `Cinema never calls terminated() of "${kind}", because a durable actor watches no other actors. If the method ` +
+        "is a helper, rename it or make it #private; otherwise remove it",
+    );
+  }
+}
+
+/** The methods that a durable actor may have besides its handlers. */
+export type Hook = "started" | "stopped";
+
+/** Whether an actor has a hook. */
+export function hasHook(actor: AnyDurable, hook: Hook): boolean {
+  return methodOf(actor, hook) !== undefined;
+}
+
+/** Calls a hook of an actor, if it has it. */
+export function callHook(actor: AnyDurable, hook: Hook): void {
+  checkSynchronous(methodOf(actor, hook)?.call(actor), hook);
+}
+
+/**
+ * Calls the actor's handler for a message. Adds what it persists to `events`, and returns its reply.
+ *
+ * @throws What the handler throws, and {@linkcode TypeError} when it returns a promise.
+ */
+export function handleMessage(
+  actor: AnyDurable,
+  message: AnyMessage,
+  context: DurableContext<never>,
+  events: PersistedEvent[],
+): unknown {
+  const { type } = message;
+  beginTurn(actor, events);
+  try {
+    return checkSynchronous(callHandler(actor, message, context), type, DECLARE_ASYNC);
+  } finally {
+    beginTurn(actor, undefined);
+  }
+}
+
+function callHandler(actor: AnyDurable, message: AnyMessage, context: DurableContext<never>): unknown {
+  return (takesFields(actor) ? callMethod : methodOf(actor, message.type)!).call(actor, message, context);
+}
+
+/** What {@linkcode awaitMessage} needs besides the actor and the message. */
+export interface AsyncCall {
+  readonly context: DurableContext<never>;
+  readonly events: PersistedEvent[];
+  readonly reads: AwaitedReads | undefined;
+  readonly scope: TurnScope;
+  /** Calls the handler and waits for it. It may reject earlier. */
+  readonly run: (handler: () => Promise<unknown>) => Promise<unknown>;
+}
+
+/**
+ * Like {@linkcode handleMessage}, for an async handler.
+ *
+ * @throws What the handler throws, and {@linkcode TypeError} when it returns before its reads.
+ */
+export async function awaitMessage(actor: AnyDurable, message: AnyMessage, call: AsyncCall): Promise<unknown> {
+  const { type } = message;
+  const { context, events, reads, scope, run } = call;
+  const declared = declaredBy(actor);
+  if (declared !== undefined) declared.asyncActor = actor;
+  checkScopes(actor);
+  beginTurn(actor, events);
+  try {
+    const reply = await run(() => scope.run(() => callHandler(actor, message, context) as Promise<unknown>));
+    if (!reads?.isPending) return reply;
+    throw new TypeError(`${type}() has returned before a read of a collection had finished: await every read`);
+  } finally {
+    scope.isOver = true;
+    beginTurn(actor, undefined);
+    reads?.end();
+  }
+}

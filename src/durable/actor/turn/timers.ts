@@ -1,0 +1,105 @@
+/**
+ * The timers of one loaded actor.
+ * @module
+ */
+
+import { type Due, Heap, isDueBefore } from "../../../internal/data/heap.ts";
+import { TIMERS_PER_ACTOR_MAX } from "../../common/limits.ts";
+import { AT_START, type TimerRow, type Turn } from "../../store/turn.ts";
+
+interface Queued extends Due {
+  readonly timer: TimerRow;
+}
+
+/** Mirrors the actor's timers in the store, so that those that are due can run before a later message. */
+export class Timers {
+  readonly #byName: Map<string, TimerRow> = new Map();
+  /** May have entries of timers that were replaced, cancelled or passed. */
+  readonly #queue: Heap<Queued> = new Heap<Queued>(isDueBefore);
+  /** The times of due timers that remain after their handler ran, because it failed or called `leaveTimer`. */
+  #passed: Map<string, number> | undefined;
+  /** The errors of async handlers that ran for such timers, until the timers' own deliveries report and count them. */
+  #failures: Map<string, { readonly failure: unknown }> | undefined;
+  #order = 0;
+
+  /** How many there are. */
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  /** A mark for {@linkcode Timers.firstDue}: the timers that are set from now on come after it. */
+  get mark(): number {
+    return this.#order;
+  }
+
+  /** The timer of a name. */
+  get(name: string): TimerRow | undefined {
+    return this.#byName.get(name);
+  }
+
+  /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` keep that mark. */
+  reset(timers: readonly TimerRow[]): void {
+    this.#byName.clear();
+    for (const timer of timers) this.#set(timer);
+  }
+
+  /** Throws if a turn would leave too many timers. */
+  check({ timers }: Turn): void {
+    if (timers === undefined || this.#byName.size + timers.size <= TIMERS_PER_ACTOR_MAX) return;
+    let count = this.#byName.size;
+    for (const [name, timer] of timers) count += Number(timer !== undefined) - Number(this.#byName.has(name));
+    if (count <= Math.max(TIMERS_PER_ACTOR_MAX, this.#byName.size)) return;
+    const remedy = "Keep the deadlines in a Collection, and set one timer for the earliest";
+    throw new RangeError(`Cannot have ${count} timers in one actor: the limit is ${TIMERS_PER_ACTOR_MAX}. ${remedy}`);
+  }
+
+  /** Applies the timers that a turn has set and cancelled. */
+  apply({ isDeleted, timers }: Turn): void {
+    if (isDeleted) {
+      this.#byName.clear();
+      this.#passed = this.#failures = undefined;
+    }
+    timers?.forEach((timer, name) => {
+      this.#passed?.delete(name);
+      this.#failures?.delete(name);
+      if (timer === undefined) this.#byName.delete(name);
+      else this.#set(timer);
+    });
+  }
+
+  /** Keeps a timer that remains after its handler from running before every message. Its own delivery still runs it. */
+  pass(timer: TimerRow): void {
+    if (this.#byName.get(timer.name) === timer) (this.#passed ??= new Map()).set(timer.name, timer.dueAt);
+  }
+
+  /** Keeps the failure of a timer whose async handler has run ahead of a message, and must not run again at once. */
+  keepFailure({ name }: TimerRow, failure: unknown): void {
+    (this.#failures ??= new Map()).set(name, { failure });
+  }
+
+  /** Returns that failure, once. */
+  takeFailure({ name }: TimerRow): { readonly failure: unknown } | undefined {
+    const kept = this.#failures?.get(name);
+    this.#failures?.delete(name);
+    return kept;
+  }
+
+  /** The timer that is due first, unless it was passed, or set after `mark`. */
+  firstDue(mark: number): TimerRow | undefined {
+    for (let first; (first = this.#queue.peek()) !== undefined; this.#queue.pop()) {
+      if (this.#isWaiting(first)) return first.order < mark ? first.timer : undefined;
+    }
+    return undefined;
+  }
+
+  #set(timer: TimerRow): void {
+    this.#byName.set(timer.name, timer);
+    if (timer.dueAt === AT_START) return;
+    if (this.#queue.size > 2 * this.#byName.size) this.#queue.retain((queued) => this.#isWaiting(queued));
+    this.#queue.push({ dueAt: timer.dueAt, order: this.#order++, timer });
+  }
+
+  #isWaiting({ timer }: Queued): boolean {
+    return this.#byName.get(timer.name) === timer && this.#passed?.get(timer.name) !== timer.dueAt;
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * The errors that the sender of a message gets when a durable actor cannot handle or store it.
+ * @module
+ */
+
+import { textOf } from "../../../internal/data/error_text.ts";
+import type { AnyMessage } from "../../../message.ts";
+import { type MessageError, MessageRefusedError, UnhandledMessageError } from "../../../message_errors.ts";
+import { codeOf, withCode } from "../../common/error_codes.ts";
+import { ActorHeldError, type HeldBy, NotStoredError, StoreLostError } from "../../common/errors.ts";
+import type { TurnOutcome } from "../gate.ts";
+
+/** The error for a turn that the store has refused, or whose outcome is unknown. */
+export function notStoredError(
+  stream: string,
+  { type: messageType }: AnyMessage,
+  { kind, cause }: Extract<TurnOutcome, { cause: unknown }>,
+): MessageError {
+  const target = `/${stream}`;
+  const options = { target, messageType, cause };
+  if (kind === "unknown") {
+    const text = `Cannot tell whether "${messageType}" for ${target} was stored: ${textOf(cause)}`;
+    return new StoreLostError(text, options);
+  }
+  const error = new NotStoredError(`Cannot store "${messageType}" for ${target}: ${textOf(cause)}`, options);
+  return codeOf(cause) === "key-too-long" ? withCode("key-too-long", error) : error;
+}
+
+/** The error for an actor whose stored data the running code cannot read. */
+export function heldError(stream: string, { type: messageType }: AnyMessage, { what, cause }: HeldBy): MessageError {
+  const target = `/${stream}`;
+  const text = `Cannot handle "${messageType}": ${target} is held, because ${what} cannot be read: ${textOf(cause)}`;
+  return new ActorHeldError(text, { target, messageType, cause });
+}
+
+/** The error for a query whose handler has changed or sent something. */
+export function queryError(stream: string, { type: messageType }: AnyMessage): MessageError {
+  const target = `/${stream}`;
+  const text = `Cannot use "${messageType}" as a live question to ${target}: its handler must change and send nothing`;
+  return new MessageRefusedError(text, { target, messageType });
+}
+
+/** The error for a message that has no handler. */
+export function unhandledError(stream: string, { type: messageType }: AnyMessage): MessageError {
+  const target = `/${stream}`;
+  const text = `Cannot handle a message of type "${messageType}": ${target} has no handler for it`;
+  return new UnhandledMessageError(text, { target, messageType });
+}

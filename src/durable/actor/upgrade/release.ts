@@ -1,0 +1,122 @@
+/**
+ * One release of a kind: what its stored states depend on, and its row in the store.
+ * @module
+ */
+
+import { hash } from "../../../internal/data/rendezvous.ts";
+import { TAGGED } from "../../../values/tags.ts";
+import type { ReleaseRow } from "../../store/store.ts";
+import { fieldsIn, isWithin, type Path, setAt } from "../../value/paths.ts";
+import { decode, encode, type Fields, isFields } from "../../value/storable.ts";
+import { typeOf } from "../../value/types.ts";
+import type { InitialState } from "../state/initial_state.ts";
+
+/** A field of an initial state. */
+export interface Default {
+  readonly path: Path;
+  /** See {@linkcode typeOf}. */
+  readonly type: string;
+  /**
+   * Its encoded value. That of an object with fields is empty, because they are defaults of their own. It is decoded
+   * only for an actor that needs it, since the running code may no longer have its class.
+   */
+  readonly text: string;
+}
+
+/**
+ * The data of a row. Every node reads all releases of a kind, including nodes that only know JSON. So the defaults that
+ * need tags, and those of rows, are kept apart, in fields that those nodes ignore.
+ */
+interface RowData {
+  readonly defaults: Fields;
+  readonly drawn: readonly Path[];
+  readonly tagged?: readonly Default[] | undefined;
+  readonly rows?: RowDefaults | undefined;
+}
+
+/** The fields of the initial rows, parents first, by the name of their collection. */
+type RowDefaults = readonly (readonly [name: string, defaults: readonly Default[]])[];
+
+/** The code of a kind, as far as its stored states depend on it. */
+export class Release {
+  readonly id: string;
+  /** How many migrations it has. */
+  readonly version: number;
+  /** The fields of its initial state, parents first. */
+  readonly defaults: readonly Default[];
+  /** The fields whose default is generated separately for each actor. */
+  readonly drawn: readonly Path[];
+  /**
+   * A text that is equal for releases with the same migrations, fields and types. A changed default of the same type
+   * makes no new release, because an actor gets the first one that there was for its field.
+   */
+  readonly shape: string;
+  readonly #types: ReadonlyMap<string, string>;
+  readonly #rows: RowDefaults;
+
+  private constructor(
+    version: number,
+    defaults: readonly Default[],
+    drawn: readonly Path[],
+    rows: RowDefaults,
+    id?: string,
+  ) {
+    this.version = version;
+    this.defaults = defaults;
+    this.drawn = drawn;
+    this.#types = new Map(defaults.map(({ path, type }) => [JSON.stringify(path), type]));
+    this.#rows = rows;
+    const rowTypes = rows.flatMap(([name, fields]) =>
+      fields.map(({ path, type }) => JSON.stringify([name, path, type]))
+    );
+    this.shape = `${version}${[...this.#types].map(([name, type]) => name + type).sort()}${rowTypes.sort()}`;
+    this.id = id ?? hash(this.shape).toString(36) + hash(`${this.shape}.`).toString(36);
+  }
+
+  /** The release of code with this initial state, this number of migrations and these initial rows. */
+  static of({ sample, drawn }: InitialState, version: number, initialRows: ReadonlyMap<string, unknown>): Release {
+    const isPartOfDrawn = (path: Path) => drawn.some((parent) => parent.length < path.length && isWithin(path, parent));
+    const rows: RowDefaults = [...initialRows].flatMap(([name, row]) => isFields(row) ? [[name, defaultsIn(row)]] : []);
+    return new Release(version, defaultsIn(sample).filter(({ path }) => !isPartOfDrawn(path)), [...drawn], rows);
+  }
+
+  static fromRow({ id, version, text }: ReleaseRow): Release {
+    const { defaults, drawn, tagged = [], rows = [] }: RowData = JSON.parse(text);
+    return new Release(version, [...defaultsIn(defaults), ...tagged], drawn, rows, id);
+  }
+
+  toRow(): ReleaseRow {
+    const defaults: Fields = {};
+    const tagged: Default[] = [];
+    for (const field of this.defaults) {
+      if (field.text.startsWith(TAGGED)) tagged.push(field);
+      else setAt(defaults, field.path, decode(field.text));
+    }
+    const rows = this.#rows.length === 0 ? undefined : this.#rows;
+    const data: RowData = { defaults, drawn: this.drawn, tagged: tagged.length === 0 ? undefined : tagged, rows };
+    return { id: this.id, version: this.version, text: JSON.stringify(data) };
+  }
+
+  /** The fields of the initial row of a collection, parents first. */
+  rowDefaults(collection: string): readonly Default[] {
+    return this.#rows.find(([name]) => name === collection)?.[1] ?? [];
+  }
+
+  /** The type of a field of its initial state; undefined if it has no such field. */
+  typeAt(path: Path): string | undefined {
+    return this.#types.get(JSON.stringify(path));
+  }
+
+  /** Whether a field belongs to an object in which the release noticed new fields, unlike an empty dictionary. */
+  isInRecord(path: Path): boolean {
+    const parent = path.slice(0, -1);
+    const isSibling = (field: Default) => field.path.length === path.length && isWithin(field.path, parent);
+    return path.length === 1 || this.defaults.some(isSibling);
+  }
+}
+
+function defaultsIn(state: object): Default[] {
+  return Array.from(fieldsIn(state), ([path, value]) => {
+    return { path, type: typeOf(value), text: isFields(value) ? "{}" : encode(value, "the initial state")! };
+  });
+}

@@ -1,0 +1,250 @@
+/**
+ * Brings a stored state up to the running code, as if its actor had been loaded by every release in between. For that,
+ * the store keeps the defaults of each release that added or removed a field, changed its type, or added a migration.
+ * The fields of initial rows count too.
+ * @module
+ */
+
+import type { ReleaseStore } from "../../store/store.ts";
+import type { StateRow } from "../../store/turn.ts";
+import { fieldsIn, isWithin, type Path, setAt, valueAt } from "../../value/paths.ts";
+import { copyOf, decode, type Fields, isFields, uncheckedText } from "../../value/storable.ts";
+import { areOtherTypes, typeOf } from "../../value/types.ts";
+import { addedPaths, type Addition } from "./additions.ts";
+import { hasFieldsOf, type InitialState } from "../state/initial_state.ts";
+import {
+  checkDropped,
+  checkVersion,
+  migrateState,
+  type Migration,
+  undefinedFields,
+  undefinedWarning,
+} from "./migration.ts";
+import { Release } from "./release.ts";
+import { type RetypedField, retypedFields } from "./retyped_fields.ts";
+import { RowUpgrades } from "./row_upgrades.ts";
+import { decodeFields, type Notes } from "../state/state_codec.ts";
+
+/** A stored state in the shape that the running code expects. */
+export interface Upgraded {
+  readonly fields: Fields;
+  readonly deleted: readonly Path[];
+  /** Whether a migration or a default has changed it. */
+  readonly isChanged: boolean;
+  /** The fields that got a default, and that the code which stored the following events cannot have set. */
+  readonly added: readonly Path[];
+  /** The migrations that have only added to it, oldest first. */
+  readonly additions: readonly Addition[];
+  /** Whether a later release has stored it, with fields that the running one does not know. */
+  readonly isRolledBack?: boolean;
+  /** A field that the code has dropped and no migration has removed, and a field that has got its default. */
+  readonly renamed?: { readonly from: Path; readonly to: Path } | undefined;
+  /** The fields that a migration has left undefined. */
+  readonly warnings?: readonly { readonly path: Path; readonly text: string }[];
+}
+
+/** Follows a field through a migration. No stored value equals it. */
+const TRACER = "\0traced field\0";
+
+/** The releases of one kind. */
+export class Releases {
+  /** Upgrades rows. It knows the earlier releases once this is `ready`. */
+  rows: RowUpgrades;
+  readonly #kind: string;
+  readonly #migrations: readonly Migration[];
+  readonly #sample: Fields;
+  readonly #running: Release;
+  /** The running release as the store has it, with the defaults that it had first. */
+  #own: Release | undefined;
+  #store: ReleaseStore | undefined;
+  /** Oldest first; undefined until the store has answered. */
+  #recorded: readonly Release[] | undefined;
+  #recording: Promise<void> | undefined;
+  /** The ids that the store was asked for. */
+  readonly #sought: Set<string | undefined> = new Set([undefined]);
+
+  constructor(
+    kind: string,
+    initial: InitialState,
+    migrations: readonly Migration[],
+    initialRows: ReadonlyMap<string, unknown> = new Map(),
+  ) {
+    this.#kind = kind;
+    this.#migrations = migrations;
+    this.#sample = initial.sample as Fields;
+    this.#running = Release.of(initial, migrations.length, initialRows);
+    this.rows = new RowUpgrades(migrations, [this.#running]);
+  }
+
+  /** The id of the running release, once that is `ready`; undefined for a kind whose releases are not recorded. */
+  get id(): string | undefined {
+    return this.#own?.id;
+  }
+
+  /** Adds the running release to the store, and reads the earlier ones. */
+  recordIn(store: ReleaseStore): Promise<void> {
+    this.#store = store;
+    return this.#recording ??= this.#record(store).finally(() => this.#recording = undefined);
+  }
+
+  /** Resolves when a state of the release `id` can be upgraded; undefined if that is so now. */
+  ready(id: string | undefined): Promise<void> | undefined {
+    if (this.#store === undefined) return undefined;
+    if (this.#recorded !== undefined && (this.#sought.has(id) || this.#find(id) !== undefined)) return undefined;
+    // Another node or an import may have added it since.
+    return this.recordIn(this.#store).then(() => void this.#sought.add(id));
+  }
+
+  /**
+   * Applies the migrations and defaults of the later releases to a stored state.
+   *
+   * @param own The initial state that was made for this actor, which provides the generated defaults.
+   */
+  upgrade(row: StateRow, notes: Notes, own: object): Upgraded {
+    checkVersion(row.version, this.#migrations);
+    let fields = decodeFields(row.text, notes);
+    let { deleted } = notes;
+    // The rows of a built-in kind name no release.
+    const isCurrent = this.#store === undefined
+      ? row.version === this.#running.version && hasFieldsOf(this.#sample, fields)
+      : notes.release === this.id;
+    if (isCurrent) return { fields, deleted, isChanged: false, added: [], additions: [] };
+    const writer = this.#find(notes.release);
+    const dropped = Object.keys(fields).filter((name) =>
+      !Object.hasOwn(own, name) && (writer === undefined || writer.typeAt([name]) !== undefined)
+    );
+    let added: Path[] = [];
+    const additions: Addition[] = [];
+    const warnings: { path: Path; text: string }[] = [];
+    let { version } = row;
+    let isMigrated = false;
+    let isChanged = false;
+    let defaulted: Path | undefined;
+    for (const release of this.#after(writer, version)) {
+      for (; version < release.version; version++) {
+        const migration = this.#migrations[version]!;
+        if (migration.state === undefined) continue;
+        const trace = (path: Path) => placesAfter(migration, fields, path);
+        added = added.flatMap((path) => trace(path) ?? []);
+        deleted = deleted.flatMap((path) => trace(path) ?? [path]);
+        const before = copyOf(fields);
+        fields = migrateState(migration, fields, version, (result, what) => {
+          for (const path of undefinedFields(before, result, release.defaults)) {
+            if (!deleted.some((gone) => isWithin(path, gone))) {
+              warnings.push({ path, text: undefinedWarning(what, path) });
+            }
+          }
+        });
+        isMigrated = true;
+        const reset = Object.keys(before).filter((name) => !Object.hasOwn(fields, name) && Object.hasOwn(own, name));
+        if (reset.length > 0) {
+          checkDropped(migration.state, before, reset, `the result of migrations[${version}].state`);
+        }
+        // The current event methods update only the current fields, and the migration may read the others.
+        const paths = dropped.length === 0 ? addedPaths(before, fields) : undefined;
+        if (paths !== undefined) additions.push({ index: version, migration, paths });
+      }
+      for (const path of addDefaults(fields, release, { own, deleted, isLatest: version === this.#running.version })) {
+        isChanged = true;
+        if (writer !== undefined && !notes.isLoose && writer.isInRecord(path)) added.push(path);
+        if (valueAt(own, path) !== undefined) defaulted ??= path;
+      }
+    }
+    isChanged ||= isMigrated && uncheckedText(fields) !== row.text;
+    const known = writer === undefined ? dropped.map((name) => [name]) : writer.defaults.map(({ path }) => path);
+    const from = defaulted &&
+      known.find((path) => valueAt(own, path) === undefined && valueAt(fields, path) !== undefined);
+    const isRolledBack = dropped.length > 0 && writer !== undefined && this.#isAfterRunning(writer);
+    const renamed = from && { from, to: defaulted! };
+    return { fields, deleted, added, additions, isChanged, isRolledBack, renamed, warnings };
+  }
+
+  /** The fields of a loaded state that have kept an earlier type. `row` is the whole state that it began with. */
+  retypedIn(state: object, row: StateRow, { release }: Notes): Iterable<RetypedField> {
+    if (release === this.id) return [];
+    const writer = this.#find(release);
+    const earlier = [...writer ? [writer] : [], ...this.#after(writer, row.version)];
+    return retypedFields(state, this.#running, earlier, row.version < this.#running.version);
+  }
+
+  async #record(store: ReleaseStore): Promise<void> {
+    // The shape decides, and not the id, because earlier versions of Cinema left the types out of that.
+    const isOwn = ({ shape }: Release) => shape === this.#running.shape;
+    const read = async () => (await store.releases(this.#kind)).map(Release.fromRow);
+    let recorded = await read();
+    if (!recorded.some(isOwn)) {
+      await store.addRelease(this.#kind, this.#running.toRow());
+      recorded = await read();
+    }
+    this.#recorded = recorded;
+    this.#own = recorded.find(isOwn);
+    this.rows = new RowUpgrades(this.#migrations, this.#after(undefined, 0));
+  }
+
+  #find(id: string | undefined): Release | undefined {
+    return this.#recorded?.find((release) => release.id === id);
+  }
+
+  #isAfterRunning(release: Release): boolean {
+    return this.#recorded!.indexOf(release) > this.#recorded!.indexOf(this.#own!);
+  }
+
+  /** The releases that a state has yet to pass, ending with the running one. After a rollback it is the only one. */
+  #after(writer: Release | undefined, version: number): Release[] {
+    const recorded = this.#recorded ?? [];
+    const running = this.#own;
+    if (running === undefined) return [this.#running];
+    const between = recorded.slice(writer === undefined ? 0 : recorded.indexOf(writer) + 1, recorded.indexOf(running));
+    return [...between.filter((release) => release.version >= version), running];
+  }
+}
+
+/**
+ * Gives a state the fields of a release that it lacks and has not deleted, and returns their paths. `isLatest` says
+ * that no migration follows.
+ */
+function addDefaults(
+  fields: Fields,
+  { defaults, drawn }: Release,
+  { own, deleted, isLatest }: { readonly own: object; readonly deleted: readonly Path[]; readonly isLatest: boolean },
+): Path[] {
+  const added: Path[] = [];
+  const isDeleted = new Set(deleted.map((path) => JSON.stringify(path)));
+  for (const { path, type, text } of defaults) {
+    if (valueAt(fields, path) !== undefined || !isFields(valueAt(fields, path.slice(0, -1)))) continue;
+    if (isDeleted.has(JSON.stringify(path))) continue;
+    const ownValue = valueAt(own, path);
+    const ownType = typeOf(ownValue);
+    // Only the running code can generate a value. A default of another type was withdrawn, if no migration converts it.
+    const isOwn = drawn.some((parent) => isWithin(path, parent)) || (isLatest && areOtherTypes(ownType, type));
+    // If the field has another name or type now, a later release provides it.
+    if (isOwn && (ownValue === undefined || (ownType !== type && !isLatest))) continue;
+    // A field that no code reads any more may have a class that is gone.
+    if (isLatest && ownValue === undefined && !isReadable(text)) continue;
+    setAt(fields, path, isOwn ? copyOf(ownValue) : decode(text));
+    if (!added.some((parent) => isWithin(path, parent))) added.push(path);
+  }
+  return added;
+}
+
+function isReadable(text: string): boolean {
+  try {
+    decode(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Where a migration puts a field; undefined if it drops the field or computes something from it. */
+function placesAfter({ state }: Migration, fields: Fields, path: Path): Path[] | undefined {
+  const traced = copyOf(fields);
+  setAt(traced, path, TRACER);
+  try {
+    const places = [...fieldsIn(state!(traced))].filter(([, value]) => value === TRACER).map(([place]) => place);
+    return places.length === 0 ? undefined : places;
+  } catch {
+    // It needs a real value. If it fails for that too, the migration proper reports it.
+    return undefined;
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * Finds the fields of a stored state whose type the code has changed without a migration.
+ * @module
+ */
+
+import { type Path, pathText, valueAt } from "../../value/paths.ts";
+import { areOtherTypes, isClassType, typeOf, typeText } from "../../value/types.ts";
+import type { Release } from "./release.ts";
+
+/** A field with a value that the running code probably does not expect. */
+export interface RetypedField {
+  readonly path: Path;
+  readonly error: Error;
+}
+
+/**
+ * The fields that still have the type of their initial value in one of the `earlier` releases, while the initial value
+ * now has another. The value alone proves nothing, because the type of a field may be a union. After a migration, a
+ * field also counts if it lacks the class of its initial value: a spread makes a plain object of a `Map`.
+ */
+export function* retypedFields(
+  state: object,
+  running: Release,
+  earlier: readonly Release[],
+  isMigrated: boolean,
+): Generator<RetypedField> {
+  for (const { path, type } of running.defaults) {
+    const found = typeOf(valueAt(state, path));
+    if (!areOtherTypes(found, type)) continue;
+    const hasLostClass = isMigrated && isClassType(type) && !isClassType(found);
+    if (!hasLostClass && !earlier.some((release) => release.typeAt(path) === found)) continue;
+    const text = `The stored field ${pathText(path)} is ${typeText(found)}, but the initial state now has ` +
+      `${typeText(type)} there: convert it in a migration, or keep the earlier initial value if it may be either`;
+    yield { path, error: new Error(text) };
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * Brings a stored row up to the running code, as if every release in between had read it.
+ * @module
+ */
+
+import { renameWarning } from "../../collection/initial_row.ts";
+import type { CollectionRow } from "../../store/rows.ts";
+import { type Path, pathText, setAt, valueAt } from "../../value/paths.ts";
+import { decode, encode, isFields } from "../../value/storable.ts";
+import { checkVersion, migrateRow, type Migration, undefinedFields, undefinedWarning } from "./migration.ts";
+import type { Default, Release } from "./release.ts";
+
+/** The upgrades of the rows of one kind. */
+export class RowUpgrades {
+  readonly #migrations: readonly Migration[];
+  readonly #releases: readonly Release[];
+
+  /** `releases` are oldest first, and end with the running one. */
+  constructor(migrations: readonly Migration[], releases: readonly Release[]) {
+    this.#migrations = migrations;
+    this.#releases = releases;
+  }
+
+  /** The text of a row after the migrations that it needs, each of which finds the defaults of the code before it. */
+  migrate(name: string, { key, text, version }: CollectionRow, warn: (warning: string) => void): string {
+    checkVersion(version, this.#migrations);
+    const added: Path[] = [];
+    for (let index = version; index < this.#migrations.length; index++) {
+      const before: unknown = decode(text);
+      const paths = this.addDefaults(name, before, index);
+      if (paths.length > 0) text = encode(before, "a row")!;
+      added.push(...paths);
+      text = migrateRow(this.#migrations[index]!, name, { key, text }, index, (result, what) => {
+        const expected = this.#releases.flatMap((release) => release.version > index ? release.rowDefaults(name) : []);
+        const [path] = undefinedFields(before, result, expected);
+        if (path !== undefined) warn(undefinedWarning(what, path));
+      });
+    }
+    if (added.length > 0) this.#checkRenamed(name, decode(text), added, warn);
+    return text;
+  }
+
+  /**
+   * Gives a row the fields that it lacks of the last initial row with `version` migrations, each with the first value
+   * that it had, and returns their paths. A row does not name its release, so a field that was taken out of the initial
+   * row again counts as optional.
+   */
+  addDefaults(name: string, row: unknown, version: number): Path[] {
+    const releases = this.#releases.filter((release) => release.version === version);
+    const added: Path[] = [];
+    for (const field of releases.at(-1)?.rowDefaults(name) ?? []) {
+      const { path, type } = field;
+      if (valueAt(row, path) !== undefined || !isFields(valueAt(row, path.slice(0, -1)))) continue;
+      const isSame = (other: Default) => other.type === type && pathText(other.path) === pathText(path);
+      const first = releases.flatMap((release) => release.rowDefaults(name)).find(isSame) ?? field;
+      setAt(row as object, path, decode(first.text));
+      added.push(path);
+    }
+    return added;
+  }
+
+  /** Warns if a row has got a default, and still has a field that the initial row has lost. */
+  #checkRenamed(name: string, row: unknown, added: readonly Path[], warn: (warning: string) => void): void {
+    const today = new Set(this.#releases.at(-1)!.rowDefaults(name).map(({ path }) => pathText(path)));
+    const to = added.find((path) => today.has(pathText(path)));
+    const from = this.#releases.flatMap((release) => release.rowDefaults(name))
+      .find(({ path }) => !today.has(pathText(path)) && valueAt(row, path) !== undefined);
+    if (to !== undefined && from !== undefined) warn(renameWarning(from.path, to));
+  }
+}

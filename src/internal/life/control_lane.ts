@@ -1,0 +1,121 @@
+/**
+ * The control lane: what an actor must do before its next message. It has no bound and refuses nothing, because it can
+ * hold only one stop, one suspension and the failures of its own children.
+ * @module
+ */
+
+import type { RestartHistory } from "../../supervision.ts";
+import type { StopReason } from "../../watch.ts";
+
+/** Whether a stop reason means that the actor failed. */
+export function isFailure(reason: StopReason): boolean {
+  return reason === "failed" || reason === "restart-limit" || reason === "escalated";
+}
+
+/** A stop that was requested. */
+export interface StopRequest {
+  /** The reason for the stop. */
+  reason: StopReason;
+  /** The thrown value, if the reason is a failure. */
+  error: unknown;
+  /** Whether an asker has received that failure. */
+  isKnown: boolean;
+  /** Whether the queued messages are handled first. */
+  drain: boolean;
+  /** Whether it began as a drain. */
+  readonly wasDraining: boolean;
+  /** The stop timeout in ms for a handler that was on the stack when the stop was requested. */
+  limitMs: number;
+}
+
+/** A failure to which the strategy has not been applied yet. */
+export interface Failure {
+  /** The thrown value, which may be `undefined`. */
+  readonly error: unknown;
+  /** Whether an asker has received the error. */
+  readonly isKnown: boolean;
+}
+
+/** Coordinates one actor with its group during a group restart. */
+export class Suspension {
+  /** Resolves when the incarnation has ended. */
+  readonly ended: PromiseWithResolvers<void> = Promise.withResolvers();
+  /** Resolves when the group lets the actor start again. */
+  readonly revived: PromiseWithResolvers<void> = Promise.withResolvers();
+  /** Resolves with whether the next incarnation started. */
+  readonly started: PromiseWithResolvers<boolean> = Promise.withResolvers();
+
+  /** Releases the group when the actor ends instead of restarting. */
+  cancel(): void {
+    this.ended.resolve();
+    this.revived.resolve();
+    this.started.resolve(false);
+  }
+}
+
+/** A shared empty list; never modified. */
+const NO_FAILURES: Failure[] = [];
+
+/** The next control request. */
+export type ControlRequest =
+  | { readonly kind: "recover"; readonly failure: Failure }
+  | { readonly kind: "end"; readonly stop: StopRequest }
+  | { readonly kind: "rest"; readonly suspension: Suspension };
+
+/** The pending control requests of one actor. */
+export class ControlLane {
+  /** The stop, once one was requested. */
+  stop: StopRequest | undefined;
+  /** The suspension that is under way. */
+  suspension: Suspension | undefined;
+  /** Whether a handler did not settle in time: the incarnation cannot continue. */
+  isAbandoned = false;
+  /** Ends the wait for a back-off or for a group restart, while there is one. */
+  cutShort: (() => void) | undefined;
+  #history: RestartHistory | undefined;
+  #failures: Failure[] = NO_FAILURES;
+
+  /** The times of the actor's recent restarts. */
+  get history(): RestartHistory {
+    return this.#history ??= [];
+  }
+
+  /** Releases the history once the actor has ended. */
+  forgetHistory(): void {
+    this.#history = undefined;
+  }
+
+  /** Adds a failure of the actor itself, or one that a child escalated. */
+  fail(failure: Failure): void {
+    if (this.#failures === NO_FAILURES) this.#failures = [failure];
+    else this.#failures.push(failure);
+  }
+
+  /** Takes the oldest pending failure. */
+  takeFailure(): Failure | undefined {
+    return this.#failures.shift();
+  }
+
+  /** Takes all pending failures, which need no recovery once their incarnation has ended. */
+  takeFailures(): readonly Failure[] {
+    const failures = this.#failures;
+    this.#failures = NO_FAILURES;
+    return failures;
+  }
+
+  /** Adds a stop: the first reason counts, and a stop that does not drain overrules one that does. */
+  requestStop(reason: StopReason, drain: boolean): StopRequest {
+    this.stop ??= { reason, error: undefined, isKnown: false, drain, wasDraining: drain, limitMs: Infinity };
+    this.stop.drain &&= drain;
+    return this.stop;
+  }
+
+  /** Returns the request to run next, given that `queued` messages are still waiting. */
+  next(queued: number): ControlRequest | undefined {
+    const failure = this.takeFailure();
+    if (failure !== undefined) return { kind: "recover", failure };
+    const { stop, suspension } = this;
+    if (stop !== undefined && (!stop.drain || queued === 0)) return { kind: "end", stop };
+    return suspension === undefined ? undefined : { kind: "rest", suspension };
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Implements `idleTimeout`, which ends an actor that gets no messages.
+ * @module
+ */
+
+import type { ClockTimer } from "../../clock.ts";
+import type { Wrapper } from "../sending/envelope.ts";
+import { openAsksOf } from "../sending/ask.ts";
+import type { Cell } from "./cell.ts";
+import { AFTER_TURN } from "./described.ts";
+
+/** Messages do not reset the timer. They only record the time, which the timer checks when it fires. */
+export class IdleTimer {
+  readonly #cell: Cell;
+  readonly #timeoutMs: number;
+  #idleSince = 0;
+  #timer: ClockTimer | undefined;
+
+  /** Prepares a timer; {@linkcode touch} starts it. */
+  constructor(cell: Cell, timeoutMs: number) {
+    this.#cell = cell;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Records activity of the actor. */
+  touch(): void {
+    this.#idleSince = this.#cell.runtime.clock.now();
+    if (this.#timer === undefined && this.#timeoutMs !== Infinity) this.#arm(this.#timeoutMs);
+  }
+
+  /** A turn has ended. Ticks of the actor's own timers do not count. */
+  ranAfter({ turn, ask }: Pick<Wrapper, "turn" | "ask">): void {
+    if (!turn?.isTick) this.touch();
+    // Called from here so that the loop of other actors has nothing further to check.
+    if (ask === undefined) this.#cell.options[AFTER_TURN]?.();
+  }
+
+  /** The actor has ended. */
+  cancel(): void {
+    this.#timer?.cancel();
+  }
+
+  #arm(ms: number): void {
+    // A closure would take twice the memory.
+    this.#timer = this.#cell.runtime.timers.schedule(ms, this.#check.bind(this));
+  }
+
+  #check(): void {
+    const cell = this.#cell;
+    if (!cell.isAlive) return;
+    const leftMs = this.#idleSince + this.#timeoutMs - cell.runtime.clock.now();
+    if (isBusy(cell)) this.#arm(this.#timeoutMs);
+    else if (leftMs > 0) this.#arm(leftMs);
+    else stopIfIdle(cell);
+  }
+}
+
+/** Stops an actor unless it has work. From then on senders get "closed", so no message is silently lost. */
+export function stopIfIdle(cell: Cell): void {
+  if (!isBusy(cell)) cell.requestStop("stopped", { drain: true });
+}
+
+function isBusy(cell: Cell): boolean {
+  if (cell.isBusy || cell.queued > 0 || cell.loop.stage !== "running") return true;
+  return openAsksOf(cell) > 0 || cell.loop.incarnation!.pipes > 0;
+}

@@ -1,0 +1,175 @@
+/**
+ * The actors that a cell watches, and those that watch it.
+ * @module
+ */
+
+import type { ActorRef } from "../../addr.ts";
+import { LocalEnvelope, type Turn } from "../sending/envelope.ts";
+import type { StopReason, Terminated } from "../../watch.ts";
+import type { Cell } from "./cell.ts";
+import { isFailure } from "./control_lane.ts";
+import type { RemoteWatch, Watchable } from "./watchable.ts";
+
+/**
+ * Tracks whether any watcher receives a failure, and calls `unheard` if all miss it. A watcher misses a queued notice
+ * if it unwatches or ends first.
+ */
+class Hearing {
+  #left: number;
+  #isHeard = false;
+  readonly #unheard: () => void;
+
+  constructor(watchers: number, unheard: () => void) {
+    this.#left = watchers;
+    this.#unheard = unheard;
+  }
+
+  heard(): void {
+    this.#isHeard = true;
+  }
+
+  missed(): void {
+    if (--this.#left === 0 && !this.#isHeard) this.#unheard();
+  }
+}
+
+/**
+ * The watches of one cell, except between parent and child: a parent watches every child, and sets for that would be
+ * larger than most children. Repeated watches of one target count as one, and give one notice.
+ */
+export class Watches {
+  readonly #cell: Cell;
+  readonly #targets: Set<Cell> = new Set();
+  readonly #watchers: Set<Cell> = new Set();
+  // Actors of other processes; created on first use.
+  #remote: Map<Watchable, RemoteWatch> | undefined;
+
+  constructor(cell: Cell) {
+    this.#cell = cell;
+  }
+
+  /** The cells that watch it. */
+  get watchers(): ReadonlySet<Cell> {
+    return this.#watchers;
+  }
+
+  /** Watches `target`. If it has already ended, the notice is queued at once. */
+  watch(target: Cell): void {
+    if (target === this.#cell || this.#targets.has(target)) return;
+    this.#targets.add(target);
+    if (target.terminated !== undefined) this.tell(target, target.terminated);
+    else target.watches.#watchers.add(this.#cell);
+  }
+
+  /** Removes the watch, which also cancels a queued notice. */
+  unwatch(target: Cell): void {
+    this.#targets.delete(target);
+    target.watchesIfAny?.forget(this.#cell);
+  }
+
+  /** Removes a watcher of this cell. */
+  forget(watcher: Cell): void {
+    this.#watchers.delete(watcher);
+  }
+
+  /** Watches an actor of another process, whose address is `ref`. */
+  watchRemote(target: Watchable, ref: ActorRef<never>): void {
+    const remote = this.#remote ??= new Map();
+    const isWanted = () => {
+      if (remote.get(target) !== watch) return false;
+      if (!watch.taken?.()) remote.delete(target);
+      return true;
+    };
+    const ended = (reason: StopReason) => queue(this.#cell, { addr: ref, reason }, isWanted);
+    const known: RemoteWatch | undefined = remote.get(target);
+    const watch = known ?? target.watch(ended);
+    remote.set(target, watch);
+    known?.again?.(ended);
+  }
+
+  /** Removes the watch of a remote actor, which also cancels a queued notice. */
+  unwatchRemote(target: Watchable): void {
+    this.#remote?.get(target)?.cancel();
+    this.#remote?.delete(target);
+  }
+
+  /** A target has ended. */
+  tell(target: Cell, notice: Terminated, hearing?: Hearing): void {
+    queue(this.#cell, notice, () => this.#targets.delete(target), hearing);
+  }
+
+  /** Removes all watches in both directions, after the cell has ended and its watchers were notified. */
+  end(): void {
+    this.#watchers.clear();
+    for (const target of this.#targets) target.watchesIfAny?.forget(this.#cell);
+    this.#targets.clear();
+    for (const target of this.#remote?.keys() ?? []) this.unwatchRemote(target);
+  }
+}
+
+/** Watches a child again after `unwatch`. */
+export function watchChild(child: Cell): void {
+  if (!child.isUnwatched) return;
+  child.isUnwatched = false;
+  if (child.terminated !== undefined) tellParent(child, child.terminated);
+}
+
+/** Notifies the parent that a child has ended. The notice is dropped if the parent restarts first. */
+function tellParent(child: Cell, notice: Terminated, hearing?: Hearing): void {
+  const parent = child.parent!;
+  const { restarts } = parent.loop;
+  const isWanted = () => {
+    if (child.isUnwatched || parent.loop.restarts !== restarts) return false;
+    child.isUnwatched = true;
+    return true;
+  };
+  queue(parent, notice, isWanted, hearing);
+}
+
+/** Notifies all watchers that a cell has ended. Calls `unheard` if none of them receives the notice. */
+export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): void {
+  const { parent, watchesIfAny: watches } = cell;
+  // A parent without a `terminated` hook needs no turn.
+  const isParentTold = !cell.isUnwatched && parent !== undefined && parent.terminated === undefined &&
+    parent.loop.hasTerminatedHook;
+  if (!isParentTold && watches === undefined) return unheard?.();
+  const watchers = watches?.watchers ?? [];
+  let hearing: Hearing | undefined;
+  if (unheard !== undefined) {
+    const all = isParentTold ? [parent, ...watchers] : [...watchers];
+    if (all.some(willHear)) hearing = new Hearing(all.length, unheard);
+    else unheard();
+  }
+  if (isParentTold) tellParent(cell, notice, hearing);
+  for (const watcher of watchers) watcher.watches.tell(cell, notice, hearing);
+  watches?.end();
+}
+
+/** Whether a watcher's `terminated` hook will run. It will not if the watcher is stopping without a drain. */
+function willHear({ isAlive, loop }: Cell): boolean {
+  return loop.hasTerminatedHook && (isAlive || loop.stop?.drain === true);
+}
+
+/** Queues a notice. In its turn `isWanted` removes the watch, and returns whether it still existed. */
+function queue(watcher: Cell, notice: Terminated, isWanted: () => boolean, hearing?: Hearing): void {
+  const turn: Turn = {
+    run: ({ actor, context }) => {
+      if (!isWanted() || actor.terminated === undefined) return hearing?.missed();
+      hearing?.heard();
+      return actor.terminated(notice, context);
+    },
+    discarded: hearing && (() => hearing.missed()),
+  };
+  watcher.push(new LocalEnvelope(undefined, 0, undefined, turn));
+}
+
+/** Whether an actor ended with a failure that nobody observes, not counting watchers. */
+export function isUnobserved(cell: Cell, reason: StopReason): boolean {
+  if (!isFailure(reason) || cell.isFailureKnown || cell.runtime.events.isObserved) return false;
+  return reason !== "escalated" || !canEscalate(cell);
+}
+
+/** Whether an escalation reaches the parent. It does not if the parent has ended or is ending its children. */
+export function canEscalate({ parent }: Cell): boolean {
+  return parent !== undefined && parent.terminated === undefined && parent.childrenIfAny?.ending === undefined;
+}

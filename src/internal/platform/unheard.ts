@@ -1,0 +1,100 @@
+/**
+ * Keeps unhandled rejections of asks from ending the process.
+ *
+ * A handler may ask several actors at once and await the replies one by one. If it is told to stop, or all asks time
+ * out, the first error ends the handler, and the others become unhandled rejections, which would end the process. This
+ * module intercepts them. Code that awaits such a promise later still gets its error; a rejection that stays unhandled
+ * is reported as a failure.
+ * @module
+ */
+
+import { ASK_TIMEOUT_MS } from "../../limits.ts";
+import { Deadline, type Deadlines } from "../waiting/deadlines.ts";
+import { interceptRejections } from "./rejections.ts";
+
+/** Receives the error of an ask whose rejection was never handled. */
+export interface UnheardHome {
+  /** Times the grace period in which the rejection may still be handled. */
+  readonly deadlines: Deadlines;
+  /** Reports the error. */
+  tell(error: unknown): void;
+}
+
+/** Keyed by an ask's promise, or by its error to cover derived promises. `null` suppresses the report. */
+const homes = new WeakMap<object, UnheardHome | null>();
+
+/**
+ * An ask fails: its `promise` rejects with `error`.
+ *
+ * If an actor has asked (`isOfActor`), derived promises are covered too: a `Promise.all`, a `then`, an async function
+ * that awaits the ask. Otherwise they are left to the platform, because a program whose `await` fails must end.
+ */
+export function failUnheard(promise: Promise<unknown>, error: unknown, home: UnheardHome, isOfActor: boolean): void {
+  homes.set(promise, home);
+  if (!isObject(error) || homes.get(error) === null) return;
+  if (isOfActor) homes.set(error, home);
+  else homes.delete(error); // It may have come through an actor that had asked another one.
+}
+
+/** Covers every promise that rejects with `error`, as {@linkcode failUnheard} does for an actor. */
+export function coverUnheard(error: unknown, home: UnheardHome): void {
+  if (isObject(error) && homes.get(error) !== null) homes.set(error, home);
+}
+
+/** Marks `reason` as an abort reason, so that unhandled rejections with it are ignored. */
+export function giveUpQuietly(reason: object): void {
+  homes.set(reason, null);
+}
+
+/** An unhandled rejection in its grace period. */
+class Unheard extends Deadline {
+  override isDone = false;
+  readonly #error: unknown;
+  readonly #home: UnheardHome;
+
+  constructor(error: unknown, home: UnheardHome) {
+    // A handler that first awaits another reply may take this long to get to this one.
+    super(ASK_TIMEOUT_MS);
+    this.#error = error;
+    this.#home = home;
+  }
+
+  /** The rejection was handled after all. */
+  heard(): void {
+    this.isDone = true;
+    this.freshIn?.remove(this);
+    unheard.delete(this.#error);
+  }
+
+  override expire(): void {
+    this.heard();
+    this.#home.tell(this.#error);
+  }
+
+  /** Reports the error at once when the system shuts down. */
+  override closed(): void {
+    this.expire();
+  }
+}
+
+/** Keyed by the error, because many asks may fail with the same one. */
+const unheard = new Map<unknown, Unheard>();
+
+/** Takes an unhandled rejection if it belongs to an ask. */
+function claim(promise: Promise<unknown>, reason: unknown): boolean {
+  const ofError = isObject(reason) ? homes.get(reason) : undefined;
+  const home = ofError === undefined ? homes.get(promise) : ofError;
+  if (home === undefined) return false;
+  if (home === null || unheard.has(reason)) return true;
+  const waiting = new Unheard(reason, home);
+  unheard.set(reason, waiting);
+  home.deadlines.add(waiting);
+  return true;
+}
+
+function isObject(value: unknown): value is object {
+  return (typeof value === "object" && value !== null) || typeof value === "function";
+}
+
+// Installed at load time, so that it runs before the program's own listeners.
+interceptRejections(claim, (reason) => unheard.get(reason)?.heard());

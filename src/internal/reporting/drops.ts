@@ -1,0 +1,72 @@
+/**
+ * Explains why a local actor has dropped a tell, and what to do about it.
+ * @module
+ */
+
+import type { DeadLetterReason } from "../../events.ts";
+import type { Cell } from "../life/cell.ts";
+import { isFailure } from "../life/control_lane.ts";
+
+/** Completes the sentence "The tell was dropped, because ...". */
+export function causeOfDrop(cell: Cell, reason: Exclude<DeadLetterReason, "failed">): string {
+  switch (reason) {
+    case "closed":
+      return "the actor had ended or was stopping. Stop senders before their receivers: a shutdown begins with the " +
+        "actor that was spawned last";
+    case "full":
+      return "the mailbox was full and no more senders could wait. Await each doSend, or raise capacity or maxWaiting";
+    case "timeout":
+      return "the mailbox stayed full until the timeout of doSend";
+    case "aborted":
+      return "the signal of doSend aborted before the mailbox had room";
+    case "refused":
+      return "the actor refused the message";
+    case "unhandled":
+      return "the actor has no handler for the message";
+    case "rejected":
+      return "the handler threw a Rejection, and a tell has no caller to receive it";
+    case "abandoned":
+      return "the actor was stopping or restarting before its work had finished";
+    case "stopped":
+      return causeOfEnd(cell);
+  }
+}
+
+/**
+ * Why an actor was told to give up its work: a failure (its own, a sibling's or an ancestor's), a drain that was cut
+ * short, or a stop without a drain that the program asked for.
+ */
+export function originOfAbort(cell: Cell): "failure" | "drain" | "stop" {
+  for (let at = cell;; at = at.parent) {
+    const { stop } = at.loop;
+    // Without a stop request, the actor is restarting.
+    if (stop === undefined || isFailure(stop.reason)) return "failure";
+    if (stop.wasDraining) return "drain";
+    const isFromParent = stop.reason === "parent" || stop.reason === "shutdown";
+    if (!isFromParent || at.parent === undefined) return "stop";
+  }
+}
+
+/** Why an actor has left messages in its mailbox. */
+function causeOfEnd(cell: Cell): string {
+  const { loop: { stop }, terminated, runtime } = cell;
+  if (terminated === undefined) return "the actor restarted first";
+  if (isFailure(terminated.reason)) {
+    const restart = stop?.wasDraining ? ", and an actor does not restart during a drain" : "";
+    return `the actor ended with a failure (${terminated.reason})${restart}`;
+  }
+  // A drain that nothing has cut short leaves messages only if there is no instance to handle them.
+  if (stop?.drain) return "the actor was waiting for its restart, and an actor does not restart during a drain";
+  switch (originOfAbort(cell)) {
+    case "failure":
+      return "an ancestor of the actor failed or restarted, which stops its children without a drain";
+    case "drain":
+      return "the drain ran out of time or was cut short by another stop. Raise the timeout of stop or shutdown, or " +
+        "the stopTimeout of the actor";
+    case "stop":
+      return runtime.isForced
+        ? "the shutdown ran out of time, and the actor was stopped without a drain. A shutdown needs { drain: true } " +
+          "and a timeout that is long enough for all queues"
+        : "the actor was stopped without a drain. Use { drain: true } to handle its queue first";
+  }
+}

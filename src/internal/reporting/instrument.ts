@@ -1,0 +1,217 @@
+/**
+ * The hooks for traces and metrics. Without an instrument, each hook costs only a check of an undefined field.
+ *
+ * Implementations must not throw, because their errors are not failures of an actor.
+ * @module
+ */
+
+import type { AnyAddr, SendResult } from "../../addr.ts";
+import type { Clock } from "../../clock.ts";
+import type { DeadLetterReason } from "../../events.ts";
+
+/** Accompanies a message through a mailbox, with its send time and trace. */
+export interface Ticket {
+  /** The mailbox has accepted the message, after any wait for room. */
+  admitted(): void;
+  /** The message has left the mailbox: its turn has come, or it never will. */
+  taken(): void;
+}
+
+/** Observes a pending reply. Exactly one of the methods is called, once. */
+export interface Answer {
+  /** There is a reply. */
+  replied(): void;
+  /** There is an error instead. */
+  failed(error: unknown): void;
+}
+
+/** The ticket of an ask: its answer ends it. */
+export interface AskTicket extends Ticket, Answer {}
+
+/** Observes one call of a handler. */
+export interface Handling {
+  /** Calls the handler within the trace, and passes on its result or error. */
+  run(call: () => unknown): unknown;
+  /** It has returned or settled. */
+  succeeded(): void;
+  /** The handler threw, rejected, was abandoned or does not exist. */
+  failed(error: unknown): void;
+}
+
+/** Observes one actor. */
+export interface ActorProbe {
+  /** A tell was sent, or an ask from another process, whose reply is traced there. */
+  posted(): Ticket;
+  /** The actor is asked. */
+  asked(messageType: string): AskTicket;
+  /** A handler is about to be called. A timer's message has no ticket. */
+  handle(messageType: string, ticket: Ticket | undefined, isAsk: boolean): Handling;
+  /** The actor has failed. */
+  failed(): void;
+  /** It has started again. */
+  restarted(): void;
+  /** A message to it was not fully handled. */
+  deadLetter(reason: DeadLetterReason): void;
+  /** The actor has ended; called once. */
+  ended(): void;
+}
+
+/** An ask to another process. */
+export interface RemoteCall extends Answer {
+  /** The W3C `traceparent` to send with the message; empty without a trace. */
+  readonly traceparent: string;
+}
+
+/** A tell to another process. */
+export interface RemoteTell {
+  /** See {@linkcode RemoteCall.traceparent}. */
+  readonly traceparent: string;
+  /** The message is on its way, or never will be. */
+  ended(result: SendResult): void;
+}
+
+/** A message to another process. */
+export interface RemoteMessage {
+  /** The id of its actor. */
+  readonly target: string;
+  readonly messageType: string;
+  /** The server's address. */
+  readonly server: { readonly hostname: string; readonly port: number };
+}
+
+/** Observes one connection. */
+export interface ConnectionProbe {
+  /** Frames were received. */
+  received(frames: number, bytes: number): void;
+  /** Frames are being written. */
+  sent(frames: number, bytes: number): void;
+  /** The connection is closed; called once. */
+  closed(): void;
+}
+
+/** A node of a cluster, as far as metrics need it. */
+export interface MemberView {
+  /** Its membership status. */
+  readonly status: string;
+  /** The round-trip time of the last probe in ms, if known. */
+  readonly roundTripMs?: number | undefined;
+}
+
+/** The durable actors of a store, as far as metrics need them. */
+export interface DurableCounts {
+  /** Turns that wait to be stored. */
+  readonly waiting: number;
+  /** The kinds that this process hosts, each with its number of actors in memory and its counts of workflows. */
+  readonly kinds: Iterable<
+    { readonly name: string; readonly loaded: number; readonly held: number | undefined; readonly unfinished?: number }
+  >;
+  /** The queues that run on this node. */
+  queues(): Promise<readonly { readonly kind: string; readonly waiting: number; readonly oldestMs: number }[]>;
+  /** A limited number of the schedules of each kind that this process hosts. */
+  schedules(): Promise<readonly ScheduleTimes[]>;
+}
+
+/** The scheduled times of the last and the next run of a schedule, in ms since 1970. */
+export interface ScheduleTimes {
+  /** The kind of its workflows. */
+  readonly kind: string;
+  readonly name: string;
+  readonly last: number | undefined;
+  readonly next: number | undefined;
+}
+
+/** One attempt to run or undo a workflow step. */
+export interface StepTry {
+  /** The kind of the workflow. */
+  readonly workflow: string;
+  readonly key: string;
+  readonly step: string;
+  readonly isUndo: boolean;
+  /** Counts from 1, and starts again in each process that runs the workflow. */
+  readonly attempt: number;
+  /** The result of {@linkcode DurableProbe.began} for this workflow; undefined if telemetry was off then. */
+  readonly trace: string | undefined;
+}
+
+/** Observes the durable actors of a store. */
+export interface DurableProbe {
+  /** A commit of `turns` turns has finished after `ms`; `failure` says why it was not stored. */
+  committed(turns: number, ms: number, failure?: string): void;
+  /** An actor of a kind was read from the store, or cannot be read. */
+  recovered(kind: string, ms: number, error?: unknown): void;
+  /** A turn in the active trace begins to wait for its commit. */
+  storing(id: string): Answer;
+  /** A message between actors, or a timer, is retried. */
+  deliveredAgain(): void;
+  /** Something has failed that has no caller. `event` is the kind of its event, and `kind` that of its actor. */
+  failed(event: string, kind: string): void;
+  /**
+   * A workflow begins, in the trace that `starter` names, or else in the active one. Returns a trace context to store
+   * with the workflow, for its steps. `parent` is that of the workflow whose child it is.
+   */
+  began(workflow: string, key: string, starter: string | undefined, parent: string | undefined): string | undefined;
+  /** An attempt of a workflow step begins. */
+  step(about: StepTry): Handling;
+  /** The entities are closed. */
+  closed(): void;
+}
+
+/** Observes everything that is created while this instrument is set. */
+export interface Instrument {
+  /** An actor was spawned. */
+  actor(addr: AnyAddr, className: string, clock: Clock): ActorProbe;
+  /** Runs an actor's loop outside of any trace, whichever trace the current microtask has. */
+  detached(run: () => void): void;
+  /** An actor of another process is asked. */
+  call(message: RemoteMessage): RemoteCall;
+  /** A tell is sent to an actor of another process; undefined if there are no spans. */
+  tell(message: RemoteMessage): RemoteTell | undefined;
+  /** The trace that is active, for a message that is stored and delivered later; empty for none. */
+  traceparent(): string;
+  /** A message came in: `deliver` hands it on, at once, as a part of the trace that its sender named. */
+  received(traceparent: string, deliver: () => void): void;
+  /** A message to another process was lost. */
+  lost(outcome: string): void;
+  /** A connection has completed its handshake. */
+  connection(role: "client" | "server"): ConnectionProbe;
+  /** A cluster node has started to listen. Dispose of the result when the node has left. */
+  node(id: string, members: () => readonly MemberView[]): Disposable;
+  /** A store of durable actors was opened. */
+  durable(counts: DurableCounts): DurableProbe;
+}
+
+let current: Instrument | undefined;
+
+/** The instrument for new systems, clients, servers and connections; undefined if telemetry is off. */
+export function currentInstrument(): Instrument | undefined {
+  return current;
+}
+
+/** Sets the instrument for everything that is created from now on. */
+export function setInstrument(instrument: Instrument | undefined): void {
+  current = instrument;
+}
+
+// Not a field of `Cell`, so that actors are no larger without telemetry.
+const probes = new WeakMap<Observed, ActorProbe>();
+
+/** The part of a cell that a probe needs. */
+interface Observed {
+  readonly addr: AnyAddr;
+  readonly runtime: { readonly instrument: Instrument | undefined; readonly clock: Clock };
+  onClosed(callback: () => void): () => void;
+}
+
+/** Creates an actor's probe if telemetry is on. Called once the actor's class is known. */
+export function observe(cell: Observed, className: string): void {
+  const { instrument, clock } = cell.runtime;
+  if (instrument === undefined) return;
+  const probe = instrument.actor(cell.addr, className, clock);
+  probes.set(cell, probe);
+  cell.onClosed(() => probe.ended());
+}
+
+/** An actor's probe; undefined if telemetry is off. */
+export function probeOf(cell: Observed): ActorProbe | undefined {
+  return cell.runtime.instrument === undefined ? undefined : probes.get(cell);
+}

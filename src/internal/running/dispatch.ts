@@ -1,0 +1,110 @@
+/**
+ * Finds the method that handles a message.
+ * @module
+ */
+
+import { Actor } from "../../actor.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { ActorContext } from "../life/actor_context.ts";
+
+/** An actor of any protocol. Only the compiler checks protocols. */
+export type AnyActor = Actor<AnyMessage>;
+
+/** An actor that may be marked by {@linkcode markTakesFields}. */
+type Marked = { readonly "~takesFields"?: true };
+
+/** A handler as the runtime sees it. */
+export type AnyHandler = (this: AnyActor, msg: AnyMessage, ctx: ActorContext) => unknown;
+
+/**
+ * The key of a catch-all handler. Only framework actors have one: the test probe and the hosts of durable actors. Their
+ * other members are `#private`, so no message can call them.
+ */
+export const ANY_MESSAGE: unique symbol = Symbol("any message");
+
+/** A message must never call these hooks, nor a member of the base class. */
+const HOOKS: ReadonlySet<string> = new Set(["started", "stopped", "terminated"]);
+
+/** How many types are remembered: more than any program has. */
+const TYPES_MAX = 10_000;
+
+/** Caches the types that passed the check and had a handler, so that it is not repeated for each message. */
+const allowed: Set<string> = new Set();
+/** The last two types that were looked up. The next message usually has one of them. */
+const recent = { last: "", beforeLast: "" };
+
+/**
+ * Looks up the handler for a message type. Handlers are not cached, because an actor may reassign a field at any time
+ * to change its behaviour. An error from a getter propagates.
+ */
+export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
+  const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
+  return typeof handler !== "function"
+    ? catchAllOf(actor)
+    : (actor as Marked)["~takesFields"]
+    ? callMethod
+    : handler as AnyHandler;
+}
+
+/**
+ * A copy of {@linkcode handlerOf} for tells. V8 caches a computed property for each place in the source, as long as it
+ * sees only one name there. With a separate call site, a stream of tells of one type stays fast between asks.
+ */
+export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
+  const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
+  return typeof handler !== "function"
+    ? catchAllOf(actor)
+    : (actor as Marked)["~takesFields"]
+    ? callMethod
+    : handler as AnyHandler;
+}
+
+/** Marks a class whose methods get the fields of a message without its `type`. */
+export function markTakesFields({ prototype }: { readonly prototype: object }): void {
+  Object.defineProperty(prototype, "~takesFields", { value: true });
+}
+
+/** Whether it is a `MethodActor` or a `DurableMethodActor`, of any copy of this library. */
+export function takesFields(actor: object): boolean {
+  return (actor as Marked)["~takesFields"] === true;
+}
+
+/**
+ * The handler of every message of such an actor. The compiler refuses a default for the fields as a whole; in unchecked
+ * code, it applies if there are none.
+ */
+export function callMethod(this: object, message: AnyMessage, context: unknown): unknown {
+  const { type, ...fields } = message;
+  const method = (this as Record<string, (fields: object | undefined, context: unknown) => unknown>)[type]!;
+  const prototype = Object.getPrototypeOf(message);
+  // protobufjs keeps the defaults of fields on the prototype.
+  if (prototype !== Object.prototype) Object.setPrototypeOf(fields, prototype);
+  const usesDefault = !hasFields(fields) && method.length === 0;
+  return method.call(this, usesDefault ? undefined : fields, context);
+}
+
+function hasFields(fields: object): boolean {
+  // deno-lint-ignore guard-for-in -- Inherited fields count too.
+  for (const _ in fields) return true;
+  return false;
+}
+
+function catchAllOf(actor: AnyActor): AnyHandler | undefined {
+  return (actor as { [ANY_MESSAGE]?: AnyHandler })[ANY_MESSAGE];
+}
+
+function isAllowed(type: string): boolean {
+  if (type === recent.last || type === recent.beforeLast) return true;
+  if (!allowed.has(type)) return false;
+  recent.beforeLast = recent.last;
+  recent.last = type;
+  return true;
+}
+
+function firstHandlerOf(actor: AnyActor, type: string): unknown {
+  // The sender may have changed `type` after sending, to a value that coerces to the name of a hook.
+  if (typeof type !== "string" || HOOKS.has(type) || type in Actor.prototype) return undefined;
+  const handler: unknown = actor[type as keyof AnyActor];
+  if (typeof handler === "function" && allowed.size < TYPES_MAX) allowed.add(type);
+  return handler;
+}

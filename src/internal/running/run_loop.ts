@@ -1,0 +1,479 @@
+/**
+ * The run loop of an actor: it takes the next message, calls the handler and delivers the result. Between messages it
+ * lets `lifecycle.ts` deal with starts, failures, stops and restarts.
+ *
+ * A sender calls `arrived`, which queues the loop in the scheduler. The scheduler calls `resume`, and from there:
+ * `#runInContext` enters the actor's async context, `#runUntilBlocked` arranges the next wake-up after `#runTurns` has
+ * looped over the mailbox, and `#runTurn` calls one handler and answers its ask.
+ * @module
+ */
+
+import type { Actor } from "../../actor.ts";
+import { HandlerTimeoutError } from "../../handler_timeout_error.ts";
+import { isLateReply } from "../../late_reply.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { StopReason } from "../../watch.ts";
+import { runAs } from "../platform/async_context.ts";
+import type { Cell } from "../life/cell.ts";
+import { ControlLane, type Failure, type StopRequest, Suspension } from "../life/control_lane.ts";
+import { tellHandlerOf } from "./dispatch.ts";
+import { enveloped, type LocalEnvelope, type Queued, ticketIn, typeOf, type Wrapper } from "../sending/envelope.ts";
+import { ABANDONED, type Waiting } from "./handler_wait.ts";
+import type { IdleTimer } from "../life/idle_timer.ts";
+import { classNameOf, type Incarnation } from "../life/incarnation.ts";
+import { observe, probeOf } from "../reporting/instrument.ts";
+import { incarnate, runControl } from "../life/lifecycle.ts";
+import type { Resumable } from "./scheduler.ts";
+import { setRunning } from "../sending/sender.ts";
+import { SENT } from "../sending/sending.ts";
+import { isThenable } from "../waiting/thenable.ts";
+import {
+  answerLater,
+  fail,
+  failUnhandled,
+  ignoreResult,
+  nameOf,
+  OpenTurn,
+  STOPPED,
+  succeed,
+  type Work,
+  workOf,
+} from "./work.ts";
+
+/** How often an actor goes idle before it opens its stream, which costs 5 to 10 us and 1.7 KB. Many end sooner. */
+const WAKES_WITHOUT_STREAM = 16;
+
+/**
+ * Why the loop stopped: the mailbox is empty, the turn budget is exhausted, a handler's promise is pending, the actor
+ * has ended, or (a promise) a start, restart or stop is in progress.
+ */
+export type Progress = "idle" | "exhausted" | "waiting" | "ended" | Promise<void>;
+
+// The states of a loop: idle, queued to be resumed, or running. They are numbers because every message checks them, and
+// comparing strings takes a few ns longer.
+const PARKED = 0;
+const DUE = 1;
+const RUNNING = 2;
+
+/** Runs one actor: one incarnation after another, one message at a time. The actor's data is in its `Cell`. */
+export class RunLoop implements Resumable, Waiting {
+  /** The class of the actor; undefined until a factory call has succeeded. */
+  actorClass: typeof Actor | undefined;
+  /** How many incarnations there were before this one; -1 before the first. */
+  restarts = -1;
+  /** The current instance; undefined between two of them. */
+  incarnation: Incarnation | undefined;
+  /** Pending stops, failures and suspensions; undefined until there is one. */
+  control: ControlLane | undefined;
+  /** Whether the actor's start or the control lane needs attention before the next message. */
+  isInterrupted = true;
+  /** Implements `idleTimeout`; undefined without that option. */
+  idle: IdleTimer | undefined;
+  readonly #cell: Cell;
+  /** How often the loop was woken after being idle, and the scheduler run in which it last parked. */
+  #idleWakes = 0;
+  #parkedIn = 0;
+  /** The turn whose handler or hook has returned a promise that has not settled. */
+  #openTurn: OpenTurn | undefined;
+  #state: typeof PARKED | typeof DUE | typeof RUNNING = PARKED;
+
+  constructor(cell: Cell) {
+    this.#cell = cell;
+  }
+
+  /** Creates the first incarnation, which starts in a microtask. */
+  begin(): void {
+    incarnate(this.#cell);
+    observe(this.#cell, classNameOf(this.actorClass, this.#cell.options));
+    // The factory may have stopped the actor already.
+    if (this.#state === PARKED) this.#launch();
+  }
+
+  /** The stage of the incarnation, which is a part of the `ActorStatus`. Messages are handled only in `"running"`. */
+  get stage(): "starting" | "running" | "restarting" {
+    const { incarnation } = this;
+    if (incarnation === undefined || incarnation.isClosed) return "restarting";
+    if (incarnation.hasStarted) return "running";
+    return this.restarts > 0 ? "restarting" : "starting";
+  }
+
+  /** Whether its actor has a `terminated` hook; between two incarnations, whether the next one will. */
+  get hasTerminatedHook(): boolean {
+    return "terminated" in (this.incarnation?.actor ?? this.actorClass?.prototype ?? {});
+  }
+
+  /** The stop that was requested. */
+  get stop(): StopRequest | undefined {
+    return this.control?.stop;
+  }
+
+  /** Wakes the loop after something was put into the mailbox. */
+  arrived(): void {
+    if (this.#state === PARKED) this.#launch();
+  }
+
+  /** Gives the loop priority in the scheduler, because senders wait for room in its mailbox. */
+  hurry(): void {
+    if (this.#state === DUE) this.#cell.runtime.scheduler.hurry(this);
+  }
+
+  /** Requests a stop. */
+  requestStop(reason: StopReason, drain: boolean, timeoutMs: number): void {
+    const stop = this.lane.requestStop(reason, drain);
+    if (!stop.drain) this.incarnation?.abort();
+    if (stop.drain || this.#cell.isBusy) this.#cell.handlerWait.limit(timeoutMs);
+    // A handler that is on the stack may still return a promise; `#await` then applies the limit.
+    else stop.limitMs = Math.min(stop.limitMs, timeoutMs);
+    this.#interrupt();
+  }
+
+  /** Ends the incarnation and waits for `revive()`. Resolves when the actor is suspended or has ended. */
+  suspend(): Promise<void> {
+    const lane = this.lane;
+    if (lane.suspension === undefined) {
+      lane.suspension = new Suspension();
+      this.incarnation?.abort();
+      this.#cell.handlerWait.limit(this.#cell.stopTimeoutMs);
+      this.#interrupt();
+    }
+    return lane.suspension.ended.promise;
+  }
+
+  /** Continues after `suspend()`; resolves with whether it started again. */
+  revive(): Promise<boolean> {
+    const suspension = this.control?.suspension;
+    suspension?.revived.resolve();
+    return suspension?.started.promise ?? Promise.resolve(false);
+  }
+
+  /** Queues a failure of the actor itself (`isOwn`), or one that a child has escalated. */
+  fail(failure: Failure, isOwn: boolean): void {
+    if (isOwn && this.incarnation !== undefined) this.incarnation.hasFailed = true;
+    this.lane.fail(failure);
+    this.#interrupt();
+  }
+
+  /** A handler did not settle in time. */
+  abandon(): void {
+    this.lane.isAbandoned = this.isInterrupted = true;
+    if (this.stop !== undefined) this.stop.drain = false;
+  }
+
+  /** Drops the references that the address of an ended actor no longer needs. */
+  release(): void {
+    this.idle?.cancel();
+    this.control?.forgetHistory();
+    this.incarnation = this.idle = undefined;
+  }
+
+  /** The control lane, which is created if there is none yet. */
+  get lane(): ControlLane {
+    return this.control ??= new ControlLane();
+  }
+
+  #interrupt(): void {
+    this.isInterrupted = true;
+    if (this.#state === PARKED) return this.#launch();
+    this.control?.cutShort?.();
+    this.#cell.mailboxIfAny?.wake();
+  }
+
+  #launch(): void {
+    const { scheduler } = this.#cell.runtime;
+    // In a busy system a run also ends for each pause, which says nothing about idle time.
+    if (this.#parkedIn !== scheduler.runs && !scheduler.isBusy) this.#idleWakes++;
+    this.#state = DUE;
+    scheduler.launch(this);
+  }
+
+  /** The scheduler's entry point. Does nothing unless the loop is due, because `hurry` can queue it twice. */
+  resume(): void {
+    if (this.#state !== DUE) return;
+    this.#state = RUNNING;
+    this.#runInContext();
+  }
+
+  /** Continues the loop in the actor's async context. */
+  #runInContext(): void {
+    const cell = this.#cell;
+    if (cell.terminated !== undefined) return;
+    if (cell.runtime.instrument !== undefined) runAs(cell, this.#runDetached, this);
+    else if (cell.queued > 0 || this.#mayCallHook) runAs(cell, this.#runUntilBlocked, this);
+    else this.#runUntilBlocked();
+  }
+
+  /** Leaves the active trace, because this microtask may belong to the sender that woke another actor. */
+  #runDetached(): void {
+    this.#cell.runtime.instrument!.detached(() => this.#runUntilBlocked());
+  }
+
+  /**
+   * If false, a loop without messages calls none of the actor's code, and a new actor need not make its context yet.
+   */
+  get #mayCallHook(): boolean {
+    return this.control !== undefined || (this.isInterrupted && "started" in this.incarnation!.actor);
+  }
+
+  /** Runs turns until the loop cannot continue, then arranges its wake-up. After "waiting", `#endTurn` continues it. */
+  #runUntilBlocked(): void {
+    try {
+      const progress = this.#runTurns();
+      if (progress === "idle") this.#park();
+      else if (progress === "exhausted") this.#pause();
+      else if (typeof progress === "object") progress.then(() => this.#runInContext(), (error) => this.#crash(error));
+    } catch (error) {
+      this.#crash(error);
+    }
+  }
+
+  /**
+   * Handles an error in the loop itself. Ends the actor and its descendants, so that nothing waits for them forever.
+   */
+  #crash(error: unknown): void {
+    this.#cell.giveUp();
+    this.#cell.end("failed", error);
+  }
+
+  /** Yields to the event loop. */
+  #pause(): void {
+    this.#state = DUE;
+    // A drain may run out of time.
+    if (this.stop !== undefined) this.isInterrupted = true;
+    if (this.#cell.mailboxIfAny?.owesRoom) this.#cell.mailbox.resume();
+    this.#cell.runtime.scheduler.pauseFor(this);
+    if (this.#cell.isAwaited) this.hurry();
+  }
+
+  /**
+   * Waits for the next message. An actor that has often been idle waits by reading its stream. A wake-up within the
+   * same scheduler run does not count as idle, because the read would cost more than the next message.
+   */
+  #park(): void {
+    if (this.#idleWakes >= WAKES_WITHOUT_STREAM) return this.#readStream();
+    this.#parkedIn = this.#cell.runtime.scheduler.runs;
+    this.#state = PARKED;
+  }
+
+  #readStream(): void {
+    const { scheduler } = this.#cell.runtime;
+    const { runs } = scheduler;
+    this.#cell.mailbox.read().then(() => {
+      if (runs === scheduler.runs) this.#idleWakes = 0;
+      this.#runInContext();
+    });
+  }
+
+  /** The message loop. Runs control requests and mailbox entries, and returns why it had to stop. */
+  #runTurns(): Progress {
+    const cell = this.#cell;
+    const { scheduler, instrument } = cell.runtime;
+    for (;;) {
+      if (this.isInterrupted) {
+        const request = runControl(cell);
+        if (request !== undefined) return request;
+      }
+      const incarnation = this.incarnation!;
+      const mailbox = cell.mailboxIfAny;
+      while (!this.isInterrupted) {
+        if (mailbox === undefined || mailbox.queued === 0) {
+          if (this.stop === undefined) return "idle";
+          this.isInterrupted = true;
+          break;
+        }
+        if (!scheduler.spend()) return "exhausted";
+        const queued = mailbox.take()!;
+        const isOpen = instrument !== undefined
+          ? this.#runTracedTurn(incarnation, queued)
+          : mailbox.isPlain
+          ? this.#runTell(incarnation, queued as AnyMessage)
+          : this.#runTurn(incarnation, queued as Wrapper);
+        if (isOpen) return "waiting";
+        if (this.idle !== undefined) this.idle.ranAfter(enveloped(queued));
+      }
+    }
+  }
+
+  /** Calls a hook, and returns a promise if the hook does. An error that it throws fails the actor. */
+  runHook(incarnation: Incarnation, hook: LocalEnvelope): Promise<void> | undefined {
+    if (!this.#runTurn(incarnation, hook)) return undefined;
+    return new Promise((resolve) => this.#openTurn!.then = resolve);
+  }
+
+  /**
+   * Calls the handler of one entry and answers its ask. Returns true if the handler returned a promise. Never throws.
+   */
+  #runTurn(incarnation: Incarnation, wrapper: Wrapper): boolean {
+    const { ask } = wrapper;
+    if (ask !== undefined && !ask.begin()) return false;
+    const { message, turn } = wrapper;
+    const work: Work = { message, ask, turn };
+    let result: unknown;
+    setRunning(this.#cell);
+    try {
+      if (turn !== undefined) result = turn.run(incarnation);
+      else {
+        const handler = incarnation.handlerOf(message!);
+        if (handler !== undefined) result = handler.call(incarnation.actor, message!, incarnation.context);
+        else failUnhandled(this.#cell, work);
+      }
+    } catch (error) {
+      return this.#threw(incarnation, work, error);
+    }
+    return this.#returned(incarnation, work, result);
+  }
+
+  /** `#runTurn` for a bare message. It is small enough for V8 to inline, which saves a tenth of the time of a tell. */
+  #runTell(incarnation: Incarnation, message: AnyMessage): boolean {
+    let result: unknown;
+    setRunning(this.#cell);
+    try {
+      const handler = tellHandlerOf(incarnation.actor, message.type);
+      if (handler !== undefined) result = handler.call(incarnation.actor, message, incarnation.context);
+      else failUnhandled(this.#cell, workOf(message));
+    } catch (error) {
+      return this.#threw(incarnation, workOf(message), error);
+    }
+    if (result !== undefined && result !== SENT) return this.#returned(incarnation, workOf(message), result);
+    setRunning(undefined);
+    return false;
+  }
+
+  /** Answers with a handler's result, or waits for it and returns true. */
+  #returned(incarnation: Incarnation, work: Work, result: unknown): boolean {
+    // The handler ended with `return next.doSend(msg)` and there was room, so there is nothing to await.
+    if (result === SENT) result = "sent";
+    let isOpen: boolean;
+    try {
+      isOpen = isThenable(result);
+    } catch (error) {
+      // Its `then` is a getter that has thrown.
+      return this.#threw(incarnation, work, error);
+    }
+    setRunning(undefined);
+    if (isOpen) return this.#await(incarnation, work, result as PromiseLike<unknown>);
+    if (isLateReply(result)) answerLater(this.#cell, incarnation, work, result);
+    else work.ask?.succeed(result);
+    return false;
+  }
+
+  #threw(incarnation: Incarnation, work: Work, error: unknown): boolean {
+    setRunning(undefined);
+    return fail(this.#cell, incarnation, work, error);
+  }
+
+  /**
+   * `#runTurn` with telemetry: a message is handled in the trace in which it was sent. Runtime turns are not traced,
+   * except timer ticks, which are messages and start a new trace.
+   */
+  #runTracedTurn(incarnation: Incarnation, queued: Queued): boolean {
+    const cell = this.#cell;
+    const envelope = enveloped(queued);
+    const { ask, message, turn } = envelope;
+    const ticket = ticketIn(envelope);
+    ticket?.taken();
+    const probe = probeOf(cell);
+    if (probe === undefined || message === undefined || turn?.isVoid) {
+      return this.#runTurn(incarnation, envelope);
+    }
+    const isWanted = ask === undefined || ask.begin();
+    if (!isWanted) return false;
+    const handling = probe.handle(typeOf(message), ticket, ask !== undefined);
+    const work: Work = { message, ask, turn, handling };
+    let result: unknown;
+    let isOpen = false;
+    setRunning(cell);
+    try {
+      const handler = turn === undefined ? incarnation.handlerOf(message) : undefined;
+      if (turn !== undefined) result = handling.run(() => turn.run(incarnation));
+      else if (handler !== undefined) {
+        result = handling.run(() => handler.call(incarnation.actor, message, incarnation.context));
+      } else return failUnhandled(cell, work);
+      isOpen = isThenable(result);
+    } catch (error) {
+      return fail(cell, incarnation, work, error);
+    } finally {
+      setRunning(undefined);
+    }
+    if (isOpen) return this.#await(incarnation, work, result as PromiseLike<unknown>);
+    succeed(cell, incarnation, work, result);
+    return false;
+  }
+
+  /** Waits for the promise of a handler or hook. */
+  #await(incarnation: Incarnation, work: Work, result: PromiseLike<unknown>): true {
+    const cell = this.#cell;
+    const { mailboxIfAny: mailbox, options: { handlerTimeout = Infinity }, runtime: { scheduler } } = cell;
+    // Admit waiting senders soon, or the free room would stay unused for as long as the handler takes.
+    if (mailbox?.owesRoom && !mailbox.isDue) {
+      mailbox.isDue = true;
+      scheduler.pauseFor(mailbox);
+    }
+    if (this.stop !== undefined && !incarnation.isClosed) cell.handlerWait.limit(this.stop.limitMs);
+    const turn = this.#openTurn = new OpenTurn(incarnation, work);
+    if (handlerTimeout !== Infinity && work.turn !== STOPPED.turn) this.#startHandlerTimeout(turn, handlerTimeout);
+    cell.handlerWait.wait(result, scheduler.recentTime());
+    return true;
+  }
+
+  /**
+   * Enforces `handlerTimeout`. The ask fails at once, but the strategy waits for the handler, which may still use
+   * resources that `stopped` closes. The handler's signal aborts, and it then has the stop timeout to finish.
+   */
+  #startHandlerTimeout(turn: OpenTurn, timeoutMs: number): void {
+    const cell = this.#cell;
+    turn.timer = cell.runtime.timers.schedule(timeoutMs, () => {
+      turn.isLate = true;
+      fail(cell, turn.incarnation, turn, new HandlerTimeoutError(cell.id, nameOf(turn), timeoutMs));
+      turn.incarnation.abortLateHandler();
+      cell.handlerWait.limitCurrent(cell.stopTimeoutMs);
+    });
+  }
+
+  /** The promise of a handler or hook has resolved. */
+  fulfilled(value: unknown): void {
+    const turn = this.#openTurn!;
+    try {
+      if (!turn.isLate) succeed(this.#cell, turn.incarnation, turn, value);
+      else ignoreResult(this.#cell, value, turn.ask);
+      this.#endTurn(turn, true);
+    } catch (error) {
+      this.#crash(error);
+    }
+  }
+
+  /** The promise of a handler or hook has rejected, or was abandoned. */
+  rejected(error: unknown): void {
+    const turn = this.#openTurn!;
+    try {
+      if (!turn.isLate) fail(this.#cell, turn.incarnation, turn, error);
+      else if (error === ABANDONED) this.abandon();
+      else if (!turn.incarnation.isAbortReason(error)) this.#cell.survive({ error, isKnown: false });
+      this.#endTurn(turn, error !== ABANDONED);
+    } catch (error) {
+      this.#crash(error);
+    }
+  }
+
+  /** An abandoned promise has resolved. */
+  fulfilledLate(value: unknown): void {
+    ignoreResult(this.#cell, value, undefined);
+  }
+
+  /** An abandoned promise has rejected. */
+  rejectedLate(error: unknown): void {
+    if (!this.#cell.wasToldToEnd(error)) this.#cell.survive({ error, isKnown: false });
+  }
+
+  #endTurn(turn: OpenTurn, isFromPromise: boolean): void {
+    this.#openTurn = undefined;
+    this.#cell.waitEnded();
+    if (turn.timer !== undefined) turn.timer.cancel();
+    if (turn.isLate) turn.incarnation.forgetLateHandler();
+    if (turn.then !== undefined) return turn.then();
+    if (this.idle !== undefined) this.idle.ranAfter(turn);
+    // The callbacks of a promise are in the actor's context already, and entering it again would slow short handlers.
+    const { terminated, runtime } = this.#cell;
+    if (isFromPromise && terminated === undefined && runtime.instrument === undefined) this.#runUntilBlocked();
+    else this.#runInContext();
+  }
+}

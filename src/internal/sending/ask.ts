@@ -1,0 +1,352 @@
+/**
+ * An ask: one message, one promised reply, one deadline. Also tracks the asks that wait for a `LateReply`.
+ * @module
+ */
+
+import { AskTimeoutError, localStateOf } from "../../ask_timeout_error.ts";
+import { firstCauseOf, isRejection } from "../../errors.ts";
+import { isWrapped, typeOf, Wrapper } from "./envelope.ts";
+import type { AnyMessage } from "../../message.ts";
+import { ActorFailedError, HandlerAbandonedError, MailboxClosedError } from "../../message_errors.ts";
+import { type Abortable, type AbortListener, listenTo } from "../waiting/abort_listeners.ts";
+import type { Deadline, Deadlines } from "../waiting/deadlines.ts";
+import type { Cell } from "../life/cell.ts";
+import { isFailure } from "../life/control_lane.ts";
+import { cycleOf, type Wait } from "./deadlocks.ts";
+import type { Answer } from "../reporting/instrument.ts";
+import { currentSender } from "./sender.ts";
+import { failUnheard } from "../platform/unheard.ts";
+
+// A shared promise executor stores the resolvers here, to avoid allocating a closure per ask.
+let resolveNew!: (value: unknown) => void;
+let rejectNew!: (error: unknown) => void;
+
+function keepSettlers(resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
+  resolveNew = resolve;
+  rejectNew = reject;
+}
+
+/** A pending reply. It settles once and ignores later results. It also serves as its message's mailbox envelope. */
+export class Ask extends Wrapper implements Abortable, Deadline, Wait {
+  /** The message; undefined once the ask is settled. */
+  message: AnyMessage | undefined;
+  /** See {@linkcode Wrapper}. */
+  size = 1;
+  /** The actor that is asked. */
+  readonly to: Cell;
+  /** Whether it is settled. */
+  isDone = false;
+  /** Milliseconds until it expires. */
+  readonly timeoutMs: number;
+  /** See {@linkcode Deadline}. */
+  expiresAt = 0;
+  /** See {@linkcode Deadline}. */
+  freshIn: Deadlines | undefined;
+  /** See {@linkcode Deadline}. */
+  freshAt = 0;
+  /** Its entry among the waiting senders or the open late replies, which is removed when the ask settles. */
+  place: { leave(result: "aborted"): void } | undefined;
+  #resolve: ((value: unknown) => void) | undefined;
+  #reject: ((error: unknown) => unknown) | undefined;
+  #isStarted = false;
+  #listener: AbortListener | undefined;
+  #promise: Promise<unknown> | undefined;
+  #asker: Cell | undefined;
+
+  /** Creates an open ask. */
+  constructor(to: Cell, message: AnyMessage, timeoutMs: number) {
+    super();
+    this.message = message;
+    this.to = to;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /** This ask, which is its own envelope. */
+  get ask(): Ask {
+    return this;
+  }
+
+  /** See {@linkcode Wrapper}. */
+  get turn(): undefined {
+    return undefined;
+  }
+
+  /** False, because an asker also waits for the reply. */
+  get isForRoom(): boolean {
+    return false;
+  }
+
+  /** The asking actor, if known. */
+  get asker(): Cell | undefined {
+    return this.#asker;
+  }
+
+  /** Creates the reply promise. Call it once, before the ask can settle. `answer` is notified before the promise. */
+  promise(answer?: Answer): Promise<unknown> {
+    return this.promiseTo(currentSender(), answer);
+  }
+
+  /** Like {@linkcode promise}, for callers that have already looked up the asking actor. */
+  promiseTo(asker: Cell | undefined, answer?: Answer): Promise<unknown> {
+    this.#asker = asker;
+    const promise = new Promise(keepSettlers);
+    const resolve = this.#resolve = resolveNew;
+    const reject = this.#reject = rejectNew;
+    this.#promise = promise;
+    if (answer !== undefined) {
+      this.answerTo(
+        (value) => (answer.replied(), resolve(value)),
+        (error) => (answer.failed(error), reject(error)),
+      );
+    }
+    return promise;
+  }
+
+  /**
+   * Delivers the result to callbacks. Call it once, before the ask can settle. `reject` returns false if it cannot pass
+   * the error on.
+   */
+  answerTo(resolve: (value: unknown) => void, reject: (error: unknown) => unknown): void {
+    this.#resolve = resolve;
+    this.#reject = reject;
+  }
+
+  /** Lets `signal` cancel the ask. */
+  cancelOn(signal: AbortSignal): void {
+    this.#listener = listenTo(signal, this);
+  }
+
+  /** The asker's signal has aborted. */
+  aborted(reason: unknown): void {
+    this.fail(reason);
+  }
+
+  /** Marks the handler as started. Returns false if the ask is already settled, so the handler can be skipped. */
+  begin(): boolean {
+    if (this.isDone) return false;
+    this.#isStarted = true;
+    return true;
+  }
+
+  /** Resolves the ask with the reply. */
+  succeed(value: unknown): void {
+    if (this.isDone) return;
+    const resolve = this.#resolve!;
+    this.#close();
+    resolve(value);
+  }
+
+  /** Rejects the ask. Returns false if it was already settled, or the error cannot reach the asker. */
+  fail(error: unknown): boolean {
+    if (this.isDone) return false;
+    const reject = this.#reject!;
+    if (this.#promise !== undefined) this.#mayBeUnheard(this.#promise, error);
+    this.#close();
+    return reject(error) !== false;
+  }
+
+  /** Fails the ask because the actor `by` has rejected its late reply. */
+  reject(error: unknown, by?: Cell): void {
+    if (isRejection(error)) return void this.fail(error);
+    const { messageType } = this;
+    const { id: target } = this.to;
+    if (by !== undefined && by.wasToldToEnd(error)) return void this.fail(gaveUpError(target, messageType));
+    const text = `Cannot answer "${messageType}": ${target} rejected its LateReply: ${firstCauseOf(error)}`;
+    this.fail(failedError(this.to, text, { messageType, cause: error }));
+  }
+
+  /** The type of the message; only to name it in an error, and only before it is settled. */
+  get messageType(): string {
+    return typeOf(this.message);
+  }
+
+  /** Fails the ask with a timeout. */
+  expire(): void {
+    const { to, messageType, timeoutMs } = this;
+    const { id: target, queued, busyMs } = to;
+    const facts = { target, messageType, timeoutMs, started: this.#isStarted, queued, busyMs };
+    const cause = causeOfDelay(to);
+    this.fail(new AskTimeoutError(cause === undefined ? facts : { ...facts, why: `${localStateOf(facts)}. ${cause}` }));
+  }
+
+  /** Nothing to do at shutdown: stopping the actor settles the ask. */
+  closed(): void {}
+
+  /** If the rejection stays unhandled, reports it as a failure of the asker, or of the target if no asker is known. */
+  #mayBeUnheard(promise: Promise<unknown>, error: unknown): void {
+    const cell = this.#asker ?? this.to;
+    const tell = (error: unknown) => cell.survive({ error, isKnown: false });
+    failUnheard(promise, error, { deadlines: cell.runtime.deadlines, tell }, this.#asker !== undefined);
+  }
+
+  /** Drops all references: the ask itself may stay in the mailbox, or in the queue of deadlines, for a while. */
+  #close(): void {
+    this.isDone = true;
+    this.message =
+      this.#resolve =
+      this.#reject =
+      this.#promise =
+      this.#asker =
+        undefined;
+    if (this.freshIn !== undefined) this.freshIn.remove(this);
+    if (this.#listener !== undefined) this.#listener.stop();
+    if (this.place !== undefined) this.place.leave("aborted");
+    this.place = undefined;
+  }
+}
+
+/** Why an actor does not answer, if the runtime knows more than the length of its queue. */
+function causeOfDelay(cell: Cell): string | undefined {
+  const cycle = cycleOf(cell);
+  if (cycle !== undefined) {
+    const shown = cycle.slice(0, CYCLE_SHOWN_MAX).map(({ id }) => id);
+    const path = [...shown, ...cycle.length > shown.length ? ["..."] : [], shown[0]].join(" -> ");
+    return `Handlers waited for each other in a cycle: ${path}. Let one of them use doSend, pipeToSelf or a LateReply`;
+  }
+  const { stage } = cell.loop;
+  if (stage === "restarting" && cell.isAlive) return "The actor is restarting";
+  return stage === "starting" && cell.isBusy ? "Its started hook has not finished" : undefined;
+}
+
+/** The maximum number of actors of a cycle that an error lists. */
+const CYCLE_SHOWN_MAX = 8;
+
+/** {@linkcode closedError} for a local actor. The message mentions a failure that has ended the actor. */
+export function closedErrorOf({ id, loop: { stop } }: Cell, messageType: string): MailboxClosedError {
+  return closedError(
+    id,
+    messageType,
+    stop !== undefined && isFailure(stop.reason) ? ` after a failure (${stop.reason})` : "",
+  );
+}
+
+/** The actor behind each `ActorFailedError`, which may reach a server through a pool or another address. */
+const failedActors = new WeakMap<ActorFailedError, Cell>();
+
+/** The error for an ask whose handler has failed with `cause`. */
+export function failedError(cell: Cell, text: string, about: { messageType: string; cause: unknown }): Error {
+  const error = new ActorFailedError(text, { target: cell.id, ...about });
+  failedActors.set(error, cell);
+  return error;
+}
+
+/** The local actor whose failure an error of an ask reports, if it does. */
+export function failedActorOf(error: unknown): Cell | undefined {
+  return failedActors.get(error as ActorFailedError);
+}
+
+/** The error for a message to an actor that has ended or is stopping. */
+export function closedError(target: string, messageType: string, why = ""): MailboxClosedError {
+  return new MailboxClosedError(`Cannot deliver "${messageType}": ${target} has ended or is stopping${why}`, {
+    target,
+    messageType,
+  });
+}
+
+/** A list node for an ask whose handler has returned a late reply. It is unlinked when the ask settles. */
+class OpenAsk {
+  readonly ask: Ask;
+  before: OpenAsk | undefined;
+  after: OpenAsk | undefined;
+  readonly #asks: OpenAsks;
+  readonly #settled: () => void;
+
+  constructor(asks: OpenAsks, ask: Ask, settled: () => void) {
+    this.ask = ask;
+    this.#asks = asks;
+    this.#settled = settled;
+    asks.add(this);
+  }
+
+  leave(): void {
+    this.#asks.remove(this);
+    this.#settled();
+  }
+}
+
+/** One actor's open asks, in order. A `Set` would permanently cost each such actor three times as much. */
+export class OpenAsks {
+  /** How many there are. */
+  size = 0;
+  #first: OpenAsk | undefined;
+  #last: OpenAsk | undefined;
+
+  /** Appends an ask. */
+  add(open: OpenAsk): void {
+    this.size++;
+    open.before = this.#last;
+    if (this.#last === undefined) this.#first = open;
+    else this.#last.after = open;
+    this.#last = open;
+  }
+
+  /** A removed node keeps its `after` link, so that an iteration in progress can continue. */
+  remove({ before, after }: OpenAsk): void {
+    this.size--;
+    if (before === undefined) this.#first = after;
+    else before.after = after;
+    if (after === undefined) this.#last = before;
+    else after.before = before;
+  }
+
+  *[Symbol.iterator](): Iterator<Ask> {
+    for (let open = this.#first; open !== undefined; open = open.after) yield open.ask;
+  }
+}
+
+/** Tracks an ask until it is settled or the incarnation ends, and then calls `settled`. */
+export function holdOpen(cell: Cell, ask: Ask, settled: () => void): void {
+  ask.place = new OpenAsk(cell.mailbox.openAsks ??= new OpenAsks(), ask, settled);
+}
+
+/** Fails the open asks of an incarnation that has ended. */
+export function failOpenAsks(cell: Cell): void {
+  const asks = cell.mailboxIfAny?.openAsks;
+  if (asks === undefined) return;
+  cell.mailbox.openAsks = undefined;
+  for (const ask of asks) failOpen(cell, ask);
+}
+
+function failOpen({ id: target }: Cell, ask: Ask): void {
+  const { messageType } = ask;
+  const text = `Cannot answer "${messageType}": ${target} ended or restarted before settling its LateReply`;
+  ask.fail(new HandlerAbandonedError(text, { target, messageType }));
+}
+
+/**
+ * A stopping or restarting actor waits for its children to end. A child that awaits a reply from that actor would block
+ * it until the stop timeout, so asks from descendants fail now. If the actor is stopping, all other queued asks fail
+ * too, because it will handle no more messages.
+ */
+export function failDeadAsks(cell: Cell): void {
+  const { mailboxIfAny: mailbox } = cell;
+  if (mailbox === undefined || (mailbox.queued === 0 && mailbox.openAsks === undefined)) return;
+  for (const each of mailbox.list()) {
+    const ask = isWrapped(each) ? each.ask : undefined;
+    if (ask === undefined || ask.isDone || (cell.isAlive && !isBelow(ask.asker, cell))) continue;
+    ask.fail(closedErrorOf(cell, ask.messageType));
+  }
+  for (const ask of mailbox.openAsks ?? []) if (isBelow(ask.asker, cell)) failOpen(cell, ask);
+}
+
+/** Whether an ask can never be answered, because it comes from a descendant while the actor is ending its children. */
+export function isDead(cell: Cell, ask: Ask): boolean {
+  return cell.childrenIfAny?.ending !== undefined && isBelow(ask.asker, cell);
+}
+
+function isBelow(asker: Cell | undefined, cell: Cell): boolean {
+  let above = asker?.parent;
+  while (above !== undefined && above !== cell) above = above.parent;
+  return above !== undefined;
+}
+
+/** The error for a handler or late reply that ended with the abort reason of `ctx.signal`. */
+export function gaveUpError(target: string, messageType: string): HandlerAbandonedError {
+  const text = `Cannot answer "${messageType}": its handler was aborted, because ${target} is stopping`;
+  return new HandlerAbandonedError(text, { target, messageType });
+}
+
+/** How many asks an actor has promised to answer later. */
+export function openAsksOf(cell: Cell): number {
+  return cell.mailboxIfAny?.openAsks?.size ?? 0;
+}

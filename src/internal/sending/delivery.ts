@@ -1,0 +1,75 @@
+/**
+ * Delivers messages from other processes to their actors.
+ * @module
+ */
+
+import type { ActorRef, SendResult } from "../../addr.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { StopReason, Terminated } from "../../watch.ts";
+import { Ask, failedActorOf } from "./ask.ts";
+import { probeOf } from "../reporting/instrument.ts";
+import { cellOf, offer, submit } from "./sending.ts";
+
+/** Resolves when a local actor has ended, without observing its failure; undefined for other addresses. */
+export function endOf(ref: ActorRef<never>): Promise<Terminated> | undefined {
+  return cellOf(ref)?.closed;
+}
+
+/** Why a local actor has ended or is stopping; undefined while it takes messages, and for other addresses. */
+export function stopReasonOf(ref: ActorRef<never>): StopReason | undefined {
+  const cell = cellOf(ref);
+  return cell?.terminated?.reason ?? cell?.loop.stop?.reason;
+}
+
+/**
+ * Call it with the error of an ask that came from another process, where only its text arrives. If a local handler has
+ * failed, this reports what it threw, with the stack, unless the program reads the events of its system. Returns
+ * whether it was such an error.
+ */
+export function reportToOwnSystem(error: unknown): boolean {
+  const cell = failedActorOf(error);
+  cell?.reportIfUnobserved({ error: (error as Error).cause, isKnown: false });
+  return cell !== undefined;
+}
+
+/** The callbacks of a remote ask, which needs no promise in this process. */
+export interface Asker {
+  /** Called when the mailbox has taken the message, and not if it was refused. */
+  readonly admitted: () => void;
+  /** Called with the reply. */
+  readonly replied: (value: unknown) => void;
+  /** Called with what `send` would reject with; returns false if the asker cannot be notified. */
+  readonly failed: (error: unknown) => unknown;
+}
+
+/** An ask that can be cancelled. */
+export interface OpenAsk {
+  /** Fails the ask with `reason`. A handler that has not started never will. */
+  cancel(reason: unknown): void;
+}
+
+/**
+ * Delivers a tell. `settled` is called once, when the mailbox accepts or refuses the message; synchronously if there is
+ * room. An undelivered message is not a dead letter here, because its sender is notified.
+ */
+export function offerTo(ref: ActorRef<AnyMessage>, message: AnyMessage, settled: (result: SendResult) => void): void {
+  const cell = cellOf(ref);
+  if (cell !== undefined) offer(cell, message, settled);
+  // An actor of another process: its address never rejects.
+  else ref.doSend(message).then(settled);
+}
+
+/** Sends an ask with a timeout of `timeoutMs`. */
+export function askActor(ref: ActorRef<AnyMessage>, message: AnyMessage, timeoutMs: number, asker: Asker): OpenAsk {
+  const cell = cellOf(ref);
+  if (cell !== undefined) {
+    const asked = new Ask(cell, message, timeoutMs);
+    asked.answerTo(asker.replied, asker.failed);
+    submit(cell, message, asked, undefined, probeOf(cell)?.posted(), asker.admitted);
+    return { cancel: (reason) => void asked.fail(reason) };
+  }
+  const stop = new AbortController();
+  const { signal } = stop;
+  ref.send(message, { timeout: timeoutMs, signal }).then(asker.replied, asker.failed);
+  return { cancel: (reason) => stop.abort(reason) };
+}

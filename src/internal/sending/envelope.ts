@@ -1,0 +1,112 @@
+/**
+ * The entries of a mailbox: bare messages, messages in envelopes, and turns of the runtime.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+import type { Ask } from "./ask.ts";
+import type { Incarnation } from "../life/incarnation.ts";
+import type { Ticket } from "../reporting/instrument.ts";
+
+/** A message's type, for error texts. Safe for values that are not messages, or whose `type` getter throws. */
+export function typeOf(message: unknown): string {
+  try {
+    return String((message as AnyMessage | null | undefined)?.type);
+  } catch {
+    return "(unreadable)";
+  }
+}
+
+/** Work of the runtime that runs as a turn of the actor: a timer's tick, a stream's item, a termination notice. */
+export interface Turn {
+  /** Does the work; if it throws, the actor fails. */
+  run(incarnation: Incarnation): unknown;
+  /** Whether the turn must be skipped, as for the tick of a cancelled timer. */
+  readonly isVoid?: boolean;
+  /** Whether it is the tick of a timer, which does not keep an actor from being idle. */
+  readonly isTick?: boolean;
+  /** Called instead of `run` if the actor ends first. */
+  readonly discarded?: (() => void) | undefined;
+}
+
+/**
+ * A mailbox entry other than a bare message: a message with metadata, or a runtime turn. The fields are abstract
+ * because an object takes twice as long to create if its base class has fields.
+ */
+export abstract class Wrapper {
+  /** The message, if any. */
+  abstract readonly message: AnyMessage | undefined;
+  /** How much of the mailbox it takes; 0 for a turn. */
+  abstract readonly size: number;
+  /** The ask to answer; undefined for tells and turns. */
+  abstract readonly ask: Ask | undefined;
+  /** What to run instead of a handler. */
+  abstract readonly turn: Turn | undefined;
+}
+
+/** A message or a turn of the runtime. Its size is measured once, when it is sent. */
+export class LocalEnvelope extends Wrapper {
+  /** See {@linkcode Wrapper}. */
+  readonly message: AnyMessage | undefined;
+  /** See {@linkcode Wrapper}. */
+  readonly size: number;
+  /** See {@linkcode Wrapper}. */
+  readonly ask: Ask | undefined;
+  /** See {@linkcode Wrapper}. */
+  readonly turn: Turn | undefined;
+
+  /** Puts a message or a turn into an envelope. */
+  constructor(message: AnyMessage | undefined, size: number, ask?: Ask, turn?: Turn) {
+    super();
+    this.message = message;
+    this.size = size;
+    this.ask = ask;
+    this.turn = turn;
+  }
+}
+
+/** The envelope of a traced message. A subclass, so that other envelopes do not pay for the field. */
+export class TracedEnvelope extends LocalEnvelope {
+  /** The message's send time and trace. */
+  readonly ticket: Ticket;
+
+  /** Puts a message and its ticket into an envelope. */
+  constructor(message: AnyMessage, size: number, ask: Ask | undefined, ticket: Ticket) {
+    super(message, size, ask, undefined);
+    this.ticket = ticket;
+  }
+}
+
+/** The ticket of a mailbox entry, if it has one. */
+export function ticketIn(envelope: Wrapper): Ticket | undefined {
+  return envelope instanceof TracedEnvelope ? envelope.ticket : undefined;
+}
+
+/**
+ * A mailbox entry. A tell of size 1, the most common case, is stored without an envelope. In a burst this saves garbage
+ * collection, and a third of the cost of a message.
+ */
+export type Queued = Wrapper | AnyMessage;
+
+// V8 inlines `instanceof` for a constant, which an exported class is not.
+const WRAPPER = Wrapper;
+
+/** Whether an entry is a wrapper rather than a bare message. */
+export function isWrapped(queued: Queued): queued is Wrapper {
+  try {
+    return queued instanceof WRAPPER;
+  } catch {
+    // Only a message can throw here, if it is a proxy.
+    return false;
+  }
+}
+
+/** How much room an entry takes. */
+export function weightOf(queued: Queued): number {
+  return isWrapped(queued) ? queued.size : 1;
+}
+
+/** Wraps a bare message in an envelope. */
+export function enveloped(queued: Queued): Wrapper {
+  return isWrapped(queued) ? queued : new LocalEnvelope(queued, 1, undefined, undefined);
+}

@@ -1,0 +1,165 @@
+/**
+ * Senders that wait for room in a full mailbox.
+ * @module
+ */
+
+import type { SendResult } from "../../addr.ts";
+import { BLOCKED_AFTER_MS } from "../../limits.ts";
+import type { Abortable, AbortListener } from "../waiting/abort_listeners.ts";
+import type { Cell } from "../life/cell.ts";
+import { Deadline, type Deadlines } from "../waiting/deadlines.ts";
+import { isWaiting, type Wait } from "./deadlocks.ts";
+import { enveloped, isWrapped, type Queued } from "./envelope.ts";
+
+/** How a wait for room can end. */
+export type WaitResult = Extract<SendResult, "sent" | "closed" | "timeout" | "aborted">;
+
+/** A sender that waits for room, with its message. A long wait emits a `blocked` event. */
+export class Waiter implements Abortable, Deadline, Wait {
+  /** The entry to send. */
+  readonly queued: Queued;
+  /** The size of that entry. */
+  readonly size: number;
+  /** Whether this is a runtime turn, which needs no room and only queues here to keep the order. */
+  readonly isTurn: boolean;
+  /** Whether it is no longer waiting. */
+  isDone = false;
+  /** The queue that it waits in. */
+  line: WaitingLine | undefined;
+  /** The next waiter. */
+  next: Waiter | undefined;
+  /** The previous waiter. */
+  previous: Waiter | undefined;
+  /** The sending actor, if known. */
+  from: Cell | undefined;
+  /** Called with the result of the wait. */
+  onLeave: ((result: WaitResult) => void) | undefined;
+  /** Whether this waiter reports an unsent message as a dead letter. For other sends, the caller reports the result. */
+  isTell = false;
+  /** Ends the wait when the sender's signal aborts. */
+  listener: AbortListener | undefined;
+  /** See {@linkcode Deadline}. */
+  readonly timeoutMs: number;
+  /** See {@linkcode Deadline}. */
+  expiresAt = 0;
+  /** See {@linkcode Deadline}. */
+  freshIn: Deadlines | undefined;
+  /** See {@linkcode Deadline}. */
+  freshAt = 0;
+  readonly #to: Cell | undefined;
+  /**
+   * Milliseconds of the timeout left after the `blocked` event: `Infinity` without a timeout, 0 if it expires first.
+   */
+  readonly #restMs: number;
+
+  /** Creates a waiter for room in the mailbox of `to` that gives up after `timeoutMs`. A turn has no `to`. */
+  constructor(queued: Queued, to?: Cell, timeoutMs: number = Infinity) {
+    const isPlain = !isWrapped(queued);
+    this.queued = queued;
+    this.size = isPlain ? 1 : queued.size;
+    this.isTurn = !isPlain && queued.turn !== undefined;
+    this.timeoutMs = timeoutMs < BLOCKED_AFTER_MS ? timeoutMs : BLOCKED_AFTER_MS;
+    this.#to = to;
+    this.#restMs = timeoutMs - this.timeoutMs;
+  }
+
+  /** Whether the sending actor waits for nothing else. Such waiters are bounded by the number of actors. */
+  get isOnlyWait(): boolean {
+    return this.from !== undefined && !isWaiting(this.from);
+  }
+
+  /** The actor whose mailbox is full. */
+  get to(): Cell {
+    return this.#to!;
+  }
+
+  /** Whether the sender only waits for room. An asker also waits for the reply. */
+  get isForRoom(): boolean {
+    return !isWrapped(this.queued) || this.queued.ask === undefined;
+  }
+
+  /** Leaves the line with `result`; does nothing if it has already left. */
+  leave(result: WaitResult, reason?: unknown): void {
+    if (this.isDone) return;
+    this.isDone = true;
+    if (this.line !== undefined) this.line.remove(this);
+    if (this.freshIn !== undefined) this.freshIn.remove(this);
+    if (this.listener !== undefined) this.listener.stop();
+    if (this.isTell && result !== "sent") this.to.dropTell(enveloped(this.queued).message!, result, reason);
+    if (this.onLeave !== undefined) this.onLeave(result);
+  }
+
+  /** Its signal has aborted. */
+  aborted(reason: unknown): void {
+    this.leave("aborted", reason);
+  }
+
+  /** Times out, or emits the `blocked` event and waits for the rest of the timeout. */
+  expire(): void {
+    if (this.#restMs === 0) return this.leave("timeout");
+    const { runtime: { deadlines, events }, addr } = this.to;
+    if (events.isTroubleHeard) {
+      events.emitTrouble({ kind: "blocked", from: this.from?.addr, to: addr, waitedMs: this.timeoutMs });
+    }
+    if (this.#restMs !== Infinity) deadlines.add(new Rest(this, this.#restMs));
+  }
+
+  /** Nothing to do at shutdown: stopping the actor ends the wait. */
+  closed(): void {}
+}
+
+/** The remainder of a waiter's timeout after its `blocked` event. */
+class Rest extends Deadline {
+  readonly #waiter: Waiter;
+
+  constructor(waiter: Waiter, timeoutMs: number) {
+    super(timeoutMs);
+    this.#waiter = waiter;
+  }
+
+  override get isDone(): boolean {
+    return this.#waiter.isDone;
+  }
+
+  override expire(): void {
+    this.#waiter.leave("timeout");
+  }
+}
+
+/**
+ * The waiting senders of one mailbox, and the turns of the runtime that came after them: a doubly linked list, so that
+ * leaving from the middle costs nothing.
+ */
+export class WaitingLine {
+  /** How many senders are waiting. Turns are not counted: an actor with many timers must not refuse senders. */
+  senders = 0;
+  /** The sum of their sizes. */
+  size = 0;
+  /** The one that is admitted next. */
+  first: Waiter | undefined;
+  #last: Waiter | undefined;
+
+  /** Joins at the end. */
+  add(waiter: Waiter): void {
+    waiter.line = this;
+    waiter.previous = this.#last;
+    if (this.#last === undefined) this.first = waiter;
+    else this.#last.next = waiter;
+    this.#last = waiter;
+    if (!waiter.isTurn) this.senders++;
+    this.size += waiter.size;
+  }
+
+  /** Removes a waiter from any position. */
+  remove(waiter: Waiter): void {
+    const { previous, next } = waiter;
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    waiter.line = waiter.previous = waiter.next = undefined;
+    if (!waiter.isTurn) this.senders--;
+    // The sizes may be fractions: an empty line must not keep their rounding errors.
+    this.size = this.first === undefined ? 0 : this.size - waiter.size;
+  }
+}

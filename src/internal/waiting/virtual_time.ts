@@ -1,0 +1,31 @@
+/**
+ * What the runtime tells a test's clock, so that the clock moves only when all current work is done.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../clock.ts";
+
+/** What a virtual clock can do besides being a {@linkcode Clock}. */
+export interface VirtualTime {
+  /** Keeps the time from moving until real I/O has finished. */
+  waitFor(io: Promise<unknown>): void;
+  /** Like `schedule`, but the clock counts as idle in spite of this timer when `isNeeded` resolves with `false`. */
+  scheduleOptional(delayMs: number, callback: () => void, isNeeded: () => Promise<boolean>): ClockTimer;
+}
+
+/** The clocks that have these abilities. A map keeps them out of the clocks' public types. */
+export const virtualTimes: WeakMap<Clock, VirtualTime> = new WeakMap();
+
+/** The clocks of simulated processes, each with the clock that drives it. */
+export const drivingClocks: WeakMap<Clock, Clock> = new WeakMap();
+
+/** The abilities of a clock, or of the one that drives it. */
+export function virtualTimeUnder(clock: Clock): VirtualTime | undefined {
+  return virtualTimes.get(drivingClocks.get(clock) ?? clock);
+}
+
+/**
+ * How often actors in virtual time have used up all turns of a macrotask. It is not kept for each clock, because tests
+ * wrap their clocks.
+ */
+export const busyMacrotasks: { count: number } = { count: 0 };

@@ -1,0 +1,34 @@
+import { assertEquals } from "@std/assert";
+import { copyOf, keepEnd, keepStart, lineOf } from "../../../../src/internal/data/short_text.ts";
+
+function pure(name: string, fn: () => void): void {
+  Deno.test({ name, permissions: "none", fn });
+}
+
+pure(
+  "keepStart() and keepEnd() keep so many characters, the ellipsis among them, and leave alone what is short",
+  () => {
+    assertEquals([keepStart("abcde", 5), keepEnd("abcde", 5)], ["abcde", "abcde"]);
+    assertEquals([keepStart("abcdef", 5), keepEnd("abcdef", 5)], ["abcd…", "…cdef"]);
+  },
+);
+
+pure("copyOf() gives the same text, whatever is in it", () => {
+  for (const text of ["", "plain", 'with "quotes" and \\', "\u0000\n\u2028", "half of a pair: \ud83d", "😀"]) {
+    assertEquals(copyOf(text), text);
+  }
+});
+
+Deno.test({
+  name: "lineOf() makes one line of any text, in which control characters and turned directions are visible",
+  permissions: "none",
+  fn() {
+    assertEquals(
+      lineOf("all \x1b[32mwell\x1b[0m\r\nActor /bank: ok\t\x07\x9b", 100),
+      "all \\x1b[32mwell\\x1b[0m\\r\\nActor /bank: ok\\t\\x07\\x9b",
+    );
+    assertEquals(lineOf("a\u2028b\u202ec\ufeff", 100), "a\\u2028b\\u202ec\\ufeff");
+    assertEquals(lineOf("東京 😀 \\n", 100), "東京 😀 \\n");
+    assertEquals(lineOf("x".repeat(1_000_000), 10), "xxxxxxxxx…");
+  },
+});

@@ -1,0 +1,88 @@
+import { assertEquals, assertThrows } from "@std/assert";
+import { NameTakenError } from "../../../../mod.ts";
+import type { Cell } from "../../../../src/internal/life/cell.ts";
+import { Children } from "../../../../src/internal/life/children.ts";
+
+function pure(name: string, fn: () => void): void {
+  Deno.test({ name, permissions: "none", fn });
+}
+
+/** Something to tell apart; `Children` looks at no other part of it. */
+function cell(name?: string, isAlive = true): Cell {
+  return { isAlive, options: { name } } as Cell;
+}
+
+pure("Children keeps the order of spawning", () => {
+  const children = new Children();
+  const [a, b, c] = [cell(), cell(), cell()];
+  for (const child of [a, b, c]) children.add(child, undefined);
+  assertEquals([children.list(), children.size], [[a, b, c], 3]);
+  children.remove(b, undefined);
+  children.add(b, undefined);
+  assertEquals(children.list(), [a, c, b]);
+});
+
+pure("Children.remove() takes a child from any place, and a second call changes nothing", () => {
+  for (const place of [0, 1, 2]) {
+    const children = new Children();
+    const all = [cell("a"), cell("b"), cell("c")];
+    for (const child of all) children.add(child, undefined);
+    const [ended] = all.splice(place, 1);
+    children.remove(ended!, undefined);
+    children.remove(ended!, undefined);
+    all.push(cell("d"));
+    children.add(all[2]!, undefined);
+    assertEquals([children.list(), children.size], [all, 3]);
+  }
+});
+
+pure("Children.list() is a copy", () => {
+  const children = new Children();
+  children.add(cell(), undefined);
+  children.list().pop();
+  assertEquals(children.size, 1);
+});
+
+pure("Children.first() gives so many of the living, in order of spawning", () => {
+  const children = new Children();
+  const [a, b, c] = [cell(), cell(), cell()];
+  for (const each of [a, b, c]) children.add(each, undefined);
+  children.remove(a, undefined);
+  assertEquals([0, 1, 2, 3].map((count) => children.first(count)), [[], [b], [b, c], [b, c]]);
+});
+
+pure("Children.checkName() refuses a name that a living child has, and takes it again after its end", () => {
+  const children = new Children();
+  const child = cell();
+  children.add(child, "a");
+  assertThrows(() => children.checkName("a"), NameTakenError, 'Cannot spawn "a": a running sibling has that name');
+  children.checkName("b");
+  children.remove(child, "a");
+  children.checkName("a");
+});
+
+pure("Children.checkName() says when the child that has the name is stopping", () => {
+  const children = new Children();
+  children.add(cell("other"), "other");
+  children.add(cell("a", false), "a");
+  const text = 'Cannot spawn "a": a sibling that is still stopping has that name';
+  assertThrows(() => children.checkName("a"), NameTakenError, text);
+  assertThrows(() => children.checkName("other"), NameTakenError, "a running sibling has that name");
+});
+
+pure("Children.checkName() refuses what could not stand in an id", () => {
+  for (const name of ["", "/", "a/b"]) assertThrows(() => new Children().checkName(name), TypeError, `"${name}"`);
+  for (const name of ["__proto__", "constructor", " ", "ünï", "."]) new Children().checkName(name);
+});
+
+pure("Children.checkName() of a taken name looks at no other sibling", () => {
+  const children = new Children();
+  let looks = 0;
+  for (let i = 0; i < 1_000; i++) {
+    const sibling = cell(`user-${i}`);
+    Object.defineProperty(sibling, "isAlive", { get: () => (looks++, true) });
+    children.add(sibling, `user-${i}`);
+  }
+  for (const name of ["user-0", "user-999"]) assertThrows(() => children.checkName(name), NameTakenError);
+  assertEquals(looks, 2);
+});

@@ -1,0 +1,72 @@
+import { assert, assertEquals, assertStrictEquals } from "@std/assert";
+import { ControlLane, isFailure } from "../../../../src/internal/life/control_lane.ts";
+import { Suspension } from "../../../../src/internal/life/control_lane.ts";
+import type { StopReason } from "../../../../mod.ts";
+
+function pure(name: string, fn: () => void): void {
+  Deno.test({ name, permissions: "none", fn });
+}
+
+pure("ControlLane.next() gives nothing while there is nothing", () => {
+  assertEquals(new ControlLane().next(5), undefined);
+});
+
+pure("ControlLane.next() gives failures first and in order, then a stop, then a rest", () => {
+  const lane = new ControlLane();
+  lane.suspension = new Suspension();
+  assertEquals(lane.next(0)?.kind, "rest");
+  const stop = lane.requestStop("stopped", false);
+  assertEquals(lane.next(0), { kind: "end", stop });
+  const failures = [{ error: "first", isKnown: true }, { error: undefined, isKnown: false }];
+  for (const failure of failures) lane.fail(failure);
+  for (const failure of failures) assertEquals(lane.next(0), { kind: "recover", failure });
+  assertEquals(lane.next(0)?.kind, "end");
+});
+
+pure("ControlLane.next() lets a stop that drains wait until nothing is queued", () => {
+  const lane = new ControlLane();
+  const stop = lane.requestStop("stopped", true);
+  assertEquals(lane.next(3), undefined);
+  assertEquals(lane.next(0), { kind: "end", stop });
+  lane.requestStop("stopped", false);
+  assertEquals(lane.next(3), { kind: "end", stop });
+});
+
+pure("ControlLane.requestStop() keeps the first reason, and drains only while all say so", () => {
+  const lane = new ControlLane();
+  const first = lane.requestStop("stopped", true);
+  assertStrictEquals(lane.requestStop("shutdown", true), first);
+  assertEquals(first, {
+    reason: "stopped",
+    error: undefined,
+    isKnown: false,
+    drain: true,
+    wasDraining: true,
+    limitMs: Infinity,
+  });
+  lane.requestStop("parent", false);
+  lane.requestStop("parent", true);
+  assertEquals(first, {
+    reason: "stopped",
+    error: undefined,
+    isKnown: false,
+    drain: false,
+    wasDraining: true,
+    limitMs: Infinity,
+  });
+});
+
+pure("ControlLane.takeFailures() gives all that are left, and leaves the rest as it is", () => {
+  const lane = new ControlLane();
+  const failures = [1, 2].map((error) => ({ error, isKnown: false }));
+  for (const failure of failures) lane.fail(failure);
+  lane.requestStop("stopped", false);
+  assertEquals(lane.takeFailures(), failures);
+  assertEquals([lane.takeFailure(), lane.next(0)?.kind], [undefined, "end"]);
+});
+
+pure("isFailure() tells failures from orderly ends", () => {
+  const failures: StopReason[] = ["failed", "restart-limit", "escalated"];
+  const others: StopReason[] = ["stopped", "abandoned", "parent", "shutdown", "node-down"];
+  assert(failures.every(isFailure) && !others.some(isFailure));
+});

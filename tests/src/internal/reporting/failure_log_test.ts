@@ -1,0 +1,66 @@
+import { assertEquals, assertMatch } from "@std/assert";
+import { Actor, ActorSystem, type Message, SupervisorStrategy } from "../../../../mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+
+interface Run extends Message {
+  type: "run";
+  act: () => void;
+}
+class Runner extends Actor<Run> {
+  run({ act }: Run): void {
+    act();
+  }
+}
+
+/** What the default logger prints while an actor that restarts runs each function. */
+async function logOf(acts: readonly (() => void)[], pauseMs = 0): Promise<string[]> {
+  const logged: string[] = [];
+  const { error } = console;
+  console.error = (text: string) => void logged.push(text);
+  try {
+    const clock = new ManualClock();
+    await using system = new ActorSystem({ clock });
+    const strategy = SupervisorStrategy.restart(Infinity, 1_000);
+    const runner = system.spawn(() => new Runner(), { name: "runner", strategy });
+    for (const act of acts) {
+      await runner.doSend({ type: "run", act });
+      if (pauseMs > 0) await clock.advance(pauseMs);
+    }
+    await clock.settle();
+  } finally {
+    console.error = error;
+  }
+  return logged;
+}
+
+function charge(customer: number): never {
+  throw new Error(`Cannot charge ${customer}`, { cause: new RangeError(`No card for ${customer}\n    at forged`) });
+}
+
+Deno.test("the first failure is logged with its causes and stack, and a storm of it is a few lines", async () => {
+  const logged = await logOf(Array.from({ length: 250 }, (_, n) => () => charge(n)));
+  assertMatch(logged[0]!, /^Actor \/runner failed: Error: Cannot charge 0\n {4}at charge /);
+  assertMatch(logged[0]!, /\n {2}Caused by RangeError: No card for 0\\n {4}at forged\n {4}at charge /);
+  assertEquals(logged.slice(3).map((line) => /\[.*\]$/.exec(line)?.[0]), [
+    "[9 more like this, 10 in all]",
+    "[90 more like this, 100 in all]",
+    "[148 more like this, 248 in all]",
+  ]);
+});
+
+Deno.test("another failure is not lost in a storm", async () => {
+  const other = () => JSON.parse("{");
+  const logged = await logOf([...Array(50).fill(() => charge(1)), other, ...Array(40).fill(() => charge(1))]);
+  assertEquals(logged.filter((text) => text.includes("SyntaxError")).length, 1);
+});
+
+Deno.test("a failure that goes on is summed up every ten minutes", async () => {
+  assertEquals((await logOf(Array(7).fill(() => charge(1)), 300_000)).length, 4);
+});
+
+Deno.test("thrown values that all differ do not flood the log", async () => {
+  const logged = await logOf(Array.from({ length: 1_000 }, (_, n) => () => {
+    throw `failure ${n}`;
+  }));
+  assertEquals(logged.length, 106);
+});

@@ -1,0 +1,204 @@
+import { assertEquals, assertRejects } from "@std/assert";
+import { Actor, ActorSystem, type Addr, MailboxClosedError, type Message } from "../../../../mod.ts";
+import { type ActorProbe, type Instrument, setInstrument } from "../../../../src/internal/reporting/instrument.ts";
+import { type Resumable, Scheduler } from "../../../../src/internal/running/scheduler.ts";
+import { TURNS_PER_YIELD } from "../../../../src/limits.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { act, type Do, Scripted, Stage } from "../../../support/scripted.ts";
+import { spawnTaker, take } from "../../../support/taker.ts";
+
+/** Hears of everything and says nothing. */
+const quiet: Partial<ActorProbe> = {
+  posted: () => ({ admitted: () => {}, taken: () => {} }),
+  asked: () => ({ admitted: () => {}, taken: () => {}, replied: () => {}, failed: () => {} }),
+  deadLetter: () => {},
+};
+
+const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
+
+Deno.test({
+  name: "Scheduler.launch() resumes in order, also what is launched meanwhile, and lets promises of others in between",
+  permissions: "none",
+  async fn() {
+    const scheduler = new Scheduler({
+      tickMs: 0,
+      now: () => 0,
+      yield: settled,
+      schedule: () => ({ cancel: () => {} }),
+    });
+    const order: number[] = [];
+    const launch = (n: number, next?: () => void) => {
+      scheduler.launch({ resume: () => (order.push(n), next?.()) });
+    };
+    launch(0, () => launch(2));
+    launch(1);
+    assertEquals(order, []);
+    await settled();
+    assertEquals(order, [0, 1, 2]);
+    // However long it has looked for more, and found nothing, nothing that comes then is forgotten.
+    for (let steps = 0; steps < 12; steps++) {
+      order.length = 0;
+      launch(0);
+      for (let step = 0; step < steps; step++) await undefined;
+      launch(1);
+      await settled();
+      assertEquals(order, [0, 1]);
+    }
+    let resumed = 0;
+    const endless: Resumable = { resume: () => void (++resumed < 1_000 && scheduler.launch(endless)) };
+    scheduler.launch(endless);
+    for (let step = 0; step < 5; step++) await undefined;
+    assertEquals(resumed > 0 && resumed < 100, true);
+    await settled();
+    assertEquals(resumed, 1_000);
+  },
+});
+
+/** Counts the streams that are made meanwhile. */
+async function countStreams(action: () => Promise<void>): Promise<number> {
+  const { ReadableStream } = globalThis;
+  let streams = 0;
+  globalThis.ReadableStream = class<T> extends ReadableStream<T> {
+    constructor(...args: ConstructorParameters<typeof ReadableStream<T>>) {
+      super(...args);
+      streams++;
+    }
+  } as typeof ReadableStream;
+  try {
+    await action();
+  } finally {
+    globalThis.ReadableStream = ReadableStream;
+  }
+  return streams;
+}
+
+Deno.test({
+  name: "an actor that rests seldom has no stream, one that rests often gets one, and neither loses a message",
+  permissions: "none",
+  async fn() {
+    // In real time the scheduler may pause the actor, and a paused actor is not idle.
+    await using system = new ActorSystem({ clock: new ManualClock() });
+    const { addr, ledger } = spawnTaker(system);
+    let n = 0;
+    const rest = async (times: number) => {
+      for (let i = 0; i < times; i++) {
+        assertEquals(await addr.send(take(n)), n++);
+        await settled();
+      }
+    };
+    assertEquals(await countStreams(() => rest(16)), 0);
+    assertEquals(await countStreams(() => rest(16)), 1);
+    assertEquals(ledger.handled, Array.from({ length: 32 }, (_, i) => i));
+  },
+});
+
+Deno.test("an actor that has sent from an async handler gets a stream too when it is often idle", async () => {
+  await using system = new ActorSystem({ clock: new ManualClock() });
+  const { addr: other } = spawnTaker(system);
+  let isFirst = true;
+  class Forwarder extends Actor<Message & { type: "forward" }> {
+    async forward(): Promise<void> {
+      if (isFirst) await other.doSend(take(0));
+      isFirst = false;
+    }
+  }
+  const addr = system.spawn(() => new Forwarder());
+  const streams = await countStreams(async () => {
+    for (let i = 0; i < 32; i++) await addr.send({ type: "forward" }).then(settled);
+  });
+  assertEquals(streams, 1);
+});
+
+Deno.test({
+  name: "Scheduler.pauseFor() resumes in order, also when a look at the clock cuts the turns short for one of them",
+  permissions: "none",
+  async fn() {
+    let time = 0;
+    const clock = { tickMs: 0, now: () => time += 0.2, yield: settled, schedule: () => ({ cancel: () => {} }) };
+    const scheduler = new Scheduler(clock);
+    const resumed: number[] = [];
+    for (let n = 0; n < 5_000; n++) {
+      const waiting: Resumable = { resume: () => scheduler.spend() ? resumed.push(n) : scheduler.pauseFor(waiting) };
+      scheduler.pauseFor(waiting);
+    }
+    while (resumed.length < 5_000) await settled();
+    assertEquals(resumed.findIndex((n, place) => n !== place), -1);
+  },
+});
+
+interface Nothing extends Message {
+  readonly type: "nothing";
+}
+
+Deno.test({
+  name: "actors that are spawned together start in order, although there are more than turns until a pause",
+  permissions: "none",
+  async fn() {
+    const started: number[] = [];
+    class Starter extends Actor<Nothing> {
+      readonly #n: number;
+      constructor(n: number) {
+        super();
+        this.#n = n;
+      }
+      override started(): void {
+        started.push(this.#n);
+      }
+      nothing(): void {}
+    }
+    await using system = new ActorSystem();
+    const count = 2 * TURNS_PER_YIELD + 10;
+    for (let n = 0; n < count; n++) system.spawn(() => new Starter(n));
+    assertEquals(started, []);
+    while (started.length < count) await settled();
+    assertEquals(started.every((n, place) => n === place), true);
+  },
+});
+
+Deno.test({
+  name: "an actor that breaks as it starts does not hold up those that start with it",
+  permissions: "none",
+  async fn() {
+    class Broken extends Actor<Nothing> {
+      nothing(): void {}
+    }
+    // What `started` is to be is asked for outside of any turn.
+    Object.defineProperty(Broken.prototype, "started", {
+      get: () => {
+        throw new Error("broken");
+      },
+    });
+    await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+    const broken = system.spawn(() => new Broken());
+    const { addr } = spawnTaker(system);
+    assertEquals(await addr.send(take(1)), 1);
+    assertEquals((await broken.closed).reason, "failed");
+  },
+});
+
+Deno.test({
+  name: "an actor whose loop breaks takes nothing any more, and nothing outlives it",
+  permissions: "none",
+  async fn() {
+    const fault = new Error("broken");
+    const broken = () => {
+      throw fault;
+    };
+    const probe = { ...quiet, handle: broken, ended: () => {} } as Partial<ActorProbe> as ActorProbe;
+    setInstrument({ actor: () => probe, detached: (go) => go() } as Partial<Instrument> as Instrument);
+    await using stage = new Stage();
+    setInstrument(undefined);
+    const children: Addr<Do>[] = [];
+    const parent = await stage.spawn("parent", {
+      started: (ctx) => void children.push(ctx.spawnChild(() => new Scripted())),
+    });
+    const gone = parent.closed;
+    parent.trySend(act(() => {}));
+    parent.trySend(act(() => {}));
+    await stage.clock.settle();
+    assertEquals(await gone, { addr: parent, reason: "failed", error: fault });
+    assertEquals([parent.isAlive, children[0]!.isAlive, parent.trySend(act(() => {}))], [false, false, "closed"]);
+    assertEquals((await children[0]!.closed).reason, "shutdown");
+    await assertRejects(() => parent.send(act(() => {})), MailboxClosedError);
+  },
+});

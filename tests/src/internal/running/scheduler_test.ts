@@ -1,0 +1,320 @@
+import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
+import { delay } from "@std/async";
+import {
+  Actor,
+  ActorSystem,
+  type Addr,
+  type Clock,
+  type Context,
+  type Message,
+  SupervisorStrategy,
+} from "../../../../mod.ts";
+import { Scheduler } from "../../../../src/internal/running/scheduler.ts";
+import { TURNS_PER_LOOK, TURNS_PER_YIELD, YIELD_AFTER_MS } from "../../../../src/limits.ts";
+import { needs } from "../../../support/permissions.ts";
+import { spawnTaker, take } from "../../../support/taker.ts";
+
+needs("net");
+
+/** A clock on which each turn takes as long as the test says; counts looks and yields. */
+class TurnClock implements Clock {
+  tickMs = 0;
+  time = 0;
+  looks = 0;
+  yields = 0;
+  now = (): number => (this.looks++, this.time);
+  yield = (): Promise<void> => (this.yields++, Promise.resolve());
+  schedule = (): never => {
+    throw new Error("Scheduler sets no timers");
+  };
+}
+
+/** Spends turns of `turnMs` each until the budget is used up. */
+function spendAll(scheduler: Scheduler, clock: TurnClock, turnMs: number): number {
+  let turns = 0;
+  while (scheduler.spend()) {
+    turns++;
+    clock.time += turnMs;
+  }
+  return turns;
+}
+
+Deno.test({
+  name: "Scheduler gives a bounded number of cheap turns between two pauses, and looks at the clock now and then",
+  permissions: "none",
+  async fn() {
+    const clock = new TurnClock();
+    const scheduler = new Scheduler(clock);
+    for (let round = 0; round < 3; round++) {
+      clock.looks = 0;
+      const turns = spendAll(scheduler, clock, 0);
+      assertEquals(turns, TURNS_PER_YIELD - 1);
+      assertLessOrEqual(clock.looks, TURNS_PER_YIELD / TURNS_PER_LOOK + 5);
+      assertEquals(scheduler.spend(), false);
+      await scheduler.pause();
+    }
+    assertEquals(clock.yields, 3);
+  },
+});
+
+Deno.test({
+  name: "Scheduler.recentTime() reuses a reading only while the event loop cannot sleep, and never in virtual time",
+  permissions: "none",
+  async fn() {
+    for (const tickMs of [5, 0]) {
+      const clock = Object.assign(new TurnClock(), { tickMs });
+      let macrotask = Promise.withResolvers<void>();
+      clock.yield = () => (macrotask = Promise.withResolvers()).promise;
+      const turnOfTheLoop = async () => {
+        for (let n = 0; n < 5; n++) await undefined;
+        macrotask.resolve();
+        for (let n = 0; n < 5; n++) await undefined;
+      };
+      const scheduler = new Scheduler(clock);
+      spendAll(scheduler, clock, 0);
+      scheduler.pause();
+      clock.time = 10;
+      await turnOfTheLoop();
+      clock.time = 11;
+      assertEquals(scheduler.recentTime(), tickMs === 0 ? 11 : 10);
+      await turnOfTheLoop();
+      clock.time = 1_000;
+      assertEquals(scheduler.recentTime(), 1_000);
+      const last = macrotask;
+      await turnOfTheLoop();
+      assertEquals(macrotask === last, true, "an idle system asks for no more macrotasks");
+    }
+  },
+});
+
+Deno.test({
+  name: "Scheduler.turns counts the turns that were taken, over all budgets, also those that were cut short",
+  permissions: "none",
+  async fn() {
+    const clock = new TurnClock();
+    const scheduler = new Scheduler(clock);
+    assertEquals(scheduler.turns, 0);
+    let taken = 0;
+    for (const turnMs of [0, 0.5, 0, 0.1, YIELD_AFTER_MS + 1, 0]) {
+      taken += spendAll(scheduler, clock, turnMs);
+      assertEquals(scheduler.turns, taken);
+      // Who finds nothing left asks again before it waits.
+      for (let n = 0; n < 100; n++) assertEquals(scheduler.spend(), false);
+      assertEquals(scheduler.turns, taken);
+      await scheduler.pause();
+      assertEquals(scheduler.turns, taken);
+    }
+    for (let n = 0; n < 10; n++) scheduler.spend();
+    assertEquals(scheduler.turns, taken + 10);
+  },
+});
+
+Deno.test({
+  name: "Scheduler cuts costly turns short: the costlier they are, the fewer there are",
+  permissions: "none",
+  async fn() {
+    const clock = new TurnClock();
+    const scheduler = new Scheduler(clock);
+    for (const [turnMs, turnsMax] of [[0.1, 72], [1, 12], [4, 2], [10, 1], [1_000, 1]] as const) {
+      for (let round = 0; round < 3; round++) {
+        assertLessOrEqual(spendAll(scheduler, clock, turnMs), turnsMax, `turns of ${turnMs} ms`);
+        await scheduler.pause();
+      }
+    }
+  },
+});
+
+Deno.test({
+  name: "Scheduler.pause() is one macrotask for all who wait, and then there is a full budget again",
+  permissions: "none",
+  async fn() {
+    const clock = new TurnClock();
+    const scheduler = new Scheduler(clock);
+    clock.time = YIELD_AFTER_MS;
+    spendAll(scheduler, clock, 1);
+    const first = scheduler.pause();
+    assertEquals(scheduler.spend(), false);
+    await Promise.all([first, scheduler.pause()]);
+    assertEquals([clock.yields, spendAll(scheduler, clock, 0)], [1, TURNS_PER_YIELD - 1]);
+  },
+});
+
+Deno.test({
+  name: "Scheduler.pause() wakes in order, and no more at a time than there are turns",
+  permissions: "none",
+  async fn() {
+    const clock = new TurnClock();
+    const scheduler = new Scheduler(clock);
+    const woken: { order: number; yields: number }[] = [];
+    await Promise.all(
+      Array.from({ length: 2 * TURNS_PER_YIELD + 1 }, async (_, order) => {
+        await scheduler.pause();
+        woken.push({ order, yields: clock.yields });
+      }),
+    );
+    assertEquals(woken.every(({ order }, place) => order === place), true);
+    // While the first wake up, the next macrotask has been asked for already.
+    assertEquals([0, 1, 2].map((n) => woken[n * TURNS_PER_YIELD]!.yields), [2, 3, 3]);
+  },
+});
+
+interface Ball extends Message {
+  readonly type: "ball";
+}
+const ball: Ball = { type: "ball" };
+
+/** Returns every ball, for ever. */
+class Player extends Actor<Ball> {
+  static balls = 0;
+  other: Addr<Ball> | undefined;
+  ball(): void {
+    Player.balls++;
+    this.other?.trySend(ball);
+  }
+}
+
+/** Starts an endless ping-pong. */
+function startPingPong(system: ActorSystem): void {
+  const [ping, pong] = [new Player(), new Player()];
+  pong.other = system.spawn(() => ping);
+  ping.other = system.spawn(() => pong);
+  ping.other.trySend(ball);
+}
+
+/** By how much `count` grows at most during one of some timers of 1 ms. A busy machine only makes that less. */
+async function mostPerTimer(timers: number, count: () => number): Promise<number> {
+  let most = 0;
+  for (let i = 0; i < timers; i++) {
+    const before = count();
+    await delay(1);
+    most = Math.max(most, count() - before);
+  }
+  return most;
+}
+
+/** Far more turns than fit into a few ms, on any machine. */
+const TURNS_PER_TIMER_MAX = 500 * TURNS_PER_YIELD;
+
+Deno.test("ActorSystem lets timers fire beside an endless ping-pong, which goes on", async () => {
+  await using system = new ActorSystem();
+  startPingPong(system);
+  assertLess(await mostPerTimer(20, () => Player.balls), TURNS_PER_TIMER_MAX);
+  const before = Player.balls;
+  for (let timers = 0; timers < 2_000 && Player.balls <= before + 1_000; timers++) await delay(1);
+  assertLess(before + 1_000, Player.balls);
+});
+
+// Without a pause between the turns, no answer would ever come.
+Deno.test("ActorSystem lets an HTTP server answer beside an endless ping-pong", async () => {
+  await using system = new ActorSystem();
+  await using server = Deno.serve({ port: 0, hostname: "127.0.0.1", onListen: () => {} }, () => new Response("here"));
+  startPingPong(system);
+  for (let i = 0; i < 10; i++) {
+    const before = Player.balls;
+    assertEquals(await (await fetch(`http://127.0.0.1:${server.addr.port}/`)).text(), "here");
+    assertLess(Player.balls - before, 10 * TURNS_PER_TIMER_MAX);
+  }
+});
+
+interface Burn extends Message {
+  readonly type: "burn";
+}
+
+/** Keeps the processor busy for 5 ms a message. */
+class Burner extends Actor<Burn> {
+  burned = 0;
+  burn(): void {
+    const until = performance.now() + 5;
+    while (performance.now() < until);
+    this.burned++;
+  }
+}
+
+Deno.test("ActorSystem lets timers fire between the messages of a handler that needs the processor", async () => {
+  await using system = new ActorSystem();
+  const burner = new Burner();
+  const addr = system.spawn(() => burner);
+  for (let i = 0; i < 200; i++) addr.trySend({ type: "burn" });
+  await delay(1);
+  await delay(1);
+  // 200 of them take a second; a few are done when the second timer fires.
+  assertLess(burner.burned, 100);
+});
+
+Deno.test("ActorSystem cuts a long batch: timers fire before it is through", async () => {
+  await using system = new ActorSystem();
+  const { addr, ledger } = spawnTaker(system, { capacity: 2_000_000 });
+  for (let n = 0; n < 1_000_000; n++) addr.trySend(take(n));
+  await delay(1);
+  assertLess(ledger.handled.length, 1_000_000);
+});
+
+Deno.test("ActorSystem lets timers fire in a storm of restarts without end", async () => {
+  let starts = 0;
+  class Hopeless extends Actor<Ball> {
+    override started(): void {
+      starts++;
+      throw new Error("never starts");
+    }
+    ball(): void {}
+  }
+  class Parent extends Actor<Ball> {
+    override started(ctx: Context<Ball>): void {
+      const strategy = SupervisorStrategy.restart(Infinity, 1_000);
+      for (let i = 0; i < 2; i++) ctx.spawnChild(() => new Hopeless(), { strategy });
+    }
+    ball(): void {}
+  }
+  for (const children of ["one-for-one", "one-for-all", "rest-for-one"] as const) {
+    await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+    starts = 0;
+    system.spawn(() => new Parent(), { children });
+    assertLess(await mostPerTimer(3, () => starts), TURNS_PER_TIMER_MAX / 10);
+    for (let timers = 0; timers < 100 && starts <= 1; timers++) await delay(1);
+    assertLess(1, starts);
+  }
+});
+
+interface Work extends Message {
+  type: "work";
+}
+interface Rest extends Message {
+  type: "rest";
+}
+
+for (const feeder of ["itself", "a sender that waits for room"]) {
+  for (const isAsync of [false, true]) {
+    Deno.test({
+      name: `an actor answers soon beside ${
+        isAsync ? "an async" : "a plain"
+      } one that gets endless work from ${feeder}`,
+      permissions: "none",
+      async fn() {
+        const clock = new TurnClock();
+        clock.yield = async () => {
+          // As in a macrotask, the microtasks of the last budget are over.
+          for (let n = 0; n < 100; n++) await undefined;
+          clock.yields++;
+        };
+        const system = new ActorSystem({ clock: { ...clock, schedule: () => ({ cancel() {} }) } });
+        class Worker extends Actor<Work | Rest> {
+          work(msg: Work, ctx: Context<Work>): void | Promise<void> {
+            clock.time++;
+            if (feeder === "itself" && clock.yields < 300) ctx.address.trySend(msg);
+            if (isAsync) return Promise.resolve();
+          }
+          rest(): void {}
+        }
+        const [busy, other] = [1, 2].map(() => system.spawn(() => new Worker(), { capacity: 64 }));
+        const feeding = (async () => {
+          do await busy!.doSend({ type: "work" }); while (feeder !== "itself" && clock.yields < 300);
+        })();
+        while (clock.yields < 200) await undefined;
+        await other!.send({ type: "rest" });
+        assertLess(clock.yields, 206);
+        await feeding;
+        await system.shutdown();
+      },
+    });
+  }
+}
