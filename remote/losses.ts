@@ -1,10 +1,10 @@
 /**
  * Reports the lost messages of a client, server or cluster node while the program does not read its events. These
- * objects belong to no actor system, so the reports go to the console, summarized like those of a system.
+ * objects belong to no actor system, so the reports go to the log, summarized like those of a system.
  * @module
  */
 
-import { type ActorRef, MailboxFullError, MessageError, MessageRefusedError } from "../mod.ts";
+import { type ActorRef, type LogRecord, MailboxFullError, MessageError, MessageRefusedError } from "../mod.ts";
 import { type Clock, type Drop, Reports } from "../src/spi.ts";
 
 /** A remote actor. Losses are counted for each such object, and reported with its id. */
@@ -36,6 +36,11 @@ export class Losses {
   /** Reports an error of code that runs outside any actor. */
   failed(of: Receiver, error: unknown): void {
     if (!this.isRead) this.#reports.failed({ addr: of as ActorRef<never>, reason: "failed", error, isFatal: false });
+  }
+
+  /** Logs other trouble that the events would show. */
+  log(record: LogRecord): void {
+    if (!this.isRead) this.#reports.log(record);
   }
 
   /** Reports the losses that have only been counted so far. */

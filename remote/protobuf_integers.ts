@@ -4,7 +4,7 @@
  * @module
  */
 
-import { keepEnd, keepStart } from "../src/spi.ts";
+import { keepEnd, keepStart, warnOnce } from "../src/spi.ts";
 
 /** The part of a protobufjs `Type` that is used here. */
 interface ReflectedType {
@@ -126,13 +126,12 @@ function integerCheck(type: string, field: ReflectedField): Check | undefined {
   };
 }
 
-const warnedOf: WeakSet<ReflectedField> = new WeakSet();
-
 function warnOfFraction(field: ReflectedField, value: number | bigint): void {
-  if (warnedOf.has(field)) return;
-  warnedOf.add(field);
-  console.warn(
-    `The protobuf field ${field.fullName.slice(1)} holds integers, so ${value} loses its fraction. ` +
+  const name = field.fullName.slice(1);
+  warnOnce(
+    "lost-fraction",
+    name,
+    `The protobuf field ${name} holds integers, so ${value} loses its fraction. ` +
       "Round such values before you send them, or make the field a double",
   );
 }

@@ -36,10 +36,10 @@ export const EVENT_BUFFER = 1_024;
 /** The maximum length of a name or an error in a log line: about what fits on a screen. */
 export const LOGGED_CHARS_MAX = 500;
 
-/** Different failures that the default logger tells apart at a time. Further ones are counted together. */
+/** Different failures, or subjects of one warning, that the log tells apart: more than anybody reads. */
 export const LOGGED_GROUPS_MAX = 100;
 
-/** Milliseconds after which the default logger summarizes a failure that keeps repeating: six lines an hour. */
+/** Milliseconds after which the log summarizes a failure that keeps repeating: six lines an hour. */
 export const LOGGED_REPEATS_MS = 600_000;
 
 /**

@@ -63,6 +63,19 @@ const denoAdapters: Deno.lint.Rule = {
   },
 };
 
+const oneLog: Deno.lint.Rule = {
+  create(context) {
+    const file = relativePath(context.filename);
+    if (!isIn(file, LIBRARY) || file === "src/log.ts") return {};
+    const message = "Write to src/log.ts, not to the console, so that the program's logger gets it";
+    return {
+      Identifier(node) {
+        if (node.name === "console" && (isReference(node) || isGlobalMember(node))) context.report({ node, message });
+      },
+    };
+  },
+};
+
 const pureCore: Deno.lint.Rule = {
   create(context) {
     const file = relativePath(context.filename);
@@ -184,6 +197,7 @@ const plugin: Deno.lint.Plugin = {
   rules: {
     "layers": layers,
     "deno-adapters": denoAdapters,
+    "one-log": oneLog,
     "pure-core": pureCore,
     "sync-core": syncCore,
     "private-fields": privateFields,

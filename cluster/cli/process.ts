@@ -6,6 +6,7 @@
 import process from "node:process";
 import { systemClock } from "../../src/clock.ts";
 import { ignore } from "../../src/internal/waiting/ignore.ts";
+import { setLogger } from "../../src/log.ts";
 import { useStandIns } from "../../src/values/classes.ts";
 import { codeOf, Interruption } from "./errors.ts";
 import type { Outlet } from "./output/terminal.ts";
@@ -30,7 +31,7 @@ export async function runProcess(): Promise<never> {
     stderr: outletOf(process.stderr),
     signal: stop.signal,
     clock: systemClock,
-    onWarning: (warn) => console.warn = warn,
+    onWarning: (warn) => setLogger(({ message }) => warn(message)),
   });
   process.exit(exitCode);
 }

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { LogRecord } from "../../mod.ts";
 import type { MemberRecord } from "../membership/member.ts";
 import type { Gossip } from "./gossip_relay.ts";
 import type { Dial } from "./transport.ts";
@@ -26,6 +27,8 @@ export interface ThreadData {
   /** The `data` option of `Threads.start`. */
   readonly data: unknown;
   readonly settings: NodeSettings;
+  /** Whether the main thread has a logger. Otherwise each thread writes to its console. */
+  readonly hasLogger: boolean;
   /** The members of the cluster so far. */
   readonly members: readonly MemberRecord[];
 }
@@ -52,5 +55,6 @@ export type ToMain =
   /** Its heap does not have the limit `heapMbMax`. */
   | { readonly kind: "heap-overridden"; readonly why: string }
   | { readonly kind: "learned" | "pong" | "out-of-memory" }
+  | { readonly kind: "log"; readonly record: LogRecord }
   /** Its setup or its shutdown has thrown. */
   | { readonly kind: "threw"; readonly error: unknown };

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Clock, type ClockTimer, queueRealMicrotask, textOf } from "../../src/spi.ts";
+import { type Clock, type ClockTimer, queueRealMicrotask, textOf, writeLog } from "../../src/spi.ts";
 import type { MemberRecord } from "../membership/member.ts";
 import type { Relayed, ThreadData, ToMain, ToThread } from "./control.ts";
 import { ThreadError, type ThreadErrorCode } from "./errors.ts";
@@ -132,6 +132,7 @@ export class Thread {
   }
 
   #receive(message: ToMain): void {
+    if (message.kind === "log") return writeLog(message.record);
     if (!this.isAlive) return;
     switch (message.kind) {
       case "dial":

@@ -3,11 +3,11 @@
  * @module
  */
 
-import { ActorSystem } from "../../mod.ts";
-import { textOf } from "../../src/spi.ts";
+import { ActorSystem, setLogger } from "../../mod.ts";
+import { hasLogger, textOf } from "../../src/spi.ts";
 import { ClusterClient } from "../node/cluster_client.ts";
 import type { ClusterNode } from "../node/cluster_node.ts";
-import { MAIN, type ToThread } from "./control.ts";
+import { MAIN, type ToMain, type ToThread } from "./control.ts";
 import { ThreadNode } from "./thread_node.ts";
 import { flushOutput, heapLimitOverride, type Parent, parentThread, watchHeap } from "./worker.ts";
 
@@ -100,6 +100,11 @@ export function threadModule<D = undefined>(
       throw new TypeError(`Cannot call threadModule() twice in ${url}: move one of the calls to another file`);
     }
     isHosting = true;
+    if (parent.data.hasLogger && !hasLogger()) {
+      setLogger((record) =>
+        postError(parent, record.error, (error) => ({ kind: "log", record: { ...record, error } }))
+      );
+    }
     const why = heapLimitOverride();
     if (why !== undefined) parent.post({ kind: "heap-overridden", why });
     watchHeap(parent);
@@ -176,10 +181,14 @@ function closerOf(resource: Partial<AsyncDisposable & Disposable>): () => unknow
 
 async function report(parent: Parent, error: unknown): Promise<void> {
   await flushOutput();
+  postError(parent, error, (error) => ({ kind: "threw", error }));
+}
+
+function postError(parent: Parent, error: unknown, messageWith: (error: unknown) => ToMain): void {
   try {
-    parent.post({ kind: "threw", error });
+    parent.post(messageWith(error));
   } catch {
     // What was thrown cannot be copied to another thread.
-    parent.post({ kind: "threw", error: new Error(textOf(error)) });
+    parent.post(messageWith(new Error(textOf(error))));
   }
 }

@@ -4,7 +4,18 @@
  */
 
 import { CinemaError, type ShutdownOptions } from "../../mod.ts";
-import { checkTimeout, type ClockTimer, decide, Events, lineOf, onAbort, type RestartHistory } from "../../src/spi.ts";
+import {
+  checkTimeout,
+  type ClockTimer,
+  decide,
+  Events,
+  hasLogger,
+  lineOf,
+  onAbort,
+  Reports,
+  type RestartHistory,
+  warnOnce,
+} from "../../src/spi.ts";
 import { ClusterClient } from "../node/cluster_client.ts";
 import type { ClusterNode } from "../node/cluster_node.ts";
 import { MAIN, type Relayed } from "./control.ts";
@@ -62,6 +73,7 @@ export class Threads implements AsyncDisposable {
   readonly count: number;
   readonly #url: string;
   readonly #data: unknown;
+  readonly #reports: Reports;
   readonly #config: Config;
   readonly #main: ThreadNode;
   /** The latest run of each thread, by id. */
@@ -71,12 +83,12 @@ export class Threads implements AsyncDisposable {
   /** Rejects the start, while that is in progress. */
   #failStart: ((error: unknown) => void) | undefined;
   #shutdown: Promise<void> | undefined;
-  #hasWarnedOfHeap = false;
 
   private constructor(url: string, data: unknown, config: Config) {
     this.#url = url;
     this.#data = data;
     this.#config = config;
+    this.#reports = new Reports(config.limits.clock);
     this.#main = new ThreadNode(MAIN, config.settings, (message) => this.#relay(message));
     this.node = this.#main.node;
     this.client = new ClusterClient(this.node);
@@ -183,7 +195,7 @@ export class Threads implements AsyncDisposable {
     const id = `thread-${index + 1}`;
     const { count, settings, limits } = this.#config;
     const data = { url: this.#url, id, index, count, data: this.#data, settings, members: this.#main.members };
-    const thread: Thread = new Thread(data, limits, {
+    const thread: Thread = new Thread({ ...data, hasLogger: hasLogger() }, limits, {
       relay: (message) => this.#relay(message),
       joined: (member) => this.#main.add([member]),
       startTimedOut: () => {
@@ -206,9 +218,9 @@ export class Threads implements AsyncDisposable {
   }
 
   #warnOfHeap(why: string): void {
-    if (!this.#config.hasHeapOption || this.#hasWarnedOfHeap) return;
-    this.#hasWarnedOfHeap = true;
-    console.warn(`Cannot limit threads to a heapMbMax of ${this.#config.limits.heapMbMax}: ${why}`);
+    const { hasHeapOption, limits: { heapMbMax } } = this.#config;
+    if (!hasHeapOption) return;
+    warnOnce("heap-limit-ignored", this.#url, `Cannot limit threads to a heapMbMax of ${heapMbMax}: ${why}`);
   }
 
   #relay(message: Relayed): void {
@@ -224,7 +236,10 @@ export class Threads implements AsyncDisposable {
     if (backoffMs !== undefined) {
       this.#backoffs.set(thread, this.#config.limits.clock.schedule(backoffMs, () => this.#restart(index, history)));
     }
-    if (!this.#events.isObserved) console.error(lineOf(error.message, LOGGED_CHARS_MAX));
+    if (!this.#events.isObserved) {
+      const message = lineOf(error.message, LOGGED_CHARS_MAX);
+      this.#reports.log({ level: "error", code: "thread-failed", subject: thread, message, error });
+    }
     this.#events.emit({ kind: "failed", thread, error, willRestart: backoffMs !== undefined });
   }
 
@@ -247,5 +262,6 @@ export class Threads implements AsyncDisposable {
     await Promise.all(threads.map(({ closed }) => closed));
     await this.node.leave({ timeout: 0 });
     this.#events.close();
+    this.#reports.close();
   }
 }

@@ -219,7 +219,8 @@ export class Outbox {
 
   #reportUnhandled(message: AnyMessage, error: unknown): void {
     const { target, outcome } = error instanceof MessageError ? error : { target: "", outcome: "unknown" as const };
-    if (!this.#losses.isRead) console.error(`An ask failed: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`);
+    const text = `An ask failed: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`;
+    this.#losses.log({ level: "error", code: "ask-unhandled", subject: target, message: text, error });
     this.#deadLetter(target, message, outcome, error);
   }
 

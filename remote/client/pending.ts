@@ -4,10 +4,9 @@
  */
 
 import { AskTimeoutError, type SendResult } from "../../mod.ts";
-import { Deadline, onAbort } from "../../src/spi.ts";
+import { Deadline, onAbort, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
-import type { MessageCodecs } from "../protocol.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
 import type { Envelope } from "../wire/envelope.ts";
 import { aboutOf, type OutgoingMessage, type Session } from "./outgoing.ts";
@@ -212,18 +211,15 @@ export class PendingAsk extends PendingSend {
   }
 }
 
-/** The entries of protocols whose missing reply has been logged. */
-const warnedOf: WeakSet<MessageCodecs> = new WeakSet();
-
 /**
  * Only warns, because the sender may ignore the reply, for example while a new reply type is rolled out to clients
  * first.
  */
 function warnOfMissingReply(outgoing: OutgoingMessage): void {
-  if (warnedOf.has(outgoing.codecs)) return;
-  warnedOf.add(outgoing.codecs);
   const { messageType, target } = aboutOf(outgoing);
-  console.warn(
+  warnOnce(
+    "missing-reply",
+    messageType,
     `The protocol of ${target} has no reply for "${messageType}", but this side's protocol expects one. ` +
       "Such asks get an empty value, which is undefined with json(). Use the same protocol on both sides",
   );

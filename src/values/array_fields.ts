@@ -4,6 +4,8 @@
  * @module
  */
 
+import { warnOnce } from "../log.ts";
+
 /** What an array loses. */
 export interface ArrayLoss {
   /** The same for all arrays of one class. */
@@ -22,8 +24,6 @@ const MATCH: ArrayLoss = {
 };
 
 const REMEDY = "Use [...array] for the items alone, or an object such as { rows: [...array], count: array.count }";
-
-const warnedOf: Set<string> = new Set();
 
 /** What an array loses, if anything. */
 function lossOfArray(items: readonly unknown[]): ArrayLoss | undefined {
@@ -48,9 +48,7 @@ export function checkArray(items: readonly unknown[], onLoss: OnArrayLoss = warn
 
 /** Warns once for each sort of array. `what` names the value that contains it. */
 export function warnOfArrayLoss({ sort, text }: ArrayLoss, what = "a value that is stored or sent"): void {
-  if (warnedOf.has(sort)) return;
-  warnedOf.add(sort);
-  console.warn(`In ${what}, there is ${text}`);
+  warnOnce("lost-array-fields", sort, `In ${what}, there is ${text}`);
 }
 
 function isMatch(items: readonly unknown[]): boolean {

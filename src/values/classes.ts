@@ -4,6 +4,7 @@
  */
 
 import { Rejection } from "../errors.ts";
+import { warn } from "../log.ts";
 import { BIGINT, GLOBAL_TYPES, NUMBER, TEMPORAL_TYPES, UNDEFINED, type ValueType } from "./built_ins.ts";
 import { ERROR_TYPES, errorType, isError } from "./errors.ts";
 import { isForeign } from "./json_loss.ts";
@@ -139,7 +140,9 @@ function recognizeNamesakes(type: object, name: string): void {
     return false;
   }
   if (Reflect.defineProperty(type, Symbol.hasInstance, { value: isInstance, configurable: true })) return;
-  console.warn(
+  warn(
+    "frozen-class",
+    name,
     `The class "${name}" was registered again, and instanceof may miss its objects: do not freeze the class`,
   );
 }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { warnOnce } from "../log.ts";
 import { typeOfValue } from "./classes.ts";
 import { classOf } from "./json_loss.ts";
 
@@ -46,14 +47,12 @@ export function asReportedJson(part: unknown): unknown {
   return asJson(part);
 }
 
-const warnedOf: Set<string> = new Set();
-
 /** Warns that an object reaches another process without its class, once for each class. */
 export function warnOfLostClass(value: object): void {
   const name = classOf(value);
-  if (warnedOf.has(name)) return;
-  warnedOf.add(name);
-  console.warn(
+  warnOnce(
+    "lost-class",
+    name,
     `An object of ${name} is sent to another process, where it arrives without its class. ` +
       "Call registerClass() for it in every process, or convert it to plain data yourself",
   );

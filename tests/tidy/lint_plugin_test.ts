@@ -61,6 +61,12 @@ table("deno-adapters", [
   ["cluster/driver.ts", `export const listener = Deno.listen({ port: 0 });`],
 ]);
 
+table("one-log", [
+  ["src/a.ts", `console.warn("a");`],
+  ["remote/a.ts", `globalThis.console.error("a");`],
+  ["cluster/a.ts", `const { warn } = console;`],
+]);
+
 table("pure-core", [
   ["src/a.ts", `export const at = Date.now();`],
   ["src/a.ts", `export const at = globalThis.Date.now();`],

@@ -12,7 +12,7 @@ import {
   LINE_CHARS_MAX,
   type SourceFile,
 } from "../../.tools/lint/shape.ts";
-import { importRefusal } from "../../.tools/lint/layers.ts";
+import { importRefusal, isIn, LIBRARY } from "../../.tools/lint/layers.ts";
 import { isThere, readSources, readText } from "../../.tools/lint/source_tree.ts";
 
 const isGranted = needs("read");
@@ -41,6 +41,14 @@ tidy("work that is put off names its issue", [...sources, ...texts].filter((f) =
 tidy(`no comment and no prose is wider than ${LINE_CHARS_MAX}`, [...sources, ...scripts, ...texts], checkWidth);
 tidy("links between files lead somewhere", texts, (file) => checkLinks(file, isThere));
 tidy("links to headings lead somewhere", texts, (file) => checkAnchors(file, texts));
+
+Deno.test("tidy: the reference lists the codes of the log, and the library uses each", async () => {
+  const found = async (path: string, pattern: RegExp) => (await readText(path)).match(pattern)!.toSorted();
+  const codes = await found("src/log_record.ts", /(?<=^ {2}\| ")[^"]+/gm);
+  assertEquals(await found("examples/guide/reference/log.md", /(?<=^- `)[^`]+(?=`:)/gm), codes);
+  const library = sources.filter(({ path }) => isIn(path, LIBRARY) && path !== "src/log_record.ts");
+  assertEquals(codes.filter((code) => !library.some(({ text }) => text.includes(`"${code}"`))), []);
+});
 
 Deno.test("tidy: the layers know every name that deno.json exports", async () => {
   const { name, exports } = JSON.parse(await readText("deno.json"));

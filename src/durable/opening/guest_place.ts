@@ -8,6 +8,7 @@ import { systemClock } from "../../clock.ts";
 import { CinemaError } from "../../errors.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
+import { warn } from "../../log.ts";
 import { RELOAD_HOSTING_MS } from "../common/limits.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
@@ -94,7 +95,7 @@ export class GuestPlace implements Place {
     while (!isRunning() && !await Promise.race([this.#shared.changed, isOver]));
     limit.end();
     this.#limits.delete(limit);
-    if (!isRunning() && !this.#isClosed) console.warn(notRunning(name).message);
+    if (!isRunning() && !this.#isClosed) warn("kind-not-running", name, notRunning(name).message);
   }
 }
 

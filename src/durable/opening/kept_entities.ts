@@ -7,6 +7,7 @@
 // deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
 
 import { backgroundClock } from "../../clock.ts";
+import { warn } from "../../log.ts";
 
 /** Shorter than an edit takes. The program may assign the entities at any time after it has opened them. */
 const SEARCH_INTERVAL_MS = 500;
@@ -21,7 +22,9 @@ export function warnIfKept(entities: object, isClosed: () => boolean): void {
     if (isClosed()) return;
     const name = Reflect.ownKeys(globalThis).find((name) => holds(dataOf(globalThis, name), entities, DEPTH_MAX));
     if (name === undefined) return warnIfKept(entities, isClosed);
-    console.warn(
+    warn(
+      "stale-code",
+      String(name),
       `The entities are kept in the global ${String(name)}. If that keeps hot reload from opening them again, they ` +
         "keep running the code from before your edits. Call Entities.open(pathOrUrl) and host() each time that " +
         "their module runs, and export the entities from there",

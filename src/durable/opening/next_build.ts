@@ -7,6 +7,7 @@
 import { systemClock } from "../../clock.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import { textOf } from "../../internal/data/error_text.ts";
+import { writeLog } from "../../log.ts";
 import { StoreError } from "../common/errors.ts";
 import { BUILD_LOCK_MS, BUILD_OPEN_MS } from "../common/limits.ts";
 import type { Generation } from "./generation.ts";
@@ -64,7 +65,9 @@ export class BuildPlace implements Place {
 
   async #serve(generation: Generation): Promise<void> {
     await new Delay(systemClock, BUILD_OPEN_MS).over;
-    await generation.giveWay(() => this.isBetween = true).catch((error) => console.warn(textOf(error)));
+    await generation.giveWay(() => this.isBetween = true).catch((error) =>
+      writeLog({ level: "warn", code: "build-close-failed", subject: "next build", message: textOf(error), error })
+    );
   }
 
   async #openInTurn(): Promise<Generation> {

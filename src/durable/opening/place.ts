@@ -6,6 +6,7 @@
 import { type ClockTimer, systemClock } from "../../clock.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
+import { warn } from "../../log.ts";
 import { RELOAD_HOSTING_MS } from "../common/limits.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
@@ -100,7 +101,9 @@ export class SharedPlace implements Place {
 
   async close(generation: Generation, timeoutMs: number): Promise<void> {
     if (--this.#owners > 0 && generation === this.latest && this.#isOpen) {
-      console.warn(
+      warn(
+        "entities-replaced",
+        "Entities.open()",
         "Closing these entities also ends those that an earlier Entities.open() of the same store has returned. " +
           "If they are still needed, open the store once, and pass the entities on",
       );
@@ -151,7 +154,9 @@ export class SharedPlace implements Place {
   }
 
   #giveUpExpecting(): void {
-    console.warn(
+    warn(
+      "entities-replaced",
+      "Entities.open()",
       `Entities.open() has replaced the earlier entities of the same store, and no longer hosts their kinds ` +
         `${
           [...this.#expected].map((kind) => `"${kind}"`).join(", ")

@@ -4,6 +4,7 @@
  */
 
 import { type KnownOptions, refuseUnknown, warnOfUnknown } from "../../internal/options/check_options.ts";
+import { warn } from "../../log.ts";
 import { checkKey, checkKindName, type Kind, shown } from "../common/kind.ts";
 import type { ProgressOptions, ProjectionStore } from "./store.ts";
 import { kindOf, OUTPUT_KIND, streamOf } from "./turn.ts";
@@ -119,7 +120,11 @@ function scopeOf(options: CompactOptions): Scope | undefined {
     return scope;
   }
   const limits = `Its limits are ${LIMITS.join(", ")}.`;
-  console.warn(`compact() has no option "${misspelt}", so it removes only what was deleted. ${limits}`);
+  warn(
+    "unknown-option",
+    `${misspelt} of compact()`,
+    `compact() has no option "${misspelt}", so it removes only what was deleted. ${limits}`,
+  );
   return undefined;
 }
 

@@ -5,6 +5,7 @@
  */
 
 import { addNew } from "../../internal/data/add_new.ts";
+import { warnedOf, warnOnce } from "../../log.ts";
 import { checkArray } from "../../values/array_fields.ts";
 import { MAP } from "../../values/built_ins.ts";
 import { typeOfValue } from "../../values/classes.ts";
@@ -20,19 +21,16 @@ export const holdingGetters: WeakSet<object> = new WeakSet();
 /** Fields may be named after data, so there may be no end of names. */
 const WARNINGS_MAX = 20;
 
-const warnedOf: Set<string> = new Set();
-
 /** Unlike `Object.getOwnPropertyDescriptor`, it allocates nothing. */
 const getterOf: (this: object, name: string) => object | undefined = Reflect.get(Object.prototype, "__lookupGetter__");
 
 function isDue(name: string | symbol): boolean {
-  return warnedOf.size < WARNINGS_MAX && !warnedOf.has(String(name));
+  const names = warnedOf("lost-field");
+  return names === undefined || (names.size < WARNINGS_MAX && !names.has(String(name)));
 }
 
 function warn(name: string | symbol, text: string): void {
-  if (!isDue(name)) return;
-  warnedOf.add(String(name));
-  console.warn(text);
+  if (isDue(name)) warnOnce("lost-field", String(name), text);
 }
 
 /** Warns once for each name of a getter. `what` names the state or the row. */

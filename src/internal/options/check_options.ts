@@ -3,14 +3,14 @@
  * @module
  */
 
+import { warnOnce } from "../../log.ts";
+
 /** The options of a call, and what to use instead of the names that other libraries have. */
 export interface KnownOptions {
   readonly call: string;
   readonly names: readonly string[];
   readonly instead?: Readonly<Record<string, string>>;
 }
-
-const warned: Set<string> = new Set();
 
 /** @throws {TypeError} If there is an unknown option. */
 export function refuseUnknown(known: KnownOptions, options: unknown): void {
@@ -24,9 +24,7 @@ export function refuseUnknown(known: KnownOptions, options: unknown): void {
  */
 export function warnOfUnknown(known: KnownOptions, options: unknown): void {
   for (const name of unknownIn(known, options)) {
-    const text = describe(known, name);
-    if (!warned.has(text)) console.warn(`${text}. It is ignored.`);
-    warned.add(text);
+    warnOnce("unknown-option", `${name} of ${known.call}`, `${describe(known, name)}. It is ignored.`);
   }
 }
 

@@ -6,6 +6,8 @@
  * @module
  */
 
+import { warnOnce } from "../../log.ts";
+
 const isInstance = Function.prototype[Symbol.hasInstance];
 
 /** The names of the classes that an object stands in for. */
@@ -16,8 +18,6 @@ const namedOnly: WeakSet<object> = new WeakSet();
 
 /** Minifiers give such short names to different classes in different builds, so they cannot identify a class. */
 const MINIFIED_LENGTH_MAX = 2;
-
-let hasWarnedOfMinified = false;
 
 /**
  * Lets `value instanceof type` be true for the instances of the class with this name in any copy of the library.
@@ -69,9 +69,10 @@ function adopt(type: { readonly name: string; readonly prototype: object }, valu
   if (typeof value !== "object" || value === null || !namedOnly.has(value)) return false;
   const classes = classesStoodInFor(value)!;
   if (!isMinified(type.name)) return classes.includes(type.name) && Reflect.setPrototypeOf(value, type.prototype);
-  if (!hasWarnedOfMinified && classes.some(isMinified)) {
-    hasWarnedOfMinified = true;
-    console.warn(
+  if (classes.some(isMinified)) {
+    warnOnce(
+      "minified-class",
+      "Rejection",
       `instanceof cannot recognize the class of the rejection ${JSON.stringify(Reflect.get(value, "message"))}, ` +
         "because it comes from another process or another load of its module, and the name of the class is minified. " +
         "Call registerClass() for each subclass of Rejection",

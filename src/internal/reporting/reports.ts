@@ -8,10 +8,12 @@ import { type Clock, type ClockTimer, queueRealMicrotask } from "../../clock.ts"
 import { CinemaError } from "../../errors.ts";
 import type { DeadLetterReason } from "../../events.ts";
 import { DROPS_REPORTED_EVERY_MS } from "../../limits.ts";
+import type { LogCode, LogRecord } from "../../log_record.ts";
 import type { UnobservedFailure } from "../../options.ts";
 import { runOutside } from "../platform/async_context.ts";
 import { callAtExit, callNow } from "../platform/at_exit.ts";
-import { FailureLog } from "./failure_log.ts";
+import { occurrenceOf, occurrenceOfFailure } from "./occurrences.ts";
+import { Repeats } from "./repeats.ts";
 import { UNKNOWN_ACTOR } from "./unknown_actor.ts";
 import { virtualTimes } from "../waiting/virtual_time.ts";
 
@@ -42,28 +44,33 @@ export function isFromCallback(promise: Promise<unknown>): boolean {
   return callbackResults.has(promise);
 }
 
-/** Passes failures to a callback or to the console, and counts dropped tells. */
+/** Passes failures to a callback or to the log, and counts dropped tells. */
 export class Reports {
   readonly #clock: Clock;
   readonly #onFailure: ((failure: UnobservedFailure) => void) | undefined;
   readonly #tallies: WeakMap<ActorRef<never>, Map<DeadLetterReason, Tally>> = new WeakMap();
   /** The tallies that are not zero. */
   readonly #pending: Set<Tally> = new Set();
-  #log: FailureLog | undefined;
+  #log: Repeats | undefined;
   #finishLog: (() => void) | undefined;
   #isYielding = false;
   #timer: ClockTimer | undefined;
   #isClosed = false;
 
-  /** Without `onFailure`, reports are written to the console. */
+  /** Without `onFailure`, reports are written to the log. */
   constructor(clock: Clock, onFailure?: (failure: UnobservedFailure) => void) {
     this.#clock = clock;
     this.#onFailure = onFailure;
   }
 
+  /** Logs a record, or counts it as a repeat. It does not go to `onFailure`. */
+  log(record: LogRecord): void {
+    this.#openLog().add(occurrenceOf(record));
+  }
+
   /** Reports a failure in a microtask, so that an error in the callback cannot interrupt the runtime. */
-  failed(failure: UnobservedFailure): void {
-    const report = this.#onFailure ?? (() => this.#openLog().add(failure));
+  failed(failure: UnobservedFailure, code?: LogCode): void {
+    const report = this.#onFailure ?? (() => this.#openLog().add(occurrenceOfFailure(failure, code)));
     // In an actor's context, a rejection of the callback would be reported again, without end.
     runOutside(() =>
       queueRealMicrotask(() => {
@@ -113,10 +120,10 @@ export class Reports {
   }
 
   /** Returns the log, and makes sure that it prints its final counts at the next `close`, or when the process exits. */
-  #openLog(): FailureLog {
-    const log = this.#log ??= new FailureLog(this.#clock);
+  #openLog(): Repeats {
+    const log = this.#log ??= new Repeats(this.#clock);
     this.#finishLog ??= () => {
-      for (const tally of this.#pending) log.add(this.#take(tally));
+      for (const tally of this.#pending) log.add(occurrenceOfFailure(this.#take(tally)));
       log.flush();
     };
     callAtExit(this.#finishLog);

@@ -4,6 +4,7 @@
  */
 
 import { callMethod, takesFields } from "../../../internal/running/dispatch.ts";
+import { warn } from "../../../log.ts";
 import type { AnyMessage } from "../../../message.ts";
 import type { AwaitedReads } from "../../collection/awaited_reads.ts";
 import { declaredBy } from "../../collection/collection.ts";
@@ -65,12 +66,16 @@ export function checkHooks(kind: string, actor: AnyDurable): void {
     refuse("its field `state` hides the stored state; pass the initial state to super()");
   }
   if (membersOf(actor).some(([name, { value }]) => name === "state" && typeof value === "function")) {
-    console.warn(
+    warn(
+      "reserved-method",
+      kind,
       `The method state() of "${kind}" hides the stored state, so nothing in this.state is stored: rename it`,
     );
   }
   if (methodOf(actor, "terminated") !== undefined) {
-    console.warn(
+    warn(
+      "reserved-method",
+      kind,
       `Cinema never calls terminated() of "${kind}", because a durable actor watches no other actors. If the method ` +
         "is a helper, rename it or make it #private; otherwise remove it",
     );

@@ -4,6 +4,7 @@
  */
 
 import { systemClock } from "../../../clock.ts";
+import { warn } from "../../../log.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
 import { checkClient, clientFrom, warningsAbout } from "./client_check.ts";
 import { Database } from "./database.ts";
@@ -55,7 +56,9 @@ async function open(
     await database.readSettings();
     const { shards, warnings, defect } = await prepare(database, schema);
     database.isOpening = false;
-    for (const warning of [...warningsAbout(wrapped), ...warnings]) console.warn(`${database.name}: ${warning}`);
+    for (const warning of [...warningsAbout(wrapped), ...warnings]) {
+      warn("postgres-setup", database.name, `${database.name}: ${warning}`);
+    }
     return new PostgresEngine({ database, clock, schema, shards, defect });
   } catch (error) {
     await database.stopRetrying();

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { warn } from "../../../log.ts";
 import { ADD_LINK } from "./chain.ts";
 import { eraseStep } from "./eraser.ts";
 import { RESTORE_MAP } from "./formats.ts";
@@ -33,7 +34,11 @@ export async function eraseFile(thread: SqliteThread, file: HeldFile, signal: Ab
   if (next === "impossible") {
     // Unlike a reader, this cause does not go away by itself.
     const remedy = `Close the store, and run this with the sqlite3 shell: ${RESTORE_MAP}`;
-    console.warn(`compact() cannot erase deleted data from ${file.path}, because auto_vacuum is off. ${remedy}`);
+    warn(
+      "not-erased",
+      file.path,
+      `compact() cannot erase deleted data from ${file.path}, because auto_vacuum is off. ${remedy}`,
+    );
   }
   if (next !== "done") return false;
   // A commit makes other connections forget their cached pages, and its checkpoint takes the zeros to the disk.

@@ -1,0 +1,89 @@
+/**
+ * Describes failures for the log, and finds the place where they were thrown, by which repeats are grouped.
+ * @module
+ */
+
+import { LOGGED_CHARS_MAX } from "../../limits.ts";
+import type { LogCode, LogRecord } from "../../log_record.ts";
+import type { UnobservedFailure } from "../../options.ts";
+import { lineOf } from "../data/short_text.ts";
+import type { Occurrence } from "./repeats.ts";
+
+/** The maximum number of causes to follow, because they may form a cycle. */
+const CAUSES_MAX = 8;
+
+/** Stack frames that are printed for each error. */
+const FRAMES_MAX = 10;
+
+/**
+ * The innermost frames, which identify where an error was thrown. With fewer, all callers of a helper would share one
+ * group.
+ */
+const PLACE_FRAMES = 3;
+
+/** A thrown value, as text that is safe for a terminal. */
+interface Thrown {
+  readonly text: string;
+  readonly frames: readonly string[];
+}
+
+/** A record whose message is complete. Without an error, all records of its code form one group. */
+export function occurrenceOf(record: LogRecord): Occurrence {
+  return { record, place: placeOf(chainOf(record.error)), variant: record.message };
+}
+
+/** A failure of an actor. The console shows the first of its group with the causes and stacks. */
+export function occurrenceOfFailure(failure: UnobservedFailure, code?: LogCode): Occurrence {
+  const { addr: { id: subject }, error, dropped } = failure;
+  const [ownCode, what] = outcomeOf(failure);
+  const chain = chainOf(error);
+  const heading = `Actor ${lineOf(subject, LOGGED_CHARS_MAX)} ${what}`;
+  const stacks = chain.map(({ text, frames }) => [text, ...frames].join("\n    "));
+  return {
+    record: { level: "error", code: code ?? ownCode, subject, message: `${heading}: ${summaryOf(chain)}`, error },
+    details: `${heading}: ${stacks.join("\n  Caused by ")}`,
+    // The texts about dropped tells differ by their count, so those are told apart by reason and actor instead.
+    place: dropped?.reason ?? `${what} ${placeOf(chain)}`,
+    variant: dropped === undefined ? chain.at(-1)!.text : heading,
+    lost: dropped?.count,
+  };
+}
+
+function outcomeOf({ reason, isFatal, dropped }: UnobservedFailure): [code: LogCode, what: string] {
+  if (dropped !== undefined) return ["tells-dropped", "lost messages"];
+  return isFatal === false ? ["actor-failed", "failed"] : ["actor-ended", `ended (${reason})`];
+}
+
+/** Where the root cause was thrown. */
+function placeOf(chain: readonly Thrown[]): string {
+  const { frames, text } = chain.at(-1)!;
+  return frames.slice(0, PLACE_FRAMES).join() || text;
+}
+
+/** An error and its causes, outermost first. Never throws, whatever was thrown. */
+function chainOf(error: unknown): Thrown[] {
+  const chain: Thrown[] = [];
+  try {
+    for (let next = error; chain.length < CAUSES_MAX; next = next.cause) {
+      chain.push({ text: lineOf(String(next), LOGGED_CHARS_MAX), frames: next instanceof Error ? framesOf(next) : [] });
+      if (!(next instanceof Error) || next.cause === undefined) break;
+    }
+  } catch {
+    chain.push({ text: "(unreadable)", frames: [] });
+  }
+  return chain;
+}
+
+function framesOf({ stack = "", message }: Error): string[] {
+  // The stack begins with the message, whose lines must not be mistaken for frames.
+  const at = stack.indexOf(message);
+  const lines = stack.slice(at === -1 ? 0 : at + message.length).split("\n");
+  const frames = lines.filter((line) => /^\s+at /.test(line)).slice(0, FRAMES_MAX);
+  return frames.map((frame) => lineOf(frame.trim(), LOGGED_CHARS_MAX));
+}
+
+/** The error in one line, with its root cause unless the message already includes it. */
+function summaryOf(chain: readonly Thrown[]): string {
+  const [{ text }, origin] = [chain[0]!, chain.at(-1)!.text];
+  return text.includes(origin.replace(/^\w+: /, "")) ? text : `${text} (${origin})`;
+}

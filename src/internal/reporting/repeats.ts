@@ -1,0 +1,99 @@
+/**
+ * Counts the repeats of a record, so that a storm takes a few lines of the log.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { LOGGED_GROUPS_MAX, LOGGED_REPEATS_MS } from "../../limits.ts";
+import { writeLog } from "../../log.ts";
+import type { LogRecord } from "../../log_record.ts";
+
+/** Different texts from one place that get a line each. Further ones probably differ only by a key or a number. */
+const VARIANTS_MAX = 3;
+
+/** A record, and what makes another one its repeat. */
+export interface Occurrence {
+  readonly record: LogRecord;
+  /** Where it comes from. Records with the same code and place form a group. */
+  readonly place: string;
+  /** Tells it from others of its group. */
+  readonly variant: string;
+  /** What the console shows for the first of a group, instead of the message. */
+  readonly details?: string;
+  /** How many lost messages it stands for. Its group then counts those. */
+  readonly lost?: number | undefined;
+}
+
+interface Group {
+  readonly variants: Set<string>;
+  count: number;
+  /** The count and the time when the group was last logged. */
+  loggedCount: number;
+  loggedAt: number;
+  /** The latest repeat, until it is logged. */
+  latest: LogRecord | undefined;
+}
+
+/**
+ * Logs the first record of a group. Repeats are counted, and the count is logged at the 10th, the 100th and so on,
+ * every ten minutes while they continue, and at the end. It has no timer, which would keep a process alive.
+ */
+export class Repeats {
+  readonly #clock: Clock;
+  readonly #groups: Map<string, Group> = new Map();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Logs or counts a record. */
+  add({ record, place, variant, details, lost }: Occurrence): void {
+    const now = this.#clock.now();
+    const count = lost ?? 1;
+    const wanted = `${record.code} ${place}`;
+    // Codes never share a group, because a logger may filter one of them out.
+    const key = this.#groups.has(wanted) || this.#makeRoom(now) ? wanted : record.code;
+    const group = this.#groups.get(key);
+    if (group === undefined) {
+      const variants = new Set([variant]);
+      this.#groups.set(key, { variants, count, loggedCount: count, loggedAt: now, latest: undefined });
+      return writeLog(record, details);
+    }
+    if (group.variants.size < VARIANTS_MAX && !group.variants.has(variant)) {
+      group.variants.add(variant);
+      group.count += lost ?? 0;
+      group.loggedCount += lost ?? 0;
+      return writeLog(record);
+    }
+    group.latest = record;
+    const digitsBefore = `${group.count}`.length;
+    group.count += count;
+    if (`${group.count}`.length > digitsBefore || now - group.loggedAt >= LOGGED_REPEATS_MS) this.#sumUp(group);
+  }
+
+  /** Logs the counts of repeats that have not been logged yet. */
+  flush(): void {
+    for (const group of this.#groups.values()) this.#sumUp(group);
+  }
+
+  /** Drops quiet groups if there are too many. Returns whether another one fits. */
+  #makeRoom(now: number): boolean {
+    if (this.#groups.size < LOGGED_GROUPS_MAX) return true;
+    for (const [key, group] of this.#groups) {
+      if (now - group.loggedAt < LOGGED_REPEATS_MS) continue;
+      this.#sumUp(group);
+      this.#groups.delete(key);
+    }
+    return this.#groups.size < LOGGED_GROUPS_MAX;
+  }
+
+  #sumUp(group: Group): void {
+    const { latest, count } = group;
+    if (latest === undefined) return;
+    const repeats = count - group.loggedCount;
+    group.latest = undefined;
+    group.loggedCount = count;
+    group.loggedAt = this.#clock.now();
+    writeLog({ ...latest, message: `${latest.message} [${repeats} more like this, ${count} in all]`, repeats });
+  }
+}
