@@ -1,0 +1,19 @@
+import { assertEquals } from "@std/assert";
+import { Semaphore } from "../../../src/internal/waiting/semaphore.ts";
+
+Deno.test("whichever waiters leave, the others get the permit in order", { permissions: "none" }, async () => {
+  for (let leavers = 0; leavers < 16; leavers++) {
+    const semaphore = new Semaphore(1);
+    assertEquals(semaphore.enter(), undefined);
+    const granted: number[] = [];
+    const places = [0, 1, 2, 3].map(() => semaphore.enter()!);
+    places.forEach((place, n) => (leavers >> n) & 1 && assertEquals(semaphore.leave(place), true));
+    places.push(semaphore.enter()!);
+    places.forEach((place, n) => place.granted.then(() => granted.push(n)));
+    const staying = [0, 1, 2, 3, 4].filter((n) => !((leavers >> n) & 1));
+    assertEquals(semaphore.waiting, staying.length);
+    for (const _ of staying) semaphore.release();
+    await places[4]!.granted;
+    assertEquals([granted, places.some((place) => semaphore.leave(place)), semaphore.size], [staying, false, 1]);
+  }
+});
