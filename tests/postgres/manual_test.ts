@@ -1,7 +1,8 @@
 // The examples that the gate's step for snippets leaves out, because they need a PostgreSQL in `DATABASE_URL`.
 
 import { assert, assertEquals } from "@std/assert";
-import { Entities, workflow } from "@cinema/cinema/durable";
+import postgres from "postgres";
+import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
 import { readSources } from "../../.tools/lint/source_tree.ts";
 import { newDatabase } from "./clients.ts";
@@ -16,7 +17,7 @@ const isOfCaller = ({ path }: { path: string }): boolean => path.startsWith("src
 async function run(code: string, url: string): Promise<unknown[]> {
   const program = code
     .replaceAll(/process\.env(\.DATABASE_URL|\["DATABASE_URL"\])!/g, JSON.stringify(url))
-    .replace(/"npm:postgres[^"]*"/, '"postgres"');
+    .replace(/"npm:(postgres|pg)[^"]*"/, '"$1"');
   const output = "export const logged = []; const console = { log: (value) => logged.push(value), table() {} };";
   return (await import(`data:application/typescript,${encodeURIComponent(`${output} ${program}`)}`)).logged;
 }
@@ -53,5 +54,23 @@ Deno.test("the other examples that need PostgreSQL run", async (t) => {
     }
   } finally {
     await Deno.remove(folder, { recursive: true });
+  }
+});
+
+Deno.test("the SQL of the manual runs, and its trigger starts a workflow for each usual type of id", async (t) => {
+  await using database = await newDatabase();
+  await (await Entities.open(database.url)).close();
+  await using sql = postgres(database.url, { max: 1, onnotice() {} });
+  const blocks = (await readSources(".md")).flatMap(({ text }) => [...text.matchAll(/^```sql\n([^]*?)^```/gm)]);
+  for (const id of ["text default 'a'", "bigserial", "uuid default gen_random_uuid()"]) {
+    await t.step(id, async () => {
+      // Roles belong to the whole server, so nothing is committed.
+      await sql.unsafe("begin; create role shop; create role app; create role analyst");
+      await sql.unsafe(`create table orders(id ${id}, cents int); ${PostgresStore.script({ schema: "shop" })}`);
+      for (const [, block] of blocks) await sql.unsafe(block!);
+      const [order] = await sql`insert into orders(cents) values (900) returning id::text`;
+      assertEquals((await sql`select from cinema.inbox where kind = 'order' and key = ${order!["id"]}`).count, 1);
+      await sql`rollback`;
+    });
   }
 });

@@ -6,11 +6,13 @@ import { eq, inArray, sql as fragment } from "drizzle-orm";
 import { drizzle as overPg } from "drizzle-orm/node-postgres";
 import { pgSchema, text, unionAll } from "drizzle-orm/pg-core";
 import { drizzle as overPostgres } from "drizzle-orm/postgres-js";
+import knexOf, { type Knex } from "knex";
 import { type Kysely, sql as raw } from "kysely";
 import type { Database } from "@cinema/cinema/durable";
 import { ignore } from "../../src/internal/waiting/ignore.ts";
 import type { Code } from "../src/durable/workflow/jobs.ts";
 import { type Books, errorOf, hosting, resultOf, until, withBooks } from "./books.ts";
+import { serverUrl } from "./clients.ts";
 
 /** Uses of one query builder. */
 interface Uses<Tx> {
@@ -108,3 +110,39 @@ for (const [name, usesOf] of Object.entries(BUILDERS)) {
       assertEquals(await books.rows(), ["kept"]);
     }));
 }
+
+Deno.test("The result of a query of pg is a result of a transaction or a step, also through Drizzle", () =>
+  withBooks(async ({ store, schema, pool, insert, rows }) => {
+    const [db, ledger] = [overPg(pool), pgSchema(schema).table("ledger", { what: text() })];
+    const orm: Database<Pick<typeof db, "update">> = (run) =>
+      db.transaction((tx) => run(tx, (text) => tx.execute(text)));
+    const code: Code = async (_, { step, transaction }) => {
+      const added = await transaction("add", pool, (tx) => tx.query(`${insert("new")} returning what`));
+      const changed = await transaction("change", orm, (tx) => tx.update(ledger).set({ what: "changed" }));
+      const read = await step("read", () => pool.query("select 1 as one"));
+      return [added.rows, changed.command, changed.rowCount, read.fields[0]!.name];
+    };
+    await hosting(store, code, async (at) => {
+      assertEquals(await resultOf(at("a")), [[{ what: "new" }], "UPDATE", 1, "one"]);
+    });
+    assertEquals(await rows(), ["changed"]);
+  }));
+
+Deno.test("Knex is refused with its wrapper shown, and works in that wrapper", () =>
+  withBooks(async ({ store, schema, rows }) => {
+    await using stack = new AsyncDisposableStack();
+    const knex = stack.adopt(knexOf({ client: "pg", connection: serverUrl() }), (knex) => knex.destroy());
+    const databases: Record<string, Database<Knex.Transaction>> = {
+      bare: knex,
+      half: (run) => knex.transaction((tx) => run(tx, tx)),
+      wrapped: (run) => knex.transaction((tx) => run(tx, (text) => tx.raw(text))),
+    };
+    const code: Code = (_, { key, transaction }) =>
+      transaction("t", databases[key]!, (tx) => tx(`${schema}.ledger`).insert({ what: key }));
+    await hosting(store, code, async (at) => {
+      assertMatch(await errorOf(at("bare")), /pass \(run\) => knex\.transaction/);
+      assertMatch(await errorOf(at("half")), /pass \(text\) => tx\.raw/);
+      await resultOf(at("wrapped"));
+    });
+    assertEquals(await rows(), ["wrapped"]);
+  }));

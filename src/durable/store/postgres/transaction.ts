@@ -12,6 +12,7 @@ import { inSchema } from "./tables.ts";
  *
  * - Drizzle: `(text) => tx.execute(text)`
  * - Kysely: `(text) => sql.raw(text).execute(tx)`
+ * - Knex: `(text) => tx.raw(text)`
  */
 export type Transaction =
   | { unsafe(sql: string): PromiseLike<unknown> }
@@ -115,10 +116,16 @@ export function withAdvice(error: unknown, code: string, advice: string): unknow
   return Object.assign(new Error(`${cause.message}. ${advice}`, { cause }), { code });
 }
 
+/** Whether a value is Knex or one of its transactions. They are functions, so the compiler takes them for wrappers. */
+export function isKnex(value: unknown): boolean {
+  return typeof value === "function" && "raw" in value && "queryBuilder" in value;
+}
+
 function runnerOf(given: Transaction): (sql: string) => PromiseLike<unknown> {
   const client = given as Partial<Record<"unsafe" | "query", (sql: string) => PromiseLike<unknown>>> | null | undefined;
   // A transaction of `npm:postgres` is a function too.
   if (typeof client?.unsafe === "function") return (sql) => client.unsafe!(sql);
+  if (isKnex(given)) throw new TypeError("Cannot use a transaction of Knex as it is: pass (text) => tx.raw(text)");
   if (typeof given === "function") return given;
   if (typeof client?.query === "function") return (sql) => client.query!(sql);
   throw new TypeError(

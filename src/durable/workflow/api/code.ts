@@ -140,7 +140,7 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * Queries that the function or its undo returns in an array or an object are awaited before the commit; one that
    * needs `execute()` holds the workflow. So does a result with an array that has named fields, such as the `count` of
-   * a list of rows. Return `[...rows]` or `rows.count` instead.
+   * a list of rows. Return `[...rows]` or `rows.count` instead. The result of a query of `npm:pg` can be returned.
    *
    * Await every other query. With `npm:postgres`, `npm:pg`, Drizzle and Kysely, the step checks that:
    *
@@ -154,11 +154,14 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * is a function, and follow `set local role` with `reset role`, unless that role may write to `answered`.
    *
    * @example
-   * ```ts
-   * import { type Database, Entities, workflow } from "@cinema/cinema/durable";
+   * ```ts ignore
+   * import process from "node:process";
+   * import pg from "npm:pg";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    *
-   * // In production, pass your client of `postgres` or your `Pool` of `pg` instead of this fake.
-   * const pool: Database<{ query(text: string, values: unknown[]): void }> = (run) => run({ query: console.log });
+   * const url = process.env["DATABASE_URL"]!;
+   * const pool = new pg.Pool({ connectionString: url });
+   * await pool.query("create table if not exists ledger(id text, cents int)");
    *
    * const Payments = workflow("payment", async (cents: number, { key, transaction }) => {
    *   await transaction("book", pool, (tx) => tx.query("insert into ledger values ($1, $2)", [key, cents]), {
@@ -166,11 +169,12 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *   });
    * });
    *
-   * await using entities = await Entities.open();
+   * await using entities = await Entities.open(url);
    * entities.host(Payments);
    * const payment = entities.at(Payments, "1");
    * await payment.start(900);
    * await payment.result();
+   * await pool.end();
    * ```
    */
   readonly transaction: <T, R, S = undefined>(

@@ -4,7 +4,7 @@
  */
 
 import { ignore } from "../../../internal/waiting/ignore.ts";
-import type { Transaction } from "../../store/postgres/transaction.ts";
+import { isKnex, type Transaction } from "../../store/postgres/transaction.ts";
 
 /**
  * Where a `transaction` step runs: a client of `npm:postgres`, a `Pool` of `npm:pg`, or a function. The function begins
@@ -12,6 +12,7 @@ import type { Transaction } from "../../store/postgres/transaction.ts";
  *
  * - Drizzle: `(run) => db.transaction((tx) => run(tx, (text) => tx.execute(text)))`
  * - Kysely: `(run) => db.transaction().execute((tx) => run(tx, (text) => sql.raw(text).execute(tx)))`
+ * - Knex: `(run) => knex.transaction((tx) => run(tx, (text) => tx.raw(text)))`
  *
  * @typeParam T What the step gets as its transaction.
  *
@@ -48,10 +49,20 @@ interface PgPool {
   }>;
 }
 
-/** Whether a value has the shape of a {@linkcode Database}. */
-export function isDatabase(value: unknown): value is Database<unknown> {
+/** Throws a `TypeError` unless what the step `name` was given has the shape of a {@linkcode Database}. */
+export function checkDatabase(name: string, value: unknown): void {
+  if (isKnex(value)) {
+    throw new TypeError(
+      `Cannot run the transaction "${name}" on Knex as it is: pass ` +
+        "(run) => knex.transaction((tx) => run(tx, (text) => tx.raw(text)))",
+    );
+  }
   const { begin, totalCount } = (value ?? {}) as Partial<PostgresJs & PgPool>;
-  return typeof value === "function" || typeof begin === "function" || typeof totalCount === "number";
+  if (typeof value === "function" || typeof begin === "function" || typeof totalCount === "number") return;
+  throw new TypeError(
+    `Cannot run the transaction "${name}": its second argument must be a client of postgres, a Pool of pg, or a ` +
+      "function such as (run) => db.transaction((tx) => run(tx, (text) => tx.execute(text)))",
+  );
 }
 
 /** Calls `run` within a new transaction, and commits that unless `run` throws. */
