@@ -36,7 +36,7 @@ const layers: Deno.lint.Rule = {
         context.report({ node, message: "A library file may not import a computed path: nobody can check its layer" });
         return;
       }
-      const refusal = importRefusal(file, specifier);
+      const refusal = importRefusal(file, specifier, node.type === "ImportExpression");
       if (refusal === undefined) return;
       context.report({ node, message: `Layering: ${refusal}`, hint: "See the table in .github/ARCHITECTURE.md" });
     };

@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 /** The root of the repository. */
 export const ROOT: URL = new URL("../../", import.meta.url);
 
-/** Bundlers find these lazily loaded modules by their paths, to leave them out for a browser. So they remain files. */
-const SERVER_ONLY = ["client", "replica"].map((name) => `src/durable/opening/server_only/${name}.js`);
+/** Bundlers find this lazily loaded module by its path, to leave it out for a browser. So it remains a file. */
+const SERVER_ONLY = "src/durable/opening/server_only/cluster.js";
 
 /** Writes the package into `folder`, which must not exist. The modules in `alsoKept` can still be imported by path. */
 export async function compile(folder: string, alsoKept: readonly string[] = []): Promise<void> {
@@ -31,7 +31,7 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
   const exported = Object.values<{ default: string }>(manifest.exports).map((entry) =>
     entry.default.slice("./".length)
   );
-  const entries = [...exported, ...Object.values(bin), ...SERVER_ONLY, ...alsoKept];
+  const entries = [...exported, ...Object.values(bin), SERVER_ONLY, ...alsoKept];
   const bundler = fileURLToPath(new URL("bundle.ts", import.meta.url));
   const permissions = ["--allow-read", `--allow-write=${target}`, "--allow-env"];
   await run(target, Deno.execPath(), [

@@ -3,18 +3,11 @@
  * @module
  */
 
+import type { NodeStatus } from "../../src/spi.ts";
 /** All statuses. At the same incarnation, a later one overrides an earlier one. */
 export const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 
-/**
- * The status of a member:
- *
- * - `"up"`: the member responds;
- * - `"suspect"`: it failed to respond, and has a limited time to refute the suspicion;
- * - `"down"`: it is unreachable, and its actors were removed from the directory. It may come back;
- * - `"left"`: it left the cluster gracefully.
- */
-export type NodeStatus = "up" | "suspect" | "down" | "left";
+export type { NodeStatus };
 
 /**
  * What became of one run of a node:

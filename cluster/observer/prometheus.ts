@@ -4,7 +4,8 @@
  * @module
  */
 
-import type { Clock, DurableStores, Inspection, MailboxTotals } from "../../src/spi.ts";
+import type { DurableStores } from "../../src/durable/spi.ts";
+import type { Clock, Inspection, MailboxTotals } from "../../src/spi.ts";
 import type { ClusterNode, NodeStatus } from "../mod.ts";
 import type { History } from "./history.ts";
 import { Paced } from "./paced.ts";

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { type Clock, type DurableStores, type DurableView, keepStart, textOf } from "../../../src/spi.ts";
+import type { DurableStores, DurableView, Entities } from "../../../src/durable/spi.ts";
+import { type Clock, keepStart, textOf } from "../../../src/spi.ts";
 import { ERROR_CHARS_MAX, TROUBLES_READ_MAX } from "../limits.ts";
 import type { OtherNodes } from "../other_nodes.ts";
 import type { ActorTrouble, ProjectionRow, StoredKind } from "./documents.ts";
@@ -31,19 +32,19 @@ export interface ClusterReport extends NodeReport {
 
 /** A kind, and the entities through which it is reached. */
 export interface ReachedKind extends StoredKind {
-  readonly view: DurableView;
+  readonly view: DurableView<Entities>;
 }
 
 /** Asks all nodes, and finds kinds by name. */
 export class Census {
   readonly reports: SharedRead<ClusterReport>;
-  readonly #stores: DurableStores;
+  readonly #stores: DurableStores<Entities>;
   readonly #others: OtherNodes | undefined;
   /** The kinds of other nodes. They are kept, because their data outlives those nodes. */
   readonly #elsewhere: Map<string, StoredKind> = new Map();
   #hasAsked = false;
 
-  constructor(stores: DurableStores, others: OtherNodes | undefined, clock: Clock) {
+  constructor(stores: DurableStores<Entities>, others: OtherNodes | undefined, clock: Clock) {
     this.#stores = stores;
     this.#others = others;
     this.reports = new SharedRead(clock, () => this.#gather());

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { type Clock, type DurableStores, type DurableView, ignore } from "../../../src/spi.ts";
+import type { DurableStores, DurableView } from "../../../src/durable/spi.ts";
+import { type Clock, ignore } from "../../../src/spi.ts";
 import { EXPORT_STALL_MS } from "../limits.ts";
 import { answer } from "../responses.ts";
 import type { Census } from "./census.ts";

@@ -5,7 +5,8 @@
  */
 
 import { Rejection } from "../../../mod.ts";
-import { type Clock, type DurableStores, textOf, unixMs } from "../../../src/spi.ts";
+import type { DurableStores } from "../../../src/durable/spi.ts";
+import { type Clock, textOf, unixMs } from "../../../src/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX } from "../limits.ts";
 import { answer, json } from "../responses.ts";
 import type { Route } from "../routes.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ClusterEvent, ClusterMember } from "../../../cluster/node/events.ts";
+import type { ClusterEvent, ClusterMember } from "../../cluster_events.ts";
 import type { EntityNode } from "../sharding/peers.ts";
 
 /** The cluster node of entities. It is a `ClusterNode`: check that with `instanceof` to use its other members. */

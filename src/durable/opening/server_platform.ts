@@ -9,22 +9,12 @@
 
 import { SqliteStore } from "../store/sqlite/store.ts";
 import { warnIfKept } from "./kept_entities.ts";
-import { setPlatform } from "./platform.ts";
-
-const IN_BROWSER = "Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js";
+import { type Platform, setPlatform } from "./platform.ts";
 
 setPlatform({
   openSqlite: (path) => SqliteStore.open(path),
-  async loadReplica() {
-    const { openReplica } = await import("./server_only/replica.ts");
-    if (openReplica !== undefined) return openReplica;
-    throw new Error(IN_BROWSER);
-  },
-  async loadPostgres() {
-    const { connectTo } = await import("./server_only/client.ts");
-    if (connectTo !== undefined) return { connectTo };
-    throw new Error(IN_BROWSER);
-  },
+  loadReplica: async () => (await serverOnly()).loadReplica(),
+  loadPostgres: async () => (await serverOnly()).loadPostgres(),
   absolutePath,
   isNextBuild() {
     const variable = "NEXT_PHASE";
@@ -44,6 +34,12 @@ setPlatform({
     if (isDevelopment()) warnIfKept(entities, isClosed);
   },
 });
+
+async function serverOnly(): Promise<Pick<Platform, "loadReplica" | "loadPostgres">> {
+  const { loaders } = await import("./server_only/cluster.ts");
+  if (loaders !== undefined) return loaders;
+  throw new Error("Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js");
+}
 
 function absolutePath(path: string): string {
   if (typeof Deno === "undefined" || Deno.build.os === "windows") {

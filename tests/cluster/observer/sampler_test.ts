@@ -5,7 +5,7 @@ import { Sampler } from "../../../cluster/observer/sampler.ts";
 import type { ObserverState } from "../../../cluster/observer/state.ts";
 import { Troubles } from "../../../cluster/observer/troubles.ts";
 import { SupervisorStrategy } from "../../../mod.ts";
-import { DurableStores } from "../../../src/durable/inspection.ts";
+import { DurableStores } from "../../../src/durable/core/inspection.ts";
 import { Inspection } from "../../../src/internal/reporting/inspection.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { act, boom, Stage } from "../../support/scripted.ts";

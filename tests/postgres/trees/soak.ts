@@ -12,7 +12,7 @@ import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { durableStoresOf } from "../../../src/durable/inspection.ts";
+import { durableStoresOf } from "../../../src/durable/core/inspection.ts";
 import { QUEUE_KIND } from "../../../src/durable/queue/messages.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { toLines } from "../../support/to_lines.ts";

@@ -5,8 +5,8 @@
  */
 
 import { systemClock } from "../../clock.ts";
-import { Delay } from "../../internal/waiting/delay.ts";
 import { textOf } from "../../internal/data/error_text.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
 import { writeLog } from "../../log.ts";
 import { StoreError } from "../common/errors.ts";
 import { BUILD_LOCK_MS, BUILD_OPEN_MS } from "../common/limits.ts";

@@ -24,24 +24,22 @@ import type { Generation } from "./generation.ts";
 /** The feeds of whichever generation serves a place. */
 export class ForwardedFeeds implements FeedReaders {
   readonly #forwarder: Forwarder;
-  readonly #own: Feeds;
 
-  constructor(forwarder: Forwarder, own: Feeds) {
+  constructor(forwarder: Forwarder) {
     this.#forwarder = forwarder;
-    this.#own = own;
   }
 
   get isClosed(): boolean {
-    return !this.#forwarder.isBetween && this.#forwarder.current.core.feeds.isClosed;
+    return !this.#forwarder.isBetween && this.#forwarder.core.feeds.isClosed;
   }
 
   get failure(): Error | undefined {
-    return this.#forwarder.current.core.feeds.failure;
+    return this.#forwarder.core.feeds.failure;
   }
 
   /** The class of the state is that of the code which opened these entities. */
   checkFollowable(kind: Kind, state: abstract new (...args: never) => object): void {
-    this.#own.checkFollowable(kind, state);
+    this.#forwarder.own.feeds.checkFollowable(kind, state);
   }
 
   follow(kind: Kind, key: string, start: Start, sink: EventSink): EventSubscription {

@@ -3,15 +3,14 @@
  * @module
  */
 
-import type { ScheduleTimes } from "../internal/reporting/instrument.ts";
-import type { ActorSystem } from "../system.ts";
-import type { DurableEvent } from "./common/events.ts";
-import type { Entities } from "./entities.ts";
-import type { ProjectionStatus } from "./host/projection.ts";
-import type { QueueView } from "./queue/client.ts";
-import type { ShardOwners } from "./sharding/sharded_home.ts";
-import type { Store } from "./store/store.ts";
-import type { WorkflowView } from "./workflow/run/overview.ts";
+import type { ScheduleTimes } from "../../internal/reporting/instrument.ts";
+import type { ActorSystem } from "../../system.ts";
+import type { DurableEvent } from "../common/events.ts";
+import type { ProjectionStatus } from "../host/projection.ts";
+import type { QueueView } from "../queue/client.ts";
+import type { ShardOwners } from "../sharding/sharded_home.ts";
+import type { Store } from "../store/store.ts";
+import type { WorkflowView } from "../workflow/run/overview.ts";
 
 /** A kind that this process hosts. */
 export interface KindView {
@@ -39,10 +38,14 @@ export interface ProjectionView extends ProjectionStatus {
   readonly behindMs: number;
 }
 
-/** The durable actors of one store. Each property returns a snapshot. */
-export interface DurableView {
+/**
+ * The durable actors of one store. Each property returns a snapshot.
+ *
+ * @typeParam E `Entities`, which lies above this folder.
+ */
+export interface DurableView<E = unknown> {
   /** The public calls, through which the observer reads the store and makes repairs. */
-  readonly entities: Entities;
+  readonly entities: E;
   /** Whether it reaches kinds that only other nodes host. */
   readonly isClustered: boolean;
   /** Passes an event to the readers of `entities.events`. */
@@ -90,14 +93,14 @@ export interface GatewayLoad {
 }
 
 /** The open stores of a system, and the listeners for their events. */
-export class DurableStores {
-  readonly #views: Set<DurableView> = new Set();
+export class DurableStores<E = unknown> {
+  readonly #views: Set<DurableView<E>> = new Set();
   readonly #sharded: Set<() => Promise<readonly ShardOwners[]>> = new Set();
   readonly #gateways: Set<() => GatewayLoad> = new Set();
   readonly #listeners: Set<(event: DurableEvent) => void> = new Set();
 
   /** The open stores, oldest first. */
-  get views(): readonly DurableView[] {
+  get views(): readonly DurableView<E>[] {
     return [...this.#views];
   }
 
@@ -108,7 +111,7 @@ export class DurableStores {
   }
 
   /** Registers an open store until the result is disposed. */
-  add(view: DurableView): Disposable {
+  add(view: DurableView<E>): Disposable {
     this.#views.add(view);
     return { [Symbol.dispose]: () => void this.#views.delete(view) };
   }
@@ -152,8 +155,8 @@ export class DurableStores {
 const storesOf: WeakMap<ActorSystem, DurableStores> = new WeakMap();
 
 /** The stores of durable actors of a system, whether there are any or not. */
-export function durableStoresOf(system: ActorSystem): DurableStores {
+export function durableStoresOf<E>(system: ActorSystem): DurableStores<E> {
   let stores = storesOf.get(system);
   if (stores === undefined) storesOf.set(system, stores = new DurableStores());
-  return stores;
+  return stores as DurableStores<E>;
 }

@@ -1,47 +1,30 @@
 /**
  * What one call of `Entities.open` with a path or a URL has opened. Hot reload replaces it by the next generation.
+ * Code never moves between generations, because one copy of the library cannot run the classes of another.
  * @module
  */
 
 import { systemClock } from "../../clock.ts";
-import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/async_variable.ts";
 import { contextOwner } from "../../internal/platform/async_context.ts";
+import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/async_variable.ts";
+import { RUNTIMES } from "../../internal/platform/requirements.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
-import { RUNTIMES } from "../../internal/platform/requirements.ts";
 import type { AnyMessage } from "../../message.ts";
 import { ActorSystem, runtimeOf } from "../../system.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "../common/limits.ts";
-import type { Entities, EntitiesOptions } from "../entities.ts";
-import type { Feeds } from "../feed/feeds.ts";
-import type { BuiltIns } from "../host/built_ins.ts";
-import type { EntitiesHome } from "../host/home.ts";
+import type { Core, EntitiesOptions, ProjectionArgs } from "../core/core.ts";
 import type { Projection } from "../host/projection.ts";
-import type { EntitiesInternals } from "../internals.ts";
+import { type OpenOptions, openParts } from "../opening/parts.ts";
+import type { Where } from "../opening/where.ts";
 import { forgetSubclasses } from "../value/rejections.ts";
 import { withOwnClasses } from "./crossing.ts";
-import { type OpenOptions, openParts } from "./parts.ts";
-import type { Where } from "./where.ts";
 
-/** Open entities, and what calls need of their private parts. */
-export interface Core {
-  readonly entities: Entities;
-  readonly home: EntitiesHome;
-  readonly feeds: Feeds;
-  readonly builtIns: BuiltIns;
-  readonly internals: EntitiesInternals;
-  /** By the name of the kind. */
-  readonly hosted: ReadonlyMap<string, unknown>;
-  readonly projections: ReadonlyMap<string, Projection>;
-  /** Waits for the running steps of workflows, and starts no others. */
-  drainSteps(timeoutMs: number): Promise<void>;
-}
-
-/** Opens entities on parts that are open already. */
+/** Opens a core on parts that are open already. */
 export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<Core>;
 
-/** Entities with the system, the store and the node that they own. Other copies of this library call it too. */
+/** A core with the system, the store and the node that it owns. Other copies of this library call it too. */
 export class Generation {
   readonly core: Core;
   readonly options: OpenOptions;
@@ -77,7 +60,7 @@ export class Generation {
     let core!: Core;
     const openEntities = async (on: EntitiesOptions): Promise<void> => {
       core = await openCore(system, on);
-      parts.use(core.entities);
+      parts.defer(() => core.close());
     };
     try {
       await openParts(where, { options, system, parts, openEntities });
@@ -95,12 +78,13 @@ export class Generation {
 
   /** Whether the running code is one of its actors or projections. Closing waits for those, so they must not wait. */
   get isCalling(): boolean {
-    return contextOwner()?.runtime === runtimeOf(this.core.entities.system) || this.#inProjection?.getStore() === true;
+    return contextOwner()?.runtime === runtimeOf(this.core.system) || this.#inProjection?.getStore() === true;
   }
 
-  /** Runs the function of a projection. */
-  inProjection<R>(run: () => R): R {
-    return (this.#inProjection ??= newAsyncVariable()).run(true, run);
+  /** Starts a projection whose calls {@linkcode Generation.isCalling} recognizes. */
+  project({ into, ...args }: ProjectionArgs): Projection {
+    const inProjection = this.#inProjection ??= newAsyncVariable();
+    return this.core.project({ ...args, into: (...told) => inProjection.run(true, () => into(...told)) });
   }
 
   /** The message as this generation's copy of the library expects it. Only a delivery has a class. */
@@ -137,6 +121,6 @@ export class Generation {
 
   /** Waits for running steps, and then closes the entities and their parts. */
   close(timeout: number): Promise<void> {
-    return this.#closing ??= this.core.entities.close({ timeout }).finally(() => this.#parts.disposeAsync());
+    return this.#closing ??= this.core.close(timeout).finally(() => this.#parts.disposeAsync());
   }
 }

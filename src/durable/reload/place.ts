@@ -31,7 +31,7 @@ export interface Place {
 }
 
 /** Next.js loads several copies of this library. Raise the number when copies can no longer work together. */
-const PLACES = Symbol.for("@cinema/cinema places 1");
+const PLACES = Symbol.for("@cinema/cinema places 2");
 
 /** The place of a name, for all copies of this library; without a name, one that nobody can open again. */
 export function placeAt(name: string | undefined): SharedPlace {
@@ -74,7 +74,7 @@ export class SharedPlace implements Place {
   open(open: () => Promise<Generation>, keepsRunning: boolean): Promise<Generation | undefined> {
     this.#openings++;
     const opened = this.#turn.then(() => {
-      if (!keepsRunning || !this.#isOpen || this.latest.core.internals.isClosed()) return this.#replace(open);
+      if (!keepsRunning || !this.#isOpen || this.latest.core.isClosed) return this.#replace(open);
       this.#openings--;
       return undefined;
     });

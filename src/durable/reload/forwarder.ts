@@ -5,44 +5,94 @@
 
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { systemClock } from "../../clock.ts";
+import { CinemaError } from "../../errors.ts";
 import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
+import { warn } from "../../log.ts";
 import type { AnyMessage } from "../../message.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
+import { declarationCount } from "../common/declarations.ts";
+import type { Kind } from "../common/kind.ts";
+import { CLOSING_STEPS_MS } from "../common/limits.ts";
+import type { Core, KeysOptions, ProjectionArgs } from "../core/core.ts";
+import type { CoreRoutes, ListItem, ReadList } from "../core/routes.ts";
+import type { Projection } from "../host/projection.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../host/routes.ts";
 import { kindOf } from "../store/turn.ts";
+import type { ListOptions } from "../workflow/index/list.ts";
 import type { WorkflowOperation } from "../workflow/run/operations.ts";
 import { throwWithOwnClass, withOwnClasses } from "./crossing.ts";
+import { DeclaredTwice } from "./declared_twice.ts";
+import { ForwardedFeeds } from "./forwarded_feeds.ts";
 import type { Generation } from "./generation.ts";
 import type { Place } from "./place.ts";
 
 /** The operations that only wait for a workflow, perhaps forever. They are repeated in the next generation. */
 const WAITS: readonly string[] = ["wait", "reply"] satisfies WorkflowOperation["name"][];
 
-/** The routes of entities that own their parts. They outlast a hot reload. */
-export class Forwarder implements OperationRoutes, Mailboxes {
+/** The routes of entities that own their parts. They own one generation, and call the latest. */
+export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
+  readonly own: Core;
+  readonly actors: OperationRoutes = this;
+  readonly feeds: ForwardedFeeds;
   readonly #place: Place;
   readonly #own: Generation;
+  readonly #declaredTwice: DeclaredTwice;
+  #closing: Promise<void> | undefined;
+  /** Set once these entities have closed. They then follow no other generation. */
   #isReleased = false;
 
   constructor(place: Place, own: Generation) {
     this.#place = place;
     this.#own = own;
+    this.#declaredTwice = new DeclaredTwice(own);
+    this.own = own.core;
+    this.feeds = new ForwardedFeeds(this);
   }
 
   get current(): Generation {
     return this.#isReleased ? this.#own : this.#place.latest;
   }
 
-  /** Whether a successor will serve the calls, even if the current generation has closed. */
+  get core(): Core {
+    return this.current.core;
+  }
+
+  /** Their own until it is replaced. During a build, the latest ones come and go. */
+  get lasting(): Core {
+    return this.#own.isReplaced || this.#place.isGuest ? this.core : this.own;
+  }
+
   get isBetween(): boolean {
     return !this.#isReleased && this.#place.isBetween;
   }
 
-  /** Stops following other generations, because these entities have been closed. */
-  release(): void {
-    this.#isReleased = true;
+  expects(kind: string): boolean {
+    return this.#place.expects(kind);
+  }
+
+  host(kind: Kind, host: (core: Core) => void): void {
+    this.#declaredTwice.hosted(kind);
+    this.#install(`host "${kind.name}"`, ({ core, hostedAfter }) => {
+      host(core);
+      hostedAfter.set(kind.name, declarationCount());
+    });
+  }
+
+  project(args: ProjectionArgs): Projection {
+    const { name } = args;
+    const projection = this.#install(`start the projection "${name}"`, (on) => on.project(args)) ??
+      stoppedProjection(name);
+    return this.#place.projectionFor?.(projection) ?? projection;
+  }
+
+  addressed(kind: Kind): void {
+    this.#declaredTwice.check(kind);
+  }
+
+  close(timeoutMs: number = CLOSING_STEPS_MS): Promise<void> {
+    return this.#closing ??= this.#place.close(this.#own, timeoutMs).finally(() => this.#isReleased = true);
   }
 
   /** See {@linkcode Place.delayOf}. */
@@ -50,7 +100,6 @@ export class Forwarder implements OperationRoutes, Mailboxes {
     return this.#isReleased ? undefined : this.#place.delayOf(kind);
   }
 
-  /** Makes a call once its kind is served. The generation answers it before it is replaced. */
   call<R>(kind: string, options: SendOptions | undefined, call: (on: Generation) => Promise<R>): Promise<R> {
     if (this.delayOf(kind) === undefined) return this.current.track(call);
     return this.#whenServed(kind, options, (generation) => generation.track(call));
@@ -67,16 +116,16 @@ export class Forwarder implements OperationRoutes, Mailboxes {
     return this.#hasOtherClasses(on) ? on.withOwnClasses(message) : message;
   }
 
-  /** Iterates across generations. `open` resumes after the last item, when `count` items have been read. */
-  async *iterate<T>(
-    kind: string,
-    open: (on: Generation, last: T | undefined, count: number) => AsyncIterator<T>,
+  async *list<O extends KeysOptions | ListOptions, T extends ListItem>(
+    kind: Kind,
+    options: O,
+    read: ReadList<O, T>,
   ): AsyncIterableIterator<T> {
     let reading: { readonly on: Generation; readonly items: AsyncIterator<T> } | undefined;
     let last: T | undefined;
     for (let count = 0;; count++) {
-      const next = await this.call(kind, undefined, (on) => {
-        if (reading?.on !== on) reading = { on, items: open(on, last, count) };
+      const next = await this.call(kind.name, undefined, (on) => {
+        if (reading?.on !== on) reading = { on, items: read(on.core, resumed(options, last, count)) };
         return reading.items.next();
       });
       if (next.done) return;
@@ -119,6 +168,18 @@ export class Forwarder implements OperationRoutes, Mailboxes {
     return await this.#whenServed(kindOf(stream), options, wait);
   }
 
+  /** Code is never passed on to a later generation, because it is older than that generation's own. */
+  #install<R>(action: string, install: (into: Generation) => R): R | undefined {
+    if (!this.#own.isReplaced || this.#closing !== undefined) return this.#place.install(this.#own, install);
+    // Throwing would fail a module of Next.js only because another copy of it was loaded at the same time.
+    warn(
+      "entities-replaced",
+      "Entities.open()",
+      `Did not ${action}: a later Entities.open() has replaced these entities, and its code runs instead`,
+    );
+    return undefined;
+  }
+
   /** Whether a generation runs another load of the program's modules. */
   #hasOtherClasses(on: Generation): boolean {
     return on !== this.#own && (this.#own.isReplaced || this.#place.isGuest === true);
@@ -152,4 +213,24 @@ function mailboxes({ core: { home, builtIns } }: Generation, stream: string): Ma
   // The address of a schedule may be older than the generation, which hosts built-in kinds only on demand.
   if (stream.startsWith("cinema.")) builtIns.found(kindOf(stream));
   return home.to(stream);
+}
+
+/** The options that continue a list after `count` items. */
+function resumed<O extends KeysOptions | ListOptions>(options: O, last: ListItem | undefined, count: number): O {
+  if (last === undefined) return options;
+  return {
+    ...options,
+    after: typeof last === "string" ? last : last.cursor,
+    limit: (options.limit ?? Infinity) - count,
+  };
+}
+
+function stoppedProjection(name: string): Projection {
+  return {
+    name,
+    status: { toldId: 0 },
+    caughtUp: () => Promise.reject(new CinemaError(`Cannot wait for "${name}": its entities have been replaced`)),
+    skip: () => false,
+    [Symbol.asyncDispose]: () => Promise.resolve(),
+  };
 }

@@ -3,19 +3,19 @@
  * @module
  */
 
-import { CinemaError } from "../errors.ts";
-import { Events } from "../events.ts";
-import { textOf } from "../internal/data/error_text.ts";
-import type { DurableProbe } from "../internal/reporting/instrument.ts";
-import { lineOf } from "../internal/data/short_text.ts";
-import { warn } from "../log.ts";
-import { type ActorSystem, runtimeOf } from "../system.ts";
-import type { DurableEvent } from "./common/events.ts";
-import { KeyedRef } from "./host/entity_ref.ts";
-import { closedError } from "./host/living_actors.ts";
-import type { Routes } from "./host/routes.ts";
+import { CinemaError } from "../../errors.ts";
+import { Events } from "../../events.ts";
+import { textOf } from "../../internal/data/error_text.ts";
+import { lineOf } from "../../internal/data/short_text.ts";
+import type { DurableProbe } from "../../internal/reporting/instrument.ts";
+import { warn } from "../../log.ts";
+import { type ActorSystem, runtimeOf } from "../../system.ts";
+import type { DurableEvent } from "../common/events.ts";
+import { KeyedRef } from "../host/entity_ref.ts";
+import { closedError } from "../host/living_actors.ts";
+import type { Routes } from "../host/routes.ts";
+import { kindOf, streamOf } from "../store/turn.ts";
 import { type DurableStores, durableStoresOf } from "./inspection.ts";
-import { kindOf, streamOf } from "./store/turn.ts";
 
 /** A failure that no caller is sure to see. */
 interface Failure {

@@ -3,9 +3,11 @@
  * @module
  */
 
-import type { Clock } from "../clock.ts";
-import type { DurableEvent } from "./common/events.ts";
-import type { Relay } from "./sharding/relay.ts";
+import type { Clock } from "../../clock.ts";
+import type { DurableEvent } from "../common/events.ts";
+import type { Relay } from "../sharding/relay.ts";
+import { type Backend, backendOf } from "../store/store.ts";
+import type { CoreRoutes } from "./routes.ts";
 
 /** The parts of open entities that the layers above may use. */
 export interface EntitiesInternals {
@@ -29,8 +31,18 @@ export interface EntitiesInternals {
 const internals: WeakMap<object, EntitiesInternals> = new WeakMap();
 
 /** Registers the internals of an `Entities`. */
-export function setInternals(entities: object, parts: EntitiesInternals): void {
-  internals.set(entities, parts);
+export function setInternals(entities: object, routes: CoreRoutes): void {
+  const backend = (): Backend | undefined => routes.core.store && backendOf(routes.core.store);
+  internals.set(entities, {
+    clock: routes.own.system.clock,
+    now: () => routes.core.home.now(),
+    isClosed: () => !routes.isBetween && routes.core.isClosed,
+    isCutOff: () => !routes.isBetween && routes.core.home.isCutOff === true,
+    relay: () => routes.core.relay,
+    keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,
+    canStoreTimer: async (stream, name) => await backend()?.canStoreTimer?.(stream, name) ?? true,
+    emit: (event) => routes.core.emit(event),
+  });
 }
 
 /** The parts of entities; undefined for any other value. */

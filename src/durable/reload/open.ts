@@ -1,0 +1,43 @@
+/**
+ * `Entities.open` with a path, a URL or no argument: it opens a generation, and chooses the place that calls go to.
+ * @module
+ */
+
+import { refuseUnknown } from "../../internal/options/check_options.ts";
+import { OPTIONS } from "../common/known_options.ts";
+import type { OpenOptions } from "../opening/parts.ts";
+import { platform } from "../opening/platform.ts";
+import { placeNameOf, type Where, whereOf } from "../opening/where.ts";
+import { Forwarder } from "./forwarder.ts";
+import { Generation, type OpenCore } from "./generation.ts";
+import { BuildPlace } from "./next_build.ts";
+import { GuestPlace } from "./next_server.ts";
+import { placeAt } from "./place.ts";
+
+const MEMORY: Where = { is: "memory" };
+
+/** Opens what the arguments of `Entities.open` name. */
+export async function openReplaceable(
+  given: readonly [unknown?, OpenOptions?],
+  openCore: OpenCore,
+): Promise<Forwarder> {
+  const [first, options = {}] = given;
+  refuseUnknown(OPTIONS.open, options);
+  if (given.length > 0 && platform().isNextBuild()) {
+    const standIn = await Generation.open(MEMORY, {}, openCore);
+    const place = new BuildPlace(standIn, () => Generation.open(whereOf(first), options, openCore));
+    return new Forwarder(place, standIn);
+  }
+  const where = given.length === 0 ? MEMORY : whereOf(first);
+  const place = placeAt(placeNameOf(where));
+  const own = await place.open(() => Generation.open(where, options, openCore), platform().isNextProduction());
+  if (own !== undefined) return new Forwarder(place, own);
+  const { listen } = place.latest.options;
+  if (where.is === "postgres" && options.listen !== listen) {
+    throw new TypeError(
+      `Cannot open the store with listen: ${options.listen}, because this server has it open with listen: ${listen}. ` +
+        "Call Entities.open() in only one module",
+    );
+  }
+  return new Forwarder(new GuestPlace(place), await Generation.open(MEMORY, options, openCore));
+}
