@@ -6,6 +6,15 @@
 /** The default capacity of a mailbox: the same as in Cinema-rs, and enough to work in batches. */
 export const MAILBOX_CAPACITY = 256;
 
+/** Entries that a mailbox reads from its stream together. Reading a million would block the event loop. */
+export const READ_AHEAD_MAX = 256;
+
+/** Empty streams of one capacity that are kept for other mailboxes: about 200 KB. */
+export const SPARE_STREAMS_MAX = 128;
+
+/** Different capacities for which empty streams are kept. Few programs have more. */
+export const SPARE_CAPACITIES_MAX = 16;
+
 /** Senders that may wait for room in one mailbox: about 2 MB. Bulk `Promise.all` fits, a runaway loop does not. */
 export const WAITING_MAX = 10_000;
 

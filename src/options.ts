@@ -5,7 +5,7 @@
 
 import type { Clock } from "./clock.ts";
 import type { DeadLetterReason } from "./events.ts";
-import type { MailboxOptions } from "./mailbox.ts";
+import type { MailboxOptions } from "./mailbox_options.ts";
 import type { AnyMessage } from "./message.ts";
 import type { ChildrenPolicy, SupervisorStrategy } from "./supervision.ts";
 import type { Terminated } from "./watch.ts";

@@ -132,7 +132,7 @@ export class Cell {
 
   /** Its mailbox. */
   get mailbox(): Mailbox {
-    return this.#mailbox ??= new Mailbox(this.options);
+    return this.#mailbox ??= new Mailbox(this.options, this.loop);
   }
 
   /** Its mailbox, if anything was ever sent to it. */
@@ -245,7 +245,6 @@ export class Cell {
   push(envelope: LocalEnvelope): void {
     if (this.terminated !== undefined) return;
     this.mailbox.push(envelope);
-    this.loop.arrived();
   }
 
   /** Requests a stop, and takes no messages from now on. */
@@ -271,7 +270,7 @@ export class Cell {
     if (this.terminated !== undefined) return;
     this.isAlive = false;
     this.loop.requestStop(reason, drain, this.runtime.isForced ? 0 : timeout ?? this.stopTimeoutMs);
-    this.#mailbox?.turnAway();
+    this.#mailbox?.lineIfAny?.turnAway();
     if (!drain) failDeadAsks(this);
   }
 
@@ -392,7 +391,7 @@ export class Cell {
     this.terminated = notice;
     runtime.registry.forget(this);
     (parent === undefined ? runtime.topLevel : parent.#children)?.remove(this, this.options.name);
-    this.#mailbox?.clear().forEach((envelope) => this.#discard(envelope));
+    this.#mailbox?.clear((envelope) => this.#discard(envelope));
     if (runtime.events.isObserved) runtime.events.emit({ kind: "stopped", addr, reason });
     const unheard = isUnobserved(this, reason) ? () => runtime.reports.failed(notice) : undefined;
     tellEnd(this, notice, unheard);

@@ -4,7 +4,7 @@
  */
 
 import type { Factory } from "../../actor.ts";
-import { checkMailboxOptions } from "../../mailbox.ts";
+import { checkMailboxOptions } from "../../mailbox_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions, StopOrder } from "../../options.ts";
 import { SupervisorStrategy } from "../../supervision.ts";

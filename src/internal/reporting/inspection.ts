@@ -6,7 +6,7 @@
 import type { AnyAddr } from "../../addr.ts";
 import type { SystemEvent, Trouble, TroubleListener } from "../../events.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
-import { markOf } from "../../mailbox.ts";
+import { markOf } from "../../mailbox_options.ts";
 import type { ActivitySweep } from "./activity_sweep.ts";
 import type { Cell } from "../life/cell.ts";
 import type { Children } from "../life/children.ts";

@@ -2,7 +2,7 @@
  * The run loop of an actor: it takes the next message, calls the handler and delivers the result. Between messages it
  * lets `lifecycle.ts` deal with starts, failures, stops and restarts.
  *
- * A sender calls `arrived`, which queues the loop in the scheduler. The scheduler calls `resume`, and from there:
+ * A read of the mailbox's stream calls `received`; after a spawn, stop or pause the scheduler calls `resume`. Then:
  * `#runInContext` enters the actor's async context, `#runUntilBlocked` arranges the next wake-up after `#runTurns` has
  * looped over the mailbox, and `#runTurn` calls one handler and answers its ask.
  * @module
@@ -11,13 +11,23 @@
 import type { Actor } from "../../actor.ts";
 import { HandlerTimeoutError } from "../../handler_timeout_error.ts";
 import { isLateReply } from "../../late_reply.ts";
+import { READ_AHEAD_MAX } from "../../limits.ts";
+import type { Consumer } from "../../mailbox.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { StopReason } from "../../watch.ts";
 import { runAs } from "../platform/async_context.ts";
 import type { Cell } from "../life/cell.ts";
 import { ControlLane, type Failure, type StopRequest, Suspension } from "../life/control_lane.ts";
 import { tellHandlerOf } from "./dispatch.ts";
-import { enveloped, type LocalEnvelope, type Queued, ticketIn, typeOf, type Wrapper } from "../sending/envelope.ts";
+import {
+  enveloped,
+  isWrapped,
+  type LocalEnvelope,
+  type Queued,
+  ticketIn,
+  typeOf,
+  type Wrapper,
+} from "../sending/envelope.ts";
 import { ABANDONED, type Waiting } from "./handler_wait.ts";
 import type { IdleTimer } from "../life/idle_timer.ts";
 import { classNameOf, type Incarnation } from "../life/incarnation.ts";
@@ -40,11 +50,8 @@ import {
   workOf,
 } from "./work.ts";
 
-/** How often an actor goes idle before it opens its stream, which costs 5 to 10 us and 1.7 KB. Many end sooner. */
-const WAKES_WITHOUT_STREAM = 16;
-
 /**
- * Why the loop stopped: the mailbox is empty, the turn budget is exhausted, a handler's promise is pending, the actor
+ * Why the loop stopped: it waits for a chunk, the turn budget is exhausted, a handler's promise is pending, the actor
  * has ended, or (a promise) a start, restart or stop is in progress.
  */
 export type Progress = "idle" | "exhausted" | "waiting" | "ended" | Promise<void>;
@@ -56,7 +63,7 @@ const DUE = 1;
 const RUNNING = 2;
 
 /** Runs one actor: one incarnation after another, one message at a time. The actor's data is in its `Cell`. */
-export class RunLoop implements Resumable, Waiting {
+export class RunLoop implements Consumer, Resumable, Waiting {
   /** The class of the actor; undefined until a factory call has succeeded. */
   actorClass: typeof Actor | undefined;
   /** How many incarnations there were before this one; -1 before the first. */
@@ -69,10 +76,9 @@ export class RunLoop implements Resumable, Waiting {
   isInterrupted = true;
   /** Implements `idleTimeout`; undefined without that option. */
   idle: IdleTimer | undefined;
+  /** See {@linkcode Resumable}. */
+  isPaused = false;
   readonly #cell: Cell;
-  /** How often the loop was woken after being idle, and the scheduler run in which it last parked. */
-  #idleWakes = 0;
-  #parkedIn = 0;
   /** The turn whose handler or hook has returned a promise that has not settled. */
   #openTurn: OpenTurn | undefined;
   #state: typeof PARKED | typeof DUE | typeof RUNNING = PARKED;
@@ -107,9 +113,16 @@ export class RunLoop implements Resumable, Waiting {
     return this.control?.stop;
   }
 
-  /** Wakes the loop after something was put into the mailbox. */
-  arrived(): void {
-    if (this.#state === PARKED) this.#launch();
+  /** Whether no handler is under way. */
+  get isReady(): boolean {
+    return this.#state !== RUNNING;
+  }
+
+  /** A read of the mailbox's stream has yielded an entry. */
+  received(): void {
+    if (this.#state !== PARKED) return;
+    this.#state = RUNNING;
+    this.#runInContext();
   }
 
   /** Gives the loop priority in the scheduler, because senders wait for room in its mailbox. */
@@ -175,15 +188,11 @@ export class RunLoop implements Resumable, Waiting {
     this.isInterrupted = true;
     if (this.#state === PARKED) return this.#launch();
     this.control?.cutShort?.();
-    this.#cell.mailboxIfAny?.wake();
   }
 
   #launch(): void {
-    const { scheduler } = this.#cell.runtime;
-    // In a busy system a run also ends for each pause, which says nothing about idle time.
-    if (this.#parkedIn !== scheduler.runs && !scheduler.isBusy) this.#idleWakes++;
     this.#state = DUE;
-    scheduler.launch(this);
+    this.#cell.runtime.scheduler.launch(this);
   }
 
   /** The scheduler's entry point. Does nothing unless the loop is due, because `hurry` can queue it twice. */
@@ -218,7 +227,7 @@ export class RunLoop implements Resumable, Waiting {
   #runUntilBlocked(): void {
     try {
       const progress = this.#runTurns();
-      if (progress === "idle") this.#park();
+      if (progress === "idle") this.#state = PARKED;
       else if (progress === "exhausted") this.#pause();
       else if (typeof progress === "object") progress.then(() => this.#runInContext(), (error) => this.#crash(error));
     } catch (error) {
@@ -239,28 +248,9 @@ export class RunLoop implements Resumable, Waiting {
     this.#state = DUE;
     // A drain may run out of time.
     if (this.stop !== undefined) this.isInterrupted = true;
-    if (this.#cell.mailboxIfAny?.owesRoom) this.#cell.mailbox.resume();
+    this.#cell.mailboxIfAny?.lineIfAny?.admit();
     this.#cell.runtime.scheduler.pauseFor(this);
     if (this.#cell.isAwaited) this.hurry();
-  }
-
-  /**
-   * Waits for the next message. An actor that has often been idle waits by reading its stream. A wake-up within the
-   * same scheduler run does not count as idle, because the read would cost more than the next message.
-   */
-  #park(): void {
-    if (this.#idleWakes >= WAKES_WITHOUT_STREAM) return this.#readStream();
-    this.#parkedIn = this.#cell.runtime.scheduler.runs;
-    this.#state = PARKED;
-  }
-
-  #readStream(): void {
-    const { scheduler } = this.#cell.runtime;
-    const { runs } = scheduler;
-    this.#cell.mailbox.read().then(() => {
-      if (runs === scheduler.runs) this.#idleWakes = 0;
-      this.#runInContext();
-    });
   }
 
   /** The message loop. Runs control requests and mailbox entries, and returns why it had to stop. */
@@ -274,19 +264,24 @@ export class RunLoop implements Resumable, Waiting {
       }
       const incarnation = this.incarnation!;
       const mailbox = cell.mailboxIfAny;
-      while (!this.isInterrupted) {
+      for (let turns = 0; !this.isInterrupted; turns++) {
         if (mailbox === undefined || mailbox.queued === 0) {
           if (this.stop === undefined) return "idle";
           this.isInterrupted = true;
           break;
         }
+        if (!mailbox.hasNext) {
+          // After a synchronous handler, the backlog is read together, so that it is handled in one go.
+          if (turns > 0) mailbox.read(READ_AHEAD_MAX);
+          return "idle";
+        }
         if (!scheduler.spend()) return "exhausted";
-        const queued = mailbox.take()!;
+        const queued = mailbox.take();
         const isOpen = instrument !== undefined
           ? this.#runTracedTurn(incarnation, queued)
-          : mailbox.isPlain
-          ? this.#runTell(incarnation, queued as AnyMessage)
-          : this.#runTurn(incarnation, queued as Wrapper);
+          : isWrapped(queued)
+          ? this.#runTurn(incarnation, queued)
+          : this.#runTell(incarnation, queued);
         if (isOpen) return "waiting";
         if (this.idle !== undefined) this.idle.ranAfter(enveloped(queued));
       }
@@ -404,10 +399,7 @@ export class RunLoop implements Resumable, Waiting {
     const cell = this.#cell;
     const { mailboxIfAny: mailbox, options: { handlerTimeout = Infinity }, runtime: { scheduler } } = cell;
     // Admit waiting senders soon, or the free room would stay unused for as long as the handler takes.
-    if (mailbox?.owesRoom && !mailbox.isDue) {
-      mailbox.isDue = true;
-      scheduler.pauseFor(mailbox);
-    }
+    if (mailbox?.lineIfAny?.owesRoom) scheduler.pauseFor(mailbox.line);
     if (this.stop !== undefined && !incarnation.isClosed) cell.handlerWait.limit(this.stop.limitMs);
     const turn = this.#openTurn = new OpenTurn(incarnation, work);
     if (handlerTimeout !== Infinity && work.turn !== STOPPED.turn) this.#startHandlerTimeout(turn, handlerTimeout);

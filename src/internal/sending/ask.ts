@@ -321,12 +321,17 @@ function failOpen({ id: target }: Cell, ask: Ask): void {
 export function failDeadAsks(cell: Cell): void {
   const { mailboxIfAny: mailbox } = cell;
   if (mailbox === undefined || (mailbox.queued === 0 && mailbox.openAsks === undefined)) return;
-  for (const each of mailbox.list()) {
+  mailbox.readAll()?.then(() => failReadAsks(cell));
+  failReadAsks(cell);
+  for (const ask of mailbox.openAsks ?? []) if (isBelow(ask.asker, cell)) failOpen(cell, ask);
+}
+
+function failReadAsks(cell: Cell): void {
+  for (const each of cell.mailbox.list()) {
     const ask = isWrapped(each) ? each.ask : undefined;
     if (ask === undefined || ask.isDone || (cell.isAlive && !isBelow(ask.asker, cell))) continue;
     ask.fail(closedErrorOf(cell, ask.messageType));
   }
-  for (const ask of mailbox.openAsks ?? []) if (isBelow(ask.asker, cell)) failOpen(cell, ask);
 }
 
 /** Whether an ask can never be answered, because it comes from a descendant while the actor is ending its children. */

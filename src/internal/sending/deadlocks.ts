@@ -31,8 +31,6 @@ const PRUNE_AT = 16;
 export class Waits {
   /** The turn in which its actor was found in a deadlock. */
   stuckIn = -1;
-  /** The turn in which the bound of its mailbox was lifted to break a deadlock. */
-  openedIn = -1;
   /** Whether that was reported. An undersized mailbox overflows repeatedly, but is reported only once. */
   isTold = false;
   /** The actors of that deadlock, if it could not be broken. */
@@ -186,7 +184,7 @@ function resolve(cycle: readonly Step[]): boolean {
   if (edges.some(({ wait }) => wait.isDone)) return true;
   for (const { from: { mailbox } } of edges) mailbox.waits!.stuckIn = mailbox.taken;
   // Opening one mailbox would be enough, but opening all lets the handlers finish, and the bounds return, sooner.
-  const opened = edges.filter(({ wait }) => wait.isForRoom && wait.to.mailbox.open());
+  const opened = edges.filter(({ wait }) => wait.isForRoom && wait.to.mailbox.line.open());
   const isResolved = opened.length > 0;
   const cells = isResolved ? undefined : edges.map(({ from }) => from);
   for (const { from: { mailbox } } of edges) mailbox.waits!.cycle = cells;

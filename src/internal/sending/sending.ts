@@ -179,7 +179,6 @@ export function submit(
   const envelope = ticket === undefined ? asked : new TracedEnvelope(message, size, asked, ticket);
   if (mailbox.hasRoom) {
     mailbox.accept(envelope, size);
-    cell.loop.arrived();
     ticket?.admitted();
     admitted?.();
   } else {
@@ -218,7 +217,6 @@ export function writable(cell: Cell): WritableStream<AnyMessage> {
 function accept(cell: Cell, mailbox: Mailbox, message: AnyMessage, size: number): void {
   if (size === 1 && cell.runtime.instrument === undefined) mailbox.accept(message, 1);
   else acceptWrapped(mailbox, entryFor(cell, message, size), size);
-  cell.loop.arrived();
 }
 
 /** Separate from `accept`, which must stay small for V8 to inline it. */
@@ -262,7 +260,7 @@ function sendToFull(cell: Cell, message: AnyMessage, size: number, options: Send
 /** Queues a waiter, and records the sending actor's wait for deadlock detection; false if too many are waiting. */
 function enqueueWaiter(cell: Cell, waiter: Waiter, sender: Cell | undefined): boolean {
   waiter.from = sender;
-  if (!cell.mailbox.wait(waiter)) return false;
+  if (!cell.mailbox.line.wait(waiter)) return false;
   if (cell.mailbox.waiting === 1) cell.loop.hurry();
   if (sender !== undefined && waiter.isForRoom) noteWait(sender, waiter);
   cell.runtime.deadlines.add(waiter);
@@ -271,7 +269,7 @@ function enqueueWaiter(cell: Cell, waiter: Waiter, sender: Cell | undefined): bo
 
 /** Whether a sender may exceed the bound of a full mailbox, because waiting would deadlock it with the receiver. */
 function mayOverflow(mailbox: Mailbox, sender: Cell): boolean {
-  return mailbox.isOpen && isInDeadlock(sender) && mailbox.makeRoom();
+  return mailbox.line.isOpen && isInDeadlock(sender) && mailbox.line.open();
 }
 
 function unsent(cell: Cell, message: AnyMessage, result: UnsentResult, error?: unknown): Promise<SendResult> {

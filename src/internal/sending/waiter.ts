@@ -10,6 +10,7 @@ import type { Cell } from "../life/cell.ts";
 import { Deadline, type Deadlines } from "../waiting/deadlines.ts";
 import { isWaiting, type Wait } from "./deadlocks.ts";
 import { enveloped, isWrapped, type Queued } from "./envelope.ts";
+import type { WaitingLine } from "./waiting_line.ts";
 
 /** How a wait for room can end. */
 export type WaitResult = Extract<SendResult, "sent" | "closed" | "timeout" | "aborted">;
@@ -123,43 +124,5 @@ class Rest extends Deadline {
 
   override expire(): void {
     this.#waiter.leave("timeout");
-  }
-}
-
-/**
- * The waiting senders of one mailbox, and the turns of the runtime that came after them: a doubly linked list, so that
- * leaving from the middle costs nothing.
- */
-export class WaitingLine {
-  /** How many senders are waiting. Turns are not counted: an actor with many timers must not refuse senders. */
-  senders = 0;
-  /** The sum of their sizes. */
-  size = 0;
-  /** The one that is admitted next. */
-  first: Waiter | undefined;
-  #last: Waiter | undefined;
-
-  /** Joins at the end. */
-  add(waiter: Waiter): void {
-    waiter.line = this;
-    waiter.previous = this.#last;
-    if (this.#last === undefined) this.first = waiter;
-    else this.#last.next = waiter;
-    this.#last = waiter;
-    if (!waiter.isTurn) this.senders++;
-    this.size += waiter.size;
-  }
-
-  /** Removes a waiter from any position. */
-  remove(waiter: Waiter): void {
-    const { previous, next } = waiter;
-    if (previous === undefined) this.first = next;
-    else previous.next = next;
-    if (next === undefined) this.#last = previous;
-    else next.previous = previous;
-    waiter.line = waiter.previous = waiter.next = undefined;
-    if (!waiter.isTurn) this.senders--;
-    // The sizes may be fractions: an empty line must not keep their rounding errors.
-    this.size = this.first === undefined ? 0 : this.size - waiter.size;
   }
 }

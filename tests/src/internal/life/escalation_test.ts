@@ -146,7 +146,7 @@ Deno.test("an escalation is not refused by a full mailbox of the parent", async 
   await stage.clock.settle();
   gate.resolve();
   await stage.clock.settle();
-  assertEquals(stage.take(), ["-c", "-p", "+p", "queued", "waiting", "+c"]);
+  assertEquals(stage.take(), ["-c", "-p", "+p", "queued", "+c", "waiting"]);
 });
 
 Deno.test("a child that escalates while its parent starts fails the parent when started has settled", async () => {

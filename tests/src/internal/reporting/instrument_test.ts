@@ -96,13 +96,18 @@ Deno.test({
     await using plain = new ActorSystem();
     await using heard = new Notes().during(() => new ActorSystem());
     const message = act(() => {});
-    const queuedIn = (system: ActorSystem) => {
+    const queuedIn = async (system: ActorSystem) => {
       const a = system.spawn(() => new Scripted());
+      const gate = Promise.withResolvers<void>();
+      a.trySend(act(() => gate.promise));
       a.trySend(message);
-      return cellOf(a)!.mailbox.take();
+      const { mailbox } = cellOf(a)!;
+      await mailbox.readAll();
+      gate.resolve();
+      return mailbox.list().at(-1);
     };
-    assertEquals(queuedIn(plain) === message, true);
-    assertEquals(queuedIn(heard) instanceof TracedEnvelope, true);
+    assertEquals(await queuedIn(plain) === message, true);
+    assertEquals(await queuedIn(heard) instanceof TracedEnvelope, true);
   },
 });
 

@@ -3,7 +3,6 @@ import { Actor, ActorSystem, type Addr, MailboxClosedError, type Message } from 
 import { type ActorProbe, type Instrument, setInstrument } from "../../../../src/internal/reporting/instrument.ts";
 import { type Resumable, Scheduler } from "../../../../src/internal/running/scheduler.ts";
 import { TURNS_PER_YIELD } from "../../../../src/limits.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
 import { act, type Do, Scripted, Stage } from "../../../support/scripted.ts";
 import { spawnTaker, take } from "../../../support/taker.ts";
 
@@ -52,61 +51,6 @@ Deno.test({
     await settled();
     assertEquals(resumed, 1_000);
   },
-});
-
-/** Counts the streams that are made meanwhile. */
-async function countStreams(action: () => Promise<void>): Promise<number> {
-  const { ReadableStream } = globalThis;
-  let streams = 0;
-  globalThis.ReadableStream = class<T> extends ReadableStream<T> {
-    constructor(...args: ConstructorParameters<typeof ReadableStream<T>>) {
-      super(...args);
-      streams++;
-    }
-  } as typeof ReadableStream;
-  try {
-    await action();
-  } finally {
-    globalThis.ReadableStream = ReadableStream;
-  }
-  return streams;
-}
-
-Deno.test({
-  name: "an actor that rests seldom has no stream, one that rests often gets one, and neither loses a message",
-  permissions: "none",
-  async fn() {
-    // In real time the scheduler may pause the actor, and a paused actor is not idle.
-    await using system = new ActorSystem({ clock: new ManualClock() });
-    const { addr, ledger } = spawnTaker(system);
-    let n = 0;
-    const rest = async (times: number) => {
-      for (let i = 0; i < times; i++) {
-        assertEquals(await addr.send(take(n)), n++);
-        await settled();
-      }
-    };
-    assertEquals(await countStreams(() => rest(16)), 0);
-    assertEquals(await countStreams(() => rest(16)), 1);
-    assertEquals(ledger.handled, Array.from({ length: 32 }, (_, i) => i));
-  },
-});
-
-Deno.test("an actor that has sent from an async handler gets a stream too when it is often idle", async () => {
-  await using system = new ActorSystem({ clock: new ManualClock() });
-  const { addr: other } = spawnTaker(system);
-  let isFirst = true;
-  class Forwarder extends Actor<Message & { type: "forward" }> {
-    async forward(): Promise<void> {
-      if (isFirst) await other.doSend(take(0));
-      isFirst = false;
-    }
-  }
-  const addr = system.spawn(() => new Forwarder());
-  const streams = await countStreams(async () => {
-    for (let i = 0; i < 32; i++) await addr.send({ type: "forward" }).then(settled);
-  });
-  assertEquals(streams, 1);
 });
 
 Deno.test({

@@ -1,6 +1,7 @@
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { LocalEnvelope } from "../../../../src/internal/sending/envelope.ts";
-import { Waiter, WaitingLine, type WaitResult } from "../../../../src/internal/sending/waiter.ts";
+import { Waiter, type WaitResult } from "../../../../src/internal/sending/waiter.ts";
+import { Mailbox } from "../../../../src/mailbox.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 import { take } from "../../../support/taker.ts";
 
@@ -19,7 +20,7 @@ Deno.test({
   permissions: "none",
   async fn() {
     await forSeeds(100, (random) => {
-      const line = new WaitingLine();
+      const { line } = new Mailbox({}, { isReady: false, received() {} });
       let model: Waiter[] = [];
       for (let step = 0; step < 60; step++) {
         if (random.next() < 0.6) {
@@ -43,7 +44,7 @@ Deno.test({
   name: "WaitingLine that became empty has no size left, also after fractions",
   permissions: "none",
   fn() {
-    const line = new WaitingLine();
+    const { line } = new Mailbox({}, { isReady: false, received() {} });
     const waiters = [0.1, 0.2, 0.3].map((size, n) => waiter(n, size));
     for (const each of waiters) line.add(each);
     for (const each of waiters) each.leave("sent");
@@ -55,7 +56,7 @@ Deno.test({
   name: "Waiter.leave() tells how the wait ended, once, and lets go of the line",
   permissions: "none",
   fn() {
-    const line = new WaitingLine();
+    const { line } = new Mailbox({}, { isReady: false, received() {} });
     const told: WaitResult[] = [];
     const each = new Waiter(new LocalEnvelope(take(1), 1), undefined, 50);
     each.onLeave = (result) => told.push(result);

@@ -1,0 +1,142 @@
+/**
+ * Back-pressure: the line in front of a full mailbox.
+ * @module
+ */
+
+import { WAITING_MAX } from "../../limits.ts";
+import type { Mailbox } from "../../mailbox.ts";
+import type { Resumable } from "../running/scheduler.ts";
+import { TracedEnvelope } from "./envelope.ts";
+import type { Waiter } from "./waiter.ts";
+
+/**
+ * The waiting senders of one mailbox, and the turns of the runtime that came after them: a doubly linked list, so that
+ * leaving from the middle costs nothing.
+ */
+export class WaitingLine implements Resumable {
+  /** How many senders are waiting. Turns are not counted: an actor with many timers must not refuse senders. */
+  senders = 0;
+  /** The sum of their sizes. */
+  size = 0;
+  /** The one that is admitted next. */
+  first: Waiter | undefined;
+  /** See {@linkcode Resumable}. */
+  isPaused = false;
+  #last: Waiter | undefined;
+  readonly #mailbox: Mailbox;
+  readonly #waitingMax: number | undefined;
+  #ready: PromiseWithResolvers<void> | undefined;
+  /** How many entries the actor had taken when the bound was last lifted. */
+  #openedAt = -1;
+
+  /** Creates an empty line; `waitingMax` is the option `maxWaiting`. */
+  constructor(mailbox: Mailbox, waitingMax: number | undefined) {
+    this.#mailbox = mailbox;
+    this.#waitingMax = waitingMax;
+  }
+
+  /** Whether senders wait although there is room, because they are admitted in batches. */
+  get owesRoom(): boolean {
+    return this.first !== undefined && this.#mailbox.room > 0;
+  }
+
+  /** Resolves when the mailbox has room again, or closes. */
+  get ready(): Promise<void> {
+    return (this.#ready ??= Promise.withResolvers<void>()).promise;
+  }
+
+  /**
+   * Lets a sender wait for room; false if too many are waiting. Unless `maxWaiting` is set, an actor that waits for
+   * nothing else always may.
+   */
+  wait(waiter: Waiter): boolean {
+    const isFull = this.senders >= (this.#waitingMax ?? WAITING_MAX);
+    if (isFull && !(this.#waitingMax === undefined && waiter.isOnlyWait)) return false;
+    this.add(waiter);
+    return true;
+  }
+
+  /** An entry was taken. Waking senders one by one is slow, so they wait until half of the mailbox is free. */
+  roomFreed(): void {
+    const mailbox = this.#mailbox;
+    if (2 * mailbox.used <= mailbox.capacity) this.admit();
+    if (this.#ready !== undefined && mailbox.hasRoom) this.#tellReady();
+  }
+
+  /** Admits as many as fit. Returns whether room is left after them. */
+  admit(): boolean {
+    while (this.first !== undefined && (this.first.isTurn || this.#mailbox.room > 0)) this.#letIn(this.first);
+    return this.#mailbox.room > 0;
+  }
+
+  /** The scheduler's entry point, for room that would stay unused during a long handler. */
+  resume(): void {
+    this.admit();
+  }
+
+  /** Refuses the senders. Turns of the runtime that were waiting among them are accepted. */
+  turnAway(): void {
+    for (let waiter = this.first; waiter !== undefined; waiter = this.first) {
+      if (waiter.isTurn) this.#mailbox.accept(waiter.queued);
+      waiter.leave("closed");
+    }
+    this.#tellReady();
+  }
+
+  /** Whether the bound is lifted to break a deadlock between the actor and its senders. */
+  get isOpen(): boolean {
+    return this.#openedAt === this.#mailbox.taken;
+  }
+
+  /**
+   * Lifts the bound until the actor takes its next message, and admits senders above it. Returns whether one more
+   * message fits after them.
+   */
+  open(): boolean {
+    this.#openedAt = this.#mailbox.taken;
+    while (this.first !== undefined && this.#mayOverflow()) this.#letIn(this.first);
+    return this.#mayOverflow();
+  }
+
+  /** Joins at the end. */
+  add(waiter: Waiter): void {
+    waiter.line = this;
+    waiter.previous = this.#last;
+    if (this.#last === undefined) this.first = waiter;
+    else this.#last.next = waiter;
+    this.#last = waiter;
+    if (!waiter.isTurn) this.senders++;
+    this.size += waiter.size;
+  }
+
+  /** Removes a waiter from any position. */
+  remove(waiter: Waiter): void {
+    const { previous, next } = waiter;
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    waiter.line = waiter.previous = waiter.next = undefined;
+    if (!waiter.isTurn) this.senders--;
+    // The sizes may be fractions: an empty line must not keep their rounding errors.
+    this.size = this.first === undefined ? 0 : this.size - waiter.size;
+  }
+
+  /** Whether fewer than `maxWaiting` messages are above the bound, estimated from their average size. */
+  #mayOverflow(): boolean {
+    const { queued, capacity, used } = this.#mailbox;
+    return queued * (1 - capacity / used) < (this.#waitingMax ?? WAITING_MAX);
+  }
+
+  #letIn(waiter: Waiter): void {
+    const { queued, size } = waiter;
+    this.#mailbox.accept(queued, size);
+    if (queued instanceof TracedEnvelope) queued.ticket.admitted();
+    waiter.leave("sent");
+  }
+
+  #tellReady(): void {
+    this.#ready?.resolve();
+    this.#ready = undefined;
+  }
+}

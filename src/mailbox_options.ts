@@ -1,0 +1,88 @@
+/**
+ * How large a mailbox is, and how much of it a message takes.
+ * @module
+ */
+
+import { checkNumber } from "./internal/options/check_number.ts";
+import { MAILBOX_CAPACITY } from "./limits.ts";
+import type { AnyMessage } from "./message.ts";
+
+/**
+ * How large a mailbox is. A message counts from the moment it is accepted until its handler starts. Stop requests,
+ * notices and timers are never refused and never counted.
+ *
+ * @typeParam M The messages of the actor.
+ *
+ * @example
+ * ```ts
+ * import { Actor, ActorSystem, type MailboxOptions, type Message } from "@cinema/cinema";
+ * import { assertEquals } from "@std/assert";
+ *
+ * interface Chunk extends Message {
+ *   type: "chunk";
+ *   bytes: Uint8Array;
+ * }
+ * class Sink extends Actor<Chunk> {
+ *   chunk(): void {}
+ * }
+ * const options: MailboxOptions<Chunk> = {
+ *   mailbox: { highWaterMark: 1_024, size: ({ bytes }) => bytes.byteLength },
+ * };
+ *
+ * await using system = new ActorSystem();
+ * const sink = system.spawn(() => new Sink(), options);
+ * sink.trySend({ type: "chunk", bytes: new Uint8Array(1_000) });
+ * assertEquals(sink.desiredSize, 24); // bytes
+ * ```
+ */
+export interface MailboxOptions<in M extends AnyMessage> {
+  /**
+   * How many messages the mailbox holds. This is short for `mailbox: new CountQueuingStrategy({ highWaterMark: capacity
+   * })`, so it cannot be given together with `mailbox`. It must be > 0; `Infinity` means no bound.
+   *
+   * @default {256}
+   */
+  readonly capacity?: number;
+  /**
+   * Any queuing strategy, so that a mailbox can be bounded in bytes. Its `size` is called once for each message and
+   * must return a finite number >= 0, or the message is `"refused"`; without `size`, messages are counted. Its
+   * `highWaterMark` is the bound; the default is 256. A message is accepted while there is any room, so the bound is
+   * exceeded by at most one message.
+   */
+  readonly mailbox?: QueuingStrategy<M>;
+  /**
+   * How many senders may wait for room; further senders get `"full"`. It must be >= 0; with `0` nobody waits. It also
+   * limits how many messages are accepted above the bound to break a deadlock. If it is not set, an actor whose handler
+   * waits for nothing else may always wait, even beyond the limit.
+   *
+   * @default {10_000}
+   */
+  readonly maxWaiting?: number;
+}
+
+/** Validates the options, so that `spawn` throws on an invalid one. */
+export function checkMailboxOptions(options: MailboxOptions<never>): void {
+  const { capacity, mailbox, maxWaiting } = options;
+  if (capacity !== undefined && mailbox !== undefined) {
+    throw new TypeError("Cannot use both capacity and mailbox: set the highWaterMark of mailbox instead of capacity");
+  }
+  if (mailbox?.size !== undefined && typeof mailbox.size !== "function") {
+    throw new TypeError("Cannot create a mailbox: mailbox.size must be a function that returns the size of a message");
+  }
+  const mark = capacity ?? mailbox?.highWaterMark;
+  if (mark !== undefined) {
+    checkNumber(capacity === undefined ? "highWaterMark" : "capacity", mark, { above: 0, orInfinity: true });
+  }
+  if (maxWaiting !== undefined) checkNumber("maxWaiting", maxWaiting, { orInfinity: true });
+}
+
+/** The high-water mark of a mailbox with these options. */
+export function markOf({ capacity, mailbox }: MailboxOptions<never>): number {
+  return capacity ?? mailbox?.highWaterMark ?? MAILBOX_CAPACITY;
+}
+
+/** Validates what the `size` of a strategy has returned. */
+export function checkSize(size: unknown): number {
+  if (typeof size === "number" && size >= 0 && size < Infinity) return size;
+  throw new RangeError(`Cannot count a message of size ${size}: size() must return a finite number >= 0`);
+}
