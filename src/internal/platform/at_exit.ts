@@ -17,7 +17,10 @@ let waiting: Set<() => void> | undefined;
 export function callAtExit(callback: () => void): void {
   if (waiting === undefined) {
     waiting = new Set();
-    (globalThis as { process?: Process }).process?.on?.("exit", () => waiting!.forEach(callNow));
+    const callAll = (): void => waiting!.forEach(callNow);
+    (globalThis as { process?: Process }).process?.on?.("exit", callAll);
+    // `Deno.exit()` does not notify `process`.
+    if ("Deno" in globalThis) globalThis.addEventListener("unload", callAll);
   }
   if (waiting.add(callback).size > WAITING_MAX) callNow(waiting.values().next().value!);
 }
