@@ -1,20 +1,34 @@
 /**
- * The log: one line of JSON for each event that an operator should know of.
+ * The log: one line of JSON for each thing that an operator should know of.
  *
  * @module
  */
 
-/** Routine events, which are not logged. */
-const ROUTINE = new Set("started stopped committed registered unregistered shard-taken shard-given-up".split(" "));
+import { setLogger } from "@cinema/cinema";
 
-/** Writes a line. The contents of messages are left out, because they belong to your users. */
-export function log(event: object): void {
-  const line = { time: new Date().toISOString(), ...event, message: undefined };
-  console.log(JSON.stringify(line, (_, value) => value instanceof Error ? String(value) : value));
+/** Routine events of a node, which are not logged. */
+const ROUTINE = new Set(["registered", "unregistered"]);
+
+// Cinema's failures and warnings, with their repeats grouped. Whoever reads the events of the system or the entities
+// gets their failures instead.
+setLogger(({ code, ...record }) => log({ kind: code, ...record }));
+
+/** Writes a line. */
+export function log(entry: { kind: string; error?: unknown; [field: string]: unknown }): void {
+  console.log(JSON.stringify({ time: new Date().toISOString(), ...entry, error: stackOf(entry.error) }));
 }
 
-/** Logs the events of a system, a node or entities, until they end. */
-export function logEvents(events: ReadableStream<{ kind: string }>): void {
-  const write = (event: { kind: string }) => ROUTINE.has(event.kind) ? undefined : log(event);
+/** Logs how the cluster changes. The contents of messages are left out, because they belong to your users. */
+export function logCluster(events: ReadableStream<{ kind: string }>): void {
+  const write = (event: { kind: string }) =>
+    ROUTINE.has(event.kind) ? undefined : log({ ...event, message: undefined });
   events.pipeTo(new WritableStream({ write })).catch(console.error);
+}
+
+/** The stacks of an error and its causes. Other fields are left out, because they may hold a request with its token. */
+function stackOf(error: unknown, causesMax = 8): string | undefined {
+  if (error === undefined) return undefined;
+  if (!(error instanceof Error)) return String(error);
+  const cause = causesMax > 0 ? stackOf(error.cause, causesMax - 1) : undefined;
+  return `${error.stack ?? error}${cause === undefined ? "" : `\nCaused by ${cause}`}`;
 }

@@ -8,7 +8,7 @@ import { Entities } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
 import { api } from "./api.ts";
 import { health, untilStopped } from "./lifecycle.ts";
-import { log, logEvents } from "./log.ts";
+import { log, logCluster } from "./log.ts";
 import { hostWallets } from "./wallets.ts";
 
 const { HOST = "127.0.0.1", PORT = "8080", OBSERVER_TOKEN } = Deno.env.toObject();
@@ -17,7 +17,7 @@ const { DATABASE_URL = "data/wallets.db", LISTEN } = Deno.env.toObject();
 // At the end of this file, the observer, the server and the entities are closed in that order.
 await using entities = await Entities.open(DATABASE_URL, { listen: LISTEN, surviveUnhandledRejections: true });
 const { system, node } = entities;
-for (const part of [system, node, entities]) if (part) logEvents(part.events);
+if (node) logCluster(node.events);
 hostWallets(entities);
 
 const wallets = api(entities);
