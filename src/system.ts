@@ -11,6 +11,7 @@ import { Events, type SystemEvent } from "./events.ts";
 import { checkNumber } from "./internal/options/check_number.ts";
 import { Children } from "./internal/life/children.ts";
 import type { Cell } from "./internal/life/cell.ts";
+import { disposalHint } from "./internal/reporting/disposal.ts";
 import { Deadlines } from "./internal/waiting/deadlines.ts";
 import { currentInstrument } from "./internal/reporting/instrument.ts";
 import { surviveRejections } from "./internal/platform/rejections.ts";
@@ -96,6 +97,7 @@ export class ActorSystem implements AsyncDisposable {
       topLevel: new Children(),
       askTimeoutMs: askTimeout,
       isForced: false,
+      isDisposed: false,
       living: 0,
       nextSerial: () => ++serial,
     };
@@ -127,7 +129,9 @@ export class ActorSystem implements AsyncDisposable {
    * @throws {SystemClosedError} When the system is shut down or shutting down.
    */
   spawn<M extends AnyMessage>(factory: Factory<M>, options?: SpawnOptions<NoInfer<M>>): Addr<M> {
-    if (this.#shutdown !== undefined) throw new SystemClosedError("Cannot spawn: the system is shut down");
+    if (this.#shutdown !== undefined) {
+      throw new SystemClosedError(`Cannot spawn: the system is shut down${disposalHint(this.#runtime)}`);
+    }
     const runtime = this.#runtime;
     const make = factory as unknown as Factory<AnyMessage>;
     return spawnCell(runtime, undefined, make, options).addr;
@@ -219,7 +223,9 @@ export class ActorSystem implements AsyncDisposable {
 
   /** Shuts the system down, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
+    const wasRunning = this.#shutdown === undefined;
     await this.shutdown();
+    this.#runtime.isDisposed ||= wasRunning;
   }
 
   async #stopAll(timeoutMs: number, drain: boolean): Promise<void> {

@@ -39,6 +39,8 @@ export interface Runtime {
   readonly askTimeoutMs: number;
   /** Whether a shutdown has timed out, so that handlers are abandoned at once. */
   isForced: boolean;
+  /** Whether `await using` has shut the system down. */
+  isDisposed: boolean;
   /** How many cells have not ended. */
   living: number;
   /** Numbers the actors that have no name. */

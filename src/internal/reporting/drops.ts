@@ -6,13 +6,14 @@
 import type { DeadLetterReason } from "../../events.ts";
 import type { Cell } from "../life/cell.ts";
 import { isFailure } from "../life/control_lane.ts";
+import { disposalHint } from "./disposal.ts";
 
 /** Completes the sentence "The tell was dropped, because ...". */
 export function causeOfDrop(cell: Cell, reason: Exclude<DeadLetterReason, "failed">): string {
   switch (reason) {
     case "closed":
       return "the actor had ended or was stopping. Stop senders before their receivers: a shutdown begins with the " +
-        "actor that was spawned last";
+        `actor that was spawned last${disposalHint(cell.runtime)}`;
     case "full":
       return "the mailbox was full and no more senders could wait. Await each doSend, or raise capacity or maxWaiting";
     case "timeout":

@@ -3,7 +3,10 @@
  * @module
  */
 
+import { LOGGED_CHARS_MAX } from "../../limits.ts";
+import { lineOf } from "../data/short_text.ts";
 import type { Cell } from "../life/cell.ts";
+import { originOfAbort } from "../reporting/drops.ts";
 import { LocalEnvelope, type Turn } from "../sending/envelope.ts";
 import type { Incarnation } from "../life/incarnation.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -33,9 +36,17 @@ export function pipe<T>(cell: Cell, incarnation: Incarnation, promise: PromiseLi
   incarnation.pipes++;
   Promise.resolve(promise).then(
     (value) => settled(() => onValue(value)),
-    // If the actor's own stop has cancelled the work, no result is lost, so nothing is reported.
-    (error) => incarnation.isAborted && incarnation.isAbortReason(error) ? undefined : settled(() => onError(error)),
+    (error) =>
+      incarnation.isAborted && incarnation.isAbortReason(error) ? cancelled(cell) : settled(() => onError(error)),
   );
+}
+
+/** A plain stop is meant to cancel work, and a failure has its own report. But a drain is expected to lose nothing. */
+function cancelled(cell: Cell): void {
+  if (originOfAbort(cell) !== "drain") return;
+  const message = `A drain has cancelled work that ${lineOf(cell.id, LOGGED_CHARS_MAX)} had passed to pipeToSelf. ` +
+    "A drain waits only for handlers: await the work in its handler, or let it finish before you stop the actor";
+  cell.runtime.reports.log({ level: "warn", code: "pipe-cancelled", subject: cell.id, message });
 }
 
 function rethrow(error: unknown): never {
