@@ -1,6 +1,5 @@
 /**
- * A state as the text of a row, and back. The notes beside the text hold what JSON cannot say, so that a loaded state
- * behaves like the one that was stored.
+ * A state as the text of a row, and back.
  * @module
  */
 
@@ -13,24 +12,12 @@ import { type EncodeOptions, textOfValue, Writer } from "../../../values/encode.
 import { isError } from "../../../values/errors.ts";
 import { asJson } from "../../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../../values/json_loss.ts";
-import { ValueError } from "../../../values/value_error.ts";
-import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../../common/limits.ts";
-import type { StateRow } from "../../store/turn.ts";
-import { hasLostField, warnOfGetter, warnOfLostFields } from "../../value/lost_fields.ts";
+import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
+import { warnOfGetter, warnOfLostFields } from "../../value/lost_fields.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "../../value/paths.ts";
-import { isKept } from "../../value/plain_copy.ts";
-import {
-  checkLength,
-  decode,
-  type Fields,
-  hasTags,
-  isFields,
-  lossError,
-  membersOf,
-  storeError,
-} from "../../value/storable.ts";
-import { addedParts, hasSameParts, type Parts } from "./added_parts.ts";
-import { fitsOutline, type Outline, outlineOf } from "./outline.ts";
+import { checkLength, type Fields, hasTags, isFields, lossError, storeError } from "../../value/storable.ts";
+import type { Parts } from "./added_parts.ts";
+import type { Outline } from "./outline.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
 export interface Links {
@@ -38,18 +25,6 @@ export interface Links {
   same?: [first: Path, other: Path][] | undefined;
   /** Objects without a prototype. */
   bare?: Path[] | undefined;
-}
-
-/** What is stored beside a state, in its row's `missing`. */
-export interface Notes extends Links {
-  /** The fields of an initial state that this state has deleted, and that must not get their defaults again. */
-  readonly deleted: readonly Path[];
-  /** The id of the release whose defaults the state has; absent in rows of format 1. */
-  readonly release?: string | undefined;
-  /** Set if later events may add fields without a new snapshot. */
-  readonly isLoose?: true | undefined;
-  /** Set if no event led to this state, although its sequence number is not 0: the actor was deleted before. */
-  readonly isOrigin?: true | undefined;
 }
 
 /** The text of a state. The paths of its links are those of the JSON, so they lead through tags. */
@@ -76,13 +51,13 @@ let hasInitialGetters = false;
 
 /**
  * Encodes a state, and drops from it what JSON drops: `undefined` fields and the sign of -0. A getter that did not come
- * with the initial state becomes a field with its current value.
+ * with the initial state becomes a field with its current value. `json` is its `jsonOfState`, if that is known.
  *
  * @throws {TypeError} If a value would be lost.
  * @throws {RangeError} If the state is too large.
  */
-export function encodeState(state: object, what: string): EncodedState {
-  return new Scan(what, "freeze").encode(state);
+export function encodeState(state: object, what: string, json?: string): EncodedState {
+  return new Scan(what, "freeze").encode(state, json);
 }
 
 /** Encodes a state with events. Returns undefined if the text would lose data that only a replay can restore. */
@@ -94,75 +69,24 @@ export function encodeSnapshot(state: object): EncodedState | undefined {
   }
 }
 
-/** Like {@linkcode encodeState}, but undefined if the state is the same as `before`. */
-export function encodeChange(state: object, before: EncodedState): EncodedState | undefined {
-  if (hasTags(before.text)) return changeOf(encodeTagged(state, before), before);
-  if (before.text.length <= SMALL_STATE_LENGTH) return changeOfPlain(state, before);
-  // A large state is only read most of the time.
-  const outline = before.outline?.deref();
-  if (outline !== undefined && fitsOutline(state, outline)) return undefined;
-  const change = changeOfPlain(state, before);
-  if (change !== undefined) return change;
-  // An outline that did not match, as with a getter that returns a new object, is not rebuilt immediately.
-  before.reads = outline === undefined ? (before.reads ?? 0) + 1 : 0;
-  before.outline = before.reads > 1 ? new WeakRef(outlineOf(state)) : undefined;
-  return undefined;
+/** Warns of the getters and symbols that a state loses when it is stored. */
+export function warnOfLosses(state: object): void {
+  warnOfLostFields(state, () => STATE, isInitialGetter);
 }
 
-function changeOfPlain(state: object, before: EncodedState): EncodedState | undefined {
-  const text = jsonOfState(state);
-  if (text === undefined) return changeOf(encodeState(state, "the state"), before);
-  const isSameText = text === before.text;
-  const isLargeRead = isSameText && text.length > SMALL_STATE_LENGTH;
-  if (isLargeRead && hasSameParts(state, before.parts ?? []) && !hasStrayKey(state)) return undefined;
-  const parts: object[] = [];
-  const needsScan = !isSameText && text.length <= SCANNED_LENGTH_MAX;
-  if (!needsScan && isOrdinary(state as Fields, parts, 0) && searchAdded(state, before, parts)) {
-    checkLength(text, "the state");
-    if (!isSameText) return { text, links: undefined, parts };
-    return changeOf({ text: before.text, links: undefined, parts }, before);
-  }
-  const after = new Scan("the state", "freeze").encode(state, text);
-  // Comparing two texts of the same length is not free, and has been done.
-  return !isSameText && after.text === text ? after : changeOf(after, before);
+/** Notes a getter of an initial state, whose value is then not stored. */
+export function addInitialGetter(getter: object): void {
+  initialGetters.add(getter);
+  hasInitialGetters = true;
 }
 
-/** Returns `after` if it differs. Otherwise `before` stays in use, and takes over the parts, which may be new. */
-function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
-  if (after.text !== before.text || linksText(after) !== linksText(before)) return after;
-  before.parts = after.parts;
-  return undefined;
-}
-
-/** Encodes a state that had tags before. A large one is only scanned if that is needed. */
-function encodeTagged(state: object, before: EncodedState): EncodedState {
-  if (before.text.length > SCANNED_LENGTH_MAX && !hasStrayKey(state)) {
-    const trees = new Map<object, unknown>();
-    const { encoded, hasOddParts } = write(state, "the state", trees);
-    const parts = [...trees.keys()];
-    if (!hasOddParts && searchAdded(state, before, parts)) return { ...encoded, parts };
-  }
-  return encodeState(state, "the state");
-}
-
-/**
- * Warns of getters and symbols in the `parts` that a state has gained since `before`. Returns false if one of them is
- * in two places.
- */
-function searchAdded(state: object, before: EncodedState, parts: readonly object[]): boolean {
-  if (parts.length === 0) return true;
-  const added = addedParts(before.parts ?? [], parts);
-  if (added === undefined) return false;
-  if (added.some((part) => hasLostField(part, isInitialGetter))) warnOfLostFields(state, () => STATE, isInitialGetter);
-  return true;
-}
-
-function isInitialGetter(parent: object, name: string): boolean {
+/** Whether a field is a getter that came with an initial state. */
+export function isInitialGetter(parent: object, name: string): boolean {
   return initialGetters.has(Object.getOwnPropertyDescriptor(parent, name)!.get!);
 }
 
 /** Encodes a state by the codec, which checks it and finds its links. `trees` receives its objects. */
-function write(
+export function writeState(
   state: object,
   what: string,
   trees: Map<object, unknown> = new Map(),
@@ -183,19 +107,6 @@ function write(
 function computedIn(state: object, fields: object): EncodeOptions["isComputed"] {
   if (!hasInitialGetters) return undefined;
   return (parent, name) => isInitialGetter(parent === fields ? state : parent, name);
-}
-
-/** Whether a state is the same as `before`. */
-export function isUnchanged(state: object, before: EncodedState): boolean {
-  try {
-    return encodeChange(state, before) === undefined;
-  } catch {
-    return false;
-  }
-}
-
-function linksText({ links }: EncodedState): string {
-  return links?.same === undefined && links?.bare === undefined ? "" : JSON.stringify([links.same, links.bare]);
 }
 
 /** The text of a state, even if it cannot be stored. Throws only for a circular reference. */
@@ -232,157 +143,22 @@ export function decodeFields(text: string, { same, bare }: Links = {}): Fields {
   return hasTags(text) ? valueOfTree(fields, same && new Map()) as Fields : fields;
 }
 
-/** The text for a row's `missing`. Code that knows only format 1 reads the paths, and skips the object after them. */
-export function encodeNotes({ deleted, release, isLoose, isOrigin, same, bare }: Notes): string {
-  if ((isLoose ?? isOrigin ?? same ?? bare) === undefined && deleted.length === 0) {
-    // The usual case, in every turn.
-    return release === undefined ? "" : `[{"release":"${release}"}]`;
-  }
-  return JSON.stringify([...deleted, { release, isLoose, isOrigin, same, bare }]);
-}
-
-/** Most rows have the same notes as the one before. */
-let lastNotes: { readonly missing: string; readonly notes: Notes } = { missing: "", notes: { deleted: [] } };
-
-/** The notes of a row. */
-export function notesOf({ missing }: StateRow): Notes {
-  if (missing === lastNotes.missing) return lastNotes.notes;
-  const entries: unknown[] = missing === "" ? [] : JSON.parse(missing);
-  return (lastNotes = { missing, notes: { ...entries.find(isFields), deleted: entries.filter(Array.isArray) } }).notes;
-}
-
-/** A state of the class of `like`, with the fields of `fields`. */
-export function stateLike(like: object, fields: object): object {
-  const prototype = Object.getPrototypeOf(like) as object | null;
-  if (prototype === Object.prototype) return { ...fields };
-  const state = Object.create(prototype) as Fields;
-  for (const name of Object.keys(fields)) {
-    const value = (fields as Fields)[name];
-    if (!(name in state)) state[name] = value;
-    else {
-      const [, member] = membersOf(state).find(([member]) => member === name) ?? [];
-      // A field that has become a getter of the class must not hide it.
-      if (member?.get === undefined) setField(state, name, value);
-      else member.set?.call(state, value);
-    }
-  }
-  return state;
-}
-
-/**
- * A copy of the state that an actor is constructed with, which many actors may be given. Its getters stay getters.
- *
- * @throws {TypeError} If it has a value that cannot be stored.
- */
-export function copyInitial(initial: object): object {
-  if (typeof initial !== "object" || initial === null || !isRecord(initial)) {
-    throw new TypeError("The initial state must be an object with fields, such as { items: [] }");
-  }
-  if (!isFields(initial)) {
-    throw new TypeError("The class of a state must not be passed to registerClass(): its fields are stored one by one");
-  }
-  return copyFields(initial, stateLike(initial, {}), []);
-}
-
-/** `path` leads to `from`. Getters within arrays become values, because items change their places. */
-function copyFields(from: Fields, to: object, path: (string | number)[]): object {
-  for (const name of Object.keys(from)) {
-    const field = Object.getOwnPropertyDescriptor(from, name)!;
-    if (field.get !== undefined && path.every((step) => typeof step === "string")) {
-      initialGetters.add(field.get);
-      hasInitialGetters = true;
-      Object.defineProperty(to, name, { ...field, configurable: true });
-    } else if (from[name] !== undefined) {
-      const copy = copyPart(from[name], name, path);
-      if (name in to) setField(to, name, copy);
-      else (to as Fields)[name] = copy;
-    }
-  }
-  return to;
-}
-
-function copyPart(value: unknown, name: string | number, path: (string | number)[]): unknown {
-  if (isKept(value) || value === null) return value;
-  if (value === 0) return 0;
-  if (typeof value === "function" && path.length === 0) {
-    throw new TypeError(`Cannot store the initial state: ${name} is a function; make it a method of the state's class`);
-  }
-  if (path.push(name) === LEVELS_MAX) throw tooDeep("the initial state", path);
-  let copy: unknown;
-  if (Array.isArray(value)) copy = [...value].map((item, at) => copyPart(item, at, path));
-  // An object of a class loses nothing if the class has only fields.
-  else if (isFields(value) && (Object.getPrototypeOf(value) === Object.prototype || hasOnlyFields(value))) {
-    copy = copyFields(value, Object.getPrototypeOf(value) === null ? Object.create(null) : {}, path);
-  } else copy = copyByText(value, path);
-  path.pop();
-  return copy;
-}
-
-function copyByText(value: unknown, path: Path): unknown {
-  try {
-    return decode(textOfValue(value));
-  } catch (error) {
-    throw error instanceof ValueError ? lossError("the initial state", pathText(path) + error.loss) : error;
-  }
-}
-
-function hasOnlyFields(value: object): boolean {
-  return isRecord(value) && membersOf(value).next().done === true;
-}
-
-/** Whether an object is made of its fields, unlike a `Map`, a `Date` or a promise. */
-function isRecord(value: object): boolean {
-  return Object.prototype.toString.call(value) === "[object Object]";
-}
-
-function tooDeep(what: string, path: Path): TypeError {
+/** The error for a state that is nested too deeply at `path`. */
+export function tooDeep(what: string, path: Path): TypeError {
   return lossError(what, `${pathText(path.slice(0, 5))} is circular or ${LEVELS_MAX} levels deep`);
-}
-
-/**
- * Whether a state has only plain objects, arrays and values that JSON keeps, and so may need no {@linkcode Scan}. This
- * takes a third of the time, because it does not look for getters and symbols. It adds the objects to `parts`.
- */
-function isOrdinary(parent: Fields, parts: object[], level: number): boolean {
-  for (const name in parent) {
-    if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
-    const value = parent[name];
-    if (typeof value === "object" ? !isOrdinaryObject(value, parts, level) : !isKept(value)) return false;
-  }
-  return true;
-}
-
-function isOrdinaryObject(value: object | null, parts: object[], level: number): boolean {
-  if (value === null) return true;
-  if (level === LEVELS_MAX) return false;
-  parts.push(value);
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype) return isOrdinary(value as Fields, parts, level + 1);
-  if (prototype !== Array.prototype) return false;
-  if (level > 0) checkArray(value as unknown[]);
-  else if (strayKeyOf(value as unknown[]) !== undefined) return false;
-  for (const item of value as unknown[]) {
-    if (typeof item === "object" ? !isOrdinaryObject(item, parts, level + 1) : !isKept(item)) return false;
-  }
-  return true;
 }
 
 /**
  * A named field of an array that fails the turn: any of a short array, and -1, the result of a failed search, of a long
  * one. Released programs may have others, so those only cause a warning.
  */
-function strayKeyOf(array: readonly unknown[]): string | undefined {
+export function strayKeyOf(array: readonly unknown[]): string | undefined {
   const isLong = array.length > LISTED_ITEMS_MAX;
   const key = isLong ? ((-1) in array ? "-1" : undefined) : Object.keys(array)[array.length];
   // The result of a regular expression has such fields, but only its items matter.
   const isRefused = key !== undefined && (key !== "index" || !("input" in array));
   if (!isRefused && (isLong || key !== undefined)) checkArray(array);
   return isRefused ? key : undefined;
-}
-
-/** Whether an array at the top of a state has a named field that fails the turn. */
-function hasStrayKey(state: object): boolean {
-  return Object.values(state).some((part) => Array.isArray(part) && strayKeyOf(part) !== undefined);
 }
 
 /** Walks a state, tidies it and finds its links. If it has any but the usual values, the codec checks and writes it. */
@@ -409,8 +185,8 @@ class Scan {
     if (knownText === undefined) checkLength(this, this.#what);
     const text = this.#isPlain ? knownText ?? jsonOfState(state) : undefined;
     if (text === undefined) {
-      const { encoded } = write(state, this.#what);
-      if (this.#hasSkipped && this.#getters === "freeze") warnOfLostFields(state, () => STATE, isInitialGetter);
+      const { encoded } = writeState(state, this.#what);
+      if (this.#hasSkipped && this.#getters === "freeze") warnOfLosses(state);
       return encoded;
     }
     checkLength(text, this.#what);

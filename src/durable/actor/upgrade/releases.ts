@@ -23,7 +23,8 @@ import {
 import { Release } from "./release.ts";
 import { type RetypedField, retypedFields } from "./retyped_fields.ts";
 import { RowUpgrades } from "./row_upgrades.ts";
-import { decodeFields, type Notes } from "../state/state_codec.ts";
+import { decodeFields } from "../state/state_codec.ts";
+import type { Notes } from "../state/state_notes.ts";
 
 /** A stored state in the shape that the running code expects. */
 export interface Upgraded {

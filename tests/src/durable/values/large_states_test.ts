@@ -3,7 +3,8 @@
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
-import { decodeFields, encodeChange, encodeState } from "../../../../src/durable/actor/state/state_codec.ts";
+import { encodeChange } from "../../../../src/durable/actor/state/state_change.ts";
+import { decodeFields, encodeState } from "../../../../src/durable/actor/state/state_codec.ts";
 import { DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 

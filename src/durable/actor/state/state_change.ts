@@ -1,0 +1,131 @@
+/**
+ * Finds out whether a turn has changed a state. Every turn asks, so a large state is scanned only if it must be.
+ * @module
+ */
+
+import { checkArray } from "../../../values/array_fields.ts";
+import { LEVELS_MAX } from "../../../values/json_loss.ts";
+import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../../common/limits.ts";
+import { hasLostField } from "../../value/lost_fields.ts";
+import { isKept } from "../../value/plain_copy.ts";
+import { checkLength, type Fields, hasTags } from "../../value/storable.ts";
+import { addedParts, hasSameParts } from "./added_parts.ts";
+import { fitsOutline, outlineOf } from "./outline.ts";
+import {
+  type EncodedState,
+  encodeState,
+  isInitialGetter,
+  jsonOfState,
+  strayKeyOf,
+  warnOfLosses,
+  writeState,
+} from "./state_codec.ts";
+
+/** Like {@linkcode encodeState}, but undefined if the state is the same as `before`. */
+export function encodeChange(state: object, before: EncodedState): EncodedState | undefined {
+  if (hasTags(before.text)) return changeOf(encodeTagged(state, before), before);
+  if (before.text.length <= SMALL_STATE_LENGTH) return changeOfPlain(state, before);
+  // A large state is only read most of the time.
+  const outline = before.outline?.deref();
+  if (outline !== undefined && fitsOutline(state, outline)) return undefined;
+  const change = changeOfPlain(state, before);
+  if (change !== undefined) return change;
+  // An outline that did not match, as with a getter that returns a new object, is not rebuilt immediately.
+  before.reads = outline === undefined ? (before.reads ?? 0) + 1 : 0;
+  before.outline = before.reads > 1 ? new WeakRef(outlineOf(state)) : undefined;
+  return undefined;
+}
+
+function changeOfPlain(state: object, before: EncodedState): EncodedState | undefined {
+  const text = jsonOfState(state);
+  if (text === undefined) return changeOf(encodeState(state, "the state"), before);
+  const isSameText = text === before.text;
+  const isLargeRead = isSameText && text.length > SMALL_STATE_LENGTH;
+  if (isLargeRead && hasSameParts(state, before.parts ?? []) && !hasStrayKey(state)) return undefined;
+  const parts: object[] = [];
+  const needsScan = !isSameText && text.length <= SCANNED_LENGTH_MAX;
+  if (!needsScan && isOrdinary(state as Fields, parts, 0) && searchAdded(state, before, parts)) {
+    checkLength(text, "the state");
+    if (!isSameText) return { text, links: undefined, parts };
+    return changeOf({ text: before.text, links: undefined, parts }, before);
+  }
+  const after = encodeState(state, "the state", text);
+  // Comparing two texts of the same length is not free, and has been done.
+  return !isSameText && after.text === text ? after : changeOf(after, before);
+}
+
+/** Returns `after` if it differs. Otherwise `before` stays in use, and takes over the parts, which may be new. */
+function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
+  if (after.text !== before.text || linksText(after) !== linksText(before)) return after;
+  before.parts = after.parts;
+  return undefined;
+}
+
+/** Encodes a state that had tags before. A large one is only scanned if that is needed. */
+function encodeTagged(state: object, before: EncodedState): EncodedState {
+  if (before.text.length > SCANNED_LENGTH_MAX && !hasStrayKey(state)) {
+    const trees = new Map<object, unknown>();
+    const { encoded, hasOddParts } = writeState(state, "the state", trees);
+    const parts = [...trees.keys()];
+    if (!hasOddParts && searchAdded(state, before, parts)) return { ...encoded, parts };
+  }
+  return encodeState(state, "the state");
+}
+
+/**
+ * Warns of getters and symbols in the `parts` that a state has gained since `before`. Returns false if one of them is
+ * in two places.
+ */
+function searchAdded(state: object, before: EncodedState, parts: readonly object[]): boolean {
+  if (parts.length === 0) return true;
+  const added = addedParts(before.parts ?? [], parts);
+  if (added === undefined) return false;
+  if (added.some((part) => hasLostField(part, isInitialGetter))) warnOfLosses(state);
+  return true;
+}
+
+/** Whether a state is the same as `before`. */
+export function isUnchanged(state: object, before: EncodedState): boolean {
+  try {
+    return encodeChange(state, before) === undefined;
+  } catch {
+    return false;
+  }
+}
+
+function linksText({ links }: EncodedState): string {
+  return links?.same === undefined && links?.bare === undefined ? "" : JSON.stringify([links.same, links.bare]);
+}
+
+/**
+ * Whether a state has only plain objects, arrays and values that JSON keeps, and so may need no scan. This
+ * takes a third of the time, because it does not look for getters and symbols. It adds the objects to `parts`.
+ */
+function isOrdinary(parent: Fields, parts: object[], level: number): boolean {
+  for (const name in parent) {
+    if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
+    const value = parent[name];
+    if (typeof value === "object" ? !isOrdinaryObject(value, parts, level) : !isKept(value)) return false;
+  }
+  return true;
+}
+
+function isOrdinaryObject(value: object | null, parts: object[], level: number): boolean {
+  if (value === null) return true;
+  if (level === LEVELS_MAX) return false;
+  parts.push(value);
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype) return isOrdinary(value as Fields, parts, level + 1);
+  if (prototype !== Array.prototype) return false;
+  if (level > 0) checkArray(value as unknown[]);
+  else if (strayKeyOf(value as unknown[]) !== undefined) return false;
+  for (const item of value as unknown[]) {
+    if (typeof item === "object" ? !isOrdinaryObject(item, parts, level + 1) : !isKept(item)) return false;
+  }
+  return true;
+}
+
+/** Whether an array at the top of a state has a named field that fails the turn. */
+function hasStrayKey(state: object): boolean {
+  return Object.values(state).some((part) => Array.isArray(part) && strayKeyOf(part) !== undefined);
+}

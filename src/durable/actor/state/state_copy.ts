@@ -1,0 +1,95 @@
+/**
+ * Makes the object of a state: from stored fields, or from the state that an actor is constructed with.
+ * @module
+ */
+
+import { textOfValue } from "../../../values/encode.ts";
+import { LEVELS_MAX } from "../../../values/json_loss.ts";
+import { ValueError } from "../../../values/value_error.ts";
+import { type Path, pathText, setField } from "../../value/paths.ts";
+import { isKept } from "../../value/plain_copy.ts";
+import { decode, type Fields, isFields, lossError, membersOf } from "../../value/storable.ts";
+import { addInitialGetter, tooDeep } from "./state_codec.ts";
+
+/** A state of the class of `like`, with the fields of `fields`. */
+export function stateLike(like: object, fields: object): object {
+  const prototype = Object.getPrototypeOf(like) as object | null;
+  if (prototype === Object.prototype) return { ...fields };
+  const state = Object.create(prototype) as Fields;
+  for (const name of Object.keys(fields)) {
+    const value = (fields as Fields)[name];
+    if (!(name in state)) state[name] = value;
+    else {
+      const [, member] = membersOf(state).find(([member]) => member === name) ?? [];
+      // A field that has become a getter of the class must not hide it.
+      if (member?.get === undefined) setField(state, name, value);
+      else member.set?.call(state, value);
+    }
+  }
+  return state;
+}
+
+/**
+ * A copy of the state that an actor is constructed with, which many actors may be given. Its getters stay getters.
+ *
+ * @throws {TypeError} If it has a value that cannot be stored.
+ */
+export function copyInitial(initial: object): object {
+  if (typeof initial !== "object" || initial === null || !isRecord(initial)) {
+    throw new TypeError("The initial state must be an object with fields, such as { items: [] }");
+  }
+  if (!isFields(initial)) {
+    throw new TypeError("The class of a state must not be passed to registerClass(): its fields are stored one by one");
+  }
+  return copyFields(initial, stateLike(initial, {}), []);
+}
+
+/** `path` leads to `from`. Getters within arrays become values, because items change their places. */
+function copyFields(from: Fields, to: object, path: (string | number)[]): object {
+  for (const name of Object.keys(from)) {
+    const field = Object.getOwnPropertyDescriptor(from, name)!;
+    if (field.get !== undefined && path.every((step) => typeof step === "string")) {
+      addInitialGetter(field.get);
+      Object.defineProperty(to, name, { ...field, configurable: true });
+    } else if (from[name] !== undefined) {
+      const copy = copyPart(from[name], name, path);
+      if (name in to) setField(to, name, copy);
+      else (to as Fields)[name] = copy;
+    }
+  }
+  return to;
+}
+
+function copyPart(value: unknown, name: string | number, path: (string | number)[]): unknown {
+  if (isKept(value) || value === null) return value;
+  if (value === 0) return 0;
+  if (typeof value === "function" && path.length === 0) {
+    throw new TypeError(`Cannot store the initial state: ${name} is a function; make it a method of the state's class`);
+  }
+  if (path.push(name) === LEVELS_MAX) throw tooDeep("the initial state", path);
+  let copy: unknown;
+  if (Array.isArray(value)) copy = [...value].map((item, at) => copyPart(item, at, path));
+  // An object of a class loses nothing if the class has only fields.
+  else if (isFields(value) && (Object.getPrototypeOf(value) === Object.prototype || hasOnlyFields(value))) {
+    copy = copyFields(value, Object.getPrototypeOf(value) === null ? Object.create(null) : {}, path);
+  } else copy = copyByText(value, path);
+  path.pop();
+  return copy;
+}
+
+function copyByText(value: unknown, path: Path): unknown {
+  try {
+    return decode(textOfValue(value));
+  } catch (error) {
+    throw error instanceof ValueError ? lossError("the initial state", pathText(path) + error.loss) : error;
+  }
+}
+
+function hasOnlyFields(value: object): boolean {
+  return isRecord(value) && membersOf(value).next().done === true;
+}
+
+/** Whether an object is made of its fields, unlike a `Map`, a `Date` or a promise. */
+function isRecord(value: object): boolean {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}

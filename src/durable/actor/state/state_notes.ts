@@ -1,0 +1,41 @@
+/**
+ * The notes beside the text of a state. They hold what JSON cannot say, so that a loaded state behaves like the one
+ * that was stored.
+ * @module
+ */
+
+import type { StateRow } from "../../store/turn.ts";
+import type { Path } from "../../value/paths.ts";
+import { isFields } from "../../value/storable.ts";
+import type { Links } from "./state_codec.ts";
+
+/** What is stored beside a state, in its row's `missing`. */
+export interface Notes extends Links {
+  /** The fields of an initial state that this state has deleted, and that must not get their defaults again. */
+  readonly deleted: readonly Path[];
+  /** The id of the release whose defaults the state has; absent in rows of format 1. */
+  readonly release?: string | undefined;
+  /** Set if later events may add fields without a new snapshot. */
+  readonly isLoose?: true | undefined;
+  /** Set if no event led to this state, although its sequence number is not 0: the actor was deleted before. */
+  readonly isOrigin?: true | undefined;
+}
+
+/** The text for a row's `missing`. Code that knows only format 1 reads the paths, and skips the object after them. */
+export function encodeNotes({ deleted, release, isLoose, isOrigin, same, bare }: Notes): string {
+  if ((isLoose ?? isOrigin ?? same ?? bare) === undefined && deleted.length === 0) {
+    // The usual case, in every turn.
+    return release === undefined ? "" : `[{"release":"${release}"}]`;
+  }
+  return JSON.stringify([...deleted, { release, isLoose, isOrigin, same, bare }]);
+}
+
+/** Most rows have the same notes as the one before. */
+let lastNotes: { readonly missing: string; readonly notes: Notes } = { missing: "", notes: { deleted: [] } };
+
+/** The notes of a row. */
+export function notesOf({ missing }: StateRow): Notes {
+  if (missing === lastNotes.missing) return lastNotes.notes;
+  const entries: unknown[] = missing === "" ? [] : JSON.parse(missing);
+  return (lastNotes = { missing, notes: { ...entries.find(isFields), deleted: entries.filter(Array.isArray) } }).notes;
+}
