@@ -10,6 +10,8 @@ export interface Comparison {
   readonly name: string;
   /** How many operations one run does. */
   readonly operations: number;
+  /** What those operations are, such as "asks". */
+  readonly unit: string;
   /** The least that must be done for it. */
   readonly floor: Side;
   /**
@@ -57,7 +59,8 @@ export function compare(comparison: Comparison): void {
   const warmup = runs === RUNS ? WARMUP : 0;
   const floors: number[] = [];
   const cinemas: number[] = [];
-  Deno.bench({ name, n: runs, warmup }, async (bench) => {
+  const row = `${operations.toLocaleString("en")} ${comparison.unit} - ${name}`;
+  Deno.bench({ name: row, n: runs, warmup }, async (bench) => {
     // Deno repeats what is quick many times.
     if (isSmoke && floors.length > 0) return;
     floors.push(await nsPerOperation(floor, operations, isMedian));

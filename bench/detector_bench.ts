@@ -28,6 +28,7 @@ function detect(size: number): void {
   compare({
     name: `detector: a second, ${size} nodes (floor: look at the last sign of life of each)`,
     operations: SECONDS * size,
+    unit: "checks of a member",
     floor: () => {
       let well = 0;
       for (let second = 0; second < SECONDS; second++) {
@@ -75,6 +76,7 @@ function look(size: number): void {
   compare({
     name: `detector: nextAt, ${size} nodes (floor: read a field)`,
     operations: LOOKS,
+    unit: "looks",
     floor: () => {
       let sum = 0;
       for (let i = 0; i < LOOKS; i++) sum += dueAt.at + i;

@@ -55,6 +55,7 @@ function lookup(): void {
   compare({
     name: `directory: lookup, ${ENTRIES} entries (floor: look into a map)`,
     operations: ENTRIES,
+    unit: "lookups",
     floor: () => {
       let found = 0;
       for (const name of wanted) if (all.get(name) !== undefined) found++;
@@ -75,6 +76,7 @@ function register(): void {
   compare({
     name: `directory: register ${PAGE} names (floor: put them into a map)`,
     operations: PAGE * ROUNDS,
+    unit: "names",
     floor: () => insert(names),
     cinema: () => {
       for (let round = 0; round < ROUNDS; round++) expectHandled(ownerOf("owner", names).ownSize, PAGE);
@@ -91,6 +93,7 @@ function tellPage(): void {
   compare({
     name: `directory: tell a page of ${PAGE} entries (floor: copy its bytes)`,
     operations: PAGE * ROUNDS,
+    unit: "entries",
     floor: () => {
       let copied = 0;
       for (let round = 0; round < ROUNDS; round++) copied += bytes.slice().length;
@@ -117,6 +120,7 @@ function takePage(): void {
   compare({
     name: `directory: take a page of ${PAGE} entries (floor: put them into a map)`,
     operations: PAGE * ROUNDS,
+    unit: "entries",
     floor: () => insert(names),
     prepare: () => {
       readers = Array.from({ length: ROUNDS }, () => coreOf("self"));

@@ -146,6 +146,7 @@ async function change(kind: typeof Plain, clients: number, actors: number, chang
 compare({
   name: "durable: one change after the other (floor: SQLite, a row a commit)",
   operations: SINGLE,
+  unit: "changes",
   floor: () => writeRaw(false, SINGLE, 1),
   cinema: () => change(Plain, 1, 1, SINGLE),
 });
@@ -155,6 +156,7 @@ for (const [kind, isEvent] of [[Plain, false], [Kept, true]] as const) {
     compare({
       name: `durable: 100 changes at a time, ${actors} ${kind.name} (floor: SQLite, 100 rows a commit)`,
       operations: BATCHED,
+      unit: "changes",
       floor: () => writeRaw(isEvent, BATCHED, 100),
       cinema: () => change(kind, 100, actors, BATCHED),
     });
@@ -166,6 +168,7 @@ for (const actors of [1, 64]) {
   compare({
     name: `durable: 64 async changes at a time, ${actors} waiting (floor: the same with synchronous handlers)`,
     operations,
+    unit: "changes",
     runs: 31,
     floor: () => change(Plain, 64, actors, operations),
     cinema: () => change(Waiting, 64, actors, operations),
@@ -175,6 +178,7 @@ for (const actors of [1, 64]) {
 compare({
   name: "durable: recover an actor, for each event (floor: SQLite, read and parsed)",
   operations: RECOVERED,
+  unit: "events",
   prepare: begin,
   floor: () => {
     const rows = database.prepare("select * from event where stream = 'kept/history' order by seq").all();
@@ -188,6 +192,7 @@ compare({
 compare({
   name: "durable: reads with 1 KB of state (floor: an ordinary actor)",
   operations: READ,
+  unit: "reads",
   floor: async () => {
     const addr = system.spawn(() => new Ordinary());
     for (let i = 0; i < READ; i++) await addr.send({ type: "read" });

@@ -15,6 +15,7 @@ const ROUNDS = times(100);
 compare({
   name: `fan-out: ${ACTORS} actors, a tell to each`,
   operations: ACTORS * ROUNDS,
+  unit: "tells",
   floor: async () => {
     const floors = Array.from({ length: ACTORS }, () => new Floor<object>());
     for (let n = 0; n < ROUNDS; n++) await Promise.all(floors.map((floor) => floor.doSend({ type: "tick", n })));
@@ -31,6 +32,7 @@ compare({
 compare({
   name: `fan-out: ${ACTORS} actors, an ask to each`,
   operations: ACTORS * ROUNDS,
+  unit: "asks",
   floor: async () => {
     const floors = Array.from({ length: ACTORS }, () => new Floor<object>());
     for (let n = 1; n <= ROUNDS; n++) {

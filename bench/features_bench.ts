@@ -21,6 +21,7 @@ for (const name of ["bounding", "control", "supervision", "fairness"] as const) 
   compare({
     name: `features: a tell with ${name} (floor: without)`,
     operations: TELLS,
+    unit: "tells",
     floor: tell(NONE),
     subject: "with",
     cinema: tell({ [name]: true }),
@@ -30,6 +31,7 @@ for (const name of ["supervision", "deadlines", "fairness"] as const) {
   compare({
     name: `features: an ask with ${name} (floor: without)`,
     operations: ASKS,
+    unit: "asks",
     floor: ask(NONE),
     subject: "with",
     cinema: ask({ [name]: true }),
@@ -38,12 +40,14 @@ for (const name of ["supervision", "deadlines", "fairness"] as const) {
 compare({
   name: "features: a tell with all (floor: without)",
   operations: TELLS,
+  unit: "tells",
   floor: tell(NONE),
   cinema: tell(ALL),
 });
 compare({
   name: "features: an ask with all (floor: without)",
   operations: ASKS,
+  unit: "asks",
   subject: "with",
   floor: ask(NONE),
   cinema: ask(ALL),
@@ -52,6 +56,7 @@ compare({
 compare({
   name: "features: a tell with Cinema (floor: with all)",
   operations: TELLS,
+  unit: "tells",
   floor: tell(ALL),
   cinema: async () => {
     await using system = new ActorSystem();
@@ -65,6 +70,7 @@ compare({
 compare({
   name: "features: an ask with Cinema (floor: with all)",
   operations: ASKS,
+  unit: "asks",
   floor: ask(ALL),
   cinema: async () => {
     await using system = new ActorSystem();

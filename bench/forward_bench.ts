@@ -57,5 +57,11 @@ const pairs = [
   ["await doSend (floor: not waiting, in a plain handler)", Awaiting, NotWaiting],
 ] as const;
 for (const [name, Link, Floor] of pairs) {
-  compare({ name: `forward: ${name}`, operations: HOPS, floor: () => goRound(Floor), cinema: () => goRound(Link) });
+  compare({
+    name: `forward: ${name}`,
+    operations: HOPS,
+    unit: "hops",
+    floor: () => goRound(Floor),
+    cinema: () => goRound(Link),
+  });
 }

@@ -68,6 +68,7 @@ function compareAsks(client: RemoteClient, raw: Deno.TcpConn, how: string): void
   compare({
     name: `remote ask: one after the other, ${BYTES} B${how}, median (floor: raw ping-pong)`,
     operations: ASKS,
+    unit: "asks",
     median: true,
     floor: async (lap) => {
       for (let i = 0; i < ASKS; i++) {
@@ -91,6 +92,7 @@ function comparePipelined(client: RemoteClient, raw: Deno.TcpConn, how: string):
   compare({
     name: `remote ask: ${AT_A_TIME} at a time, ${BYTES} B${how} (floor: one raw write each)`,
     operations: PIPELINED_ASKS,
+    unit: "asks",
     floor: async () => {
       for (let i = 0; i < PIPELINED_ASKS; i += AT_A_TIME) {
         for (let n = 0; n < AT_A_TIME; n++) await raw.write(frame);
@@ -112,6 +114,7 @@ function compareTells(client: RemoteClient, raw: Deno.TcpConn, how: string): voi
   compare({
     name: `remote tell: each doSend awaited, ${BYTES} B${how} (floor: one raw write each)`,
     operations: TELLS,
+    unit: "tells",
     floor: async () => {
       const back = readBack(raw, TELLS * frame.length);
       for (let i = 0; i < TELLS; i++) await raw.write(frame);

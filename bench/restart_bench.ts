@@ -54,6 +54,7 @@ function fail(): void {
 compare({
   name: "restart: a child, until its first answer, median (floor: throw, a new queue, its first answer)",
   operations: RESTARTS,
+  unit: "restarts",
   median: true,
   floor: async (lap) => {
     let handled = 0;

@@ -26,6 +26,7 @@ for (const group of [...GROUPS, ACTORS].filter((group) => group <= ACTORS)) {
   compare({
     name: `spawn: ${group} at once`,
     operations: ACTORS,
+    unit: "actors",
     prepare: shutdown,
     floor: async () => {
       const floors: Floor<object>[] = [];
@@ -51,6 +52,7 @@ for (const group of [...GROUPS, ACTORS].filter((group) => group <= ACTORS)) {
 compare({
   name: "spawn: start, first reply, stop",
   operations: ACTORS,
+  unit: "actors",
   prepare: shutdown,
   floor: async () => {
     const floors = Array.from({ length: ACTORS }, () => new Floor<object>());

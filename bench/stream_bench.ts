@@ -33,6 +33,7 @@ class Reader extends Actor<Attach> {
 compare({
   name: "stream: items into an actor (floor: for await)",
   operations: ITEMS,
+  unit: "items",
   floor: async () => {
     let handled = 0;
     for await (const _ of numbers()) handled++;

@@ -66,6 +66,7 @@ class Sleeper extends Actor<Arm | Alarm | ArmAndCancel> {
 compare({
   name: "timers: arm and cancel (floor: setTimeout and clearTimeout)",
   operations: TIMERS,
+  unit: "timers",
   floor: () => {
     let handled = 0;
     for (let i = 0; i < TIMERS; i++) {

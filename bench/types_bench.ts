@@ -15,6 +15,7 @@ if (!isSmoke && mayBench("run")) {
   compare({
     name: `types: an actor with ${MESSAGES} messages, each asked once (floor: each told)`,
     operations: MESSAGES,
+    unit: "checked messages",
     runs: 1,
     floor: () => check(program(MESSAGES, "doSend")),
     cinema: () => check(program(MESSAGES, "send")),

@@ -156,6 +156,7 @@ const inOrder: WorkflowCode<number, number> = async (count, ctx) => {
 compare({
   name: "workflows: the steps of a new one, one after the other (floor: SQLite, the fence and a row a commit)",
   operations: STEPS,
+  unit: "steps",
   floor: () => {
     const stream = `job/${++runs}`;
     for (let n = 1; n <= STEPS; n++) commit(() => writeStep(stream, n));
@@ -179,6 +180,7 @@ let isPrepared = false;
 compare({
   name: `workflows: one of ${STEPS} steps goes on after a restart (floor: SQLite reads its rows, and parses them)`,
   operations: 1,
+  unit: "restart",
   floor: () => {
     if (!isPrepared) { for (let seq = 1; seq <= STEPS; seq++) writeStep("long", seq); }
     expectHandled(load("long").length, STEPS);
@@ -217,6 +219,7 @@ const pauses: number[] = [];
 compare({
   name: `workflows: ${SLEEPERS} wake at once, and do a step each (floor: SQLite reads and writes their rows)`,
   operations: SLEEPERS,
+  unit: "workflows",
   floor: () => {
     // The first run only warms up. For the others `prepare` has written the rows.
     if (pauses.length === 0) commit(writeSleepers);
