@@ -1,5 +1,7 @@
 /**
  * Connects the command line to its process: arguments, environment, standard streams, signals and the exit code.
+ *
+ * It hands them to `run.ts`, so that tests need no process.
  * @module
  */
 

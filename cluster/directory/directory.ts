@@ -1,5 +1,8 @@
 /**
  * The directory: which node hosts which actors. Only the owning node changes an entry; other nodes replicate it.
+ *
+ * The record of a member carries the version of its names. A node that is behind asks for the changes, so names that do
+ * not change cost nothing.
  * @module
  */
 

@@ -4,6 +4,8 @@
  *
  * This module decides when a connection is opened, kept and closed. The I/O is done by a {@linkcode GossipNetwork},
  * real or simulated.
+ *
+ * Messages to actors have connections of their own too, so that neither they nor a large state delay a probe.
  * @module
  */
 

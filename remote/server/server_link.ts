@@ -1,6 +1,8 @@
 /**
  * One connection of a server: its session, its flow control and its end. The {@linkcode Dispatcher} handles the
  * messages.
+ *
+ * A server ends the older session of a client before it takes the newer one, which keeps the messages in order.
  * @module
  */
 

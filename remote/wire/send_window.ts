@@ -1,5 +1,9 @@
 /**
  * The client's side of flow control: the credit for one actor, and the tells that it has not acknowledged.
+ *
+ * Credit is counted for each connection and actor, so a slow actor stops only its own senders. Grants are absolute
+ * numbers, so one that comes late or twice does no harm. No tell is sent again: it is remembered only so that its
+ * sender can be told of a loss.
  * @module
  */
 

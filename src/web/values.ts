@@ -1,6 +1,8 @@
 /**
  * The server's values on their way to a page. A client that reads tags gets the built-in types other than errors, whose
  * texts stay on the server. Earlier clients and plain HTTP get only JSON.
+ *
+ * Tags from a client are never decoded, because they construct objects.
  * @module
  */
 

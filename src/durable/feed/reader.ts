@@ -1,5 +1,9 @@
 /**
  * One subscription to the events of an actor. It is a cursor and nothing else, so a slow reader costs no memory.
+ *
+ * It takes events from the cache if that has the event of its cursor, with the same time. Otherwise it reads through
+ * the owner, where `event_log.ts` makes the same comparison. So the same code handles lost pushes, slow readers, new
+ * owners and restored stores.
  * @module
  */
 

@@ -1,5 +1,8 @@
 /**
  * Looks for rows in the inbox, and hands those of this node's kinds to their forwarders.
+ *
+ * It keeps no cursor, because transactions commit out of order. `NOTIFY` would be faster than polling, but it
+ * serializes the commits of the program, and listening needs a session.
  * @module
  */
 

@@ -1,5 +1,8 @@
 /**
  * The rows of collections, as a store sees them.
+ *
+ * In a database, rows are in the table `item`, under the id of a `collection`. Clearing a collection only detaches that
+ * id from the actor, and housekeeping removes the items later.
  * @module
  */
 

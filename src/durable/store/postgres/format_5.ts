@@ -1,6 +1,8 @@
 /**
  * The migration from format 4 to format 5, which adds the inbox. Its numbers are written out, because a format must
  * not change along with a limit.
+ *
+ * A `Caller` accepts later formats, so those must keep `cinema.post` and the read function that it calls.
  * @module
  */
 

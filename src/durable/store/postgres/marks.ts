@@ -1,6 +1,9 @@
 /**
  * The marks of `transaction` steps in PostgreSQL. An attempt holds an advisory lock until its transaction ends, so that
  * the store can tell without waiting whether one is open.
+ *
+ * A transaction is refused unless it is on the server on which the shard was taken. A failover therefore loses the
+ * writes of a step only together with its result.
  * @module
  */
 

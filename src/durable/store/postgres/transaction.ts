@@ -1,5 +1,7 @@
 /**
  * Runs SQL in a transaction of the program, whichever client or query builder has opened it.
+ *
+ * The statements have no parameters, so that any client will do.
  * @module
  */
 

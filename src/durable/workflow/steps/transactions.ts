@@ -1,6 +1,9 @@
 /**
  * Runs the attempts of `transaction` steps, and finds out whether one has committed. The outcome of such a step is
  * always what the store has beside its mark; see `store/marks.ts`.
+ *
+ * The outcome is read back after the commit, because the reply to that may be lost, or the transaction may have been
+ * rolled back silently.
  * @module
  */
 
