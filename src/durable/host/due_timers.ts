@@ -8,7 +8,15 @@ import { Rejection } from "../../errors.ts";
 import { backoffMs } from "../../internal/waiting/backoff.ts";
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { virtualTimes } from "../../internal/waiting/virtual_time.ts";
-import { DELIVERIES_MAX, RETRY, TIME_CHECK_MS, TIMER_RETRIES_AT_A_TIME } from "../common/limits.ts";
+import {
+  DELIVERIES_MAX,
+  DELIVERIES_PER_ACTOR,
+  LINE_MAX,
+  RETRY,
+  SURPLUS_TIMERS_MAX,
+  TIME_CHECK_MS,
+  TIMER_RETRIES_AT_A_TIME,
+} from "../common/limits.ts";
 import { type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
 import { AT_START, type TimerRow } from "../store/turn.ts";
 import { isGivenUp, type Pending, Retries, type RetriesOptions } from "./retries.ts";
@@ -41,6 +49,9 @@ interface PendingTimer extends Pending<DueTimer> {
 export class DueTimers {
   readonly #options: DueTimersOptions;
   readonly #pending: Map<string, PendingTimer> = new Map();
+  /** The first attempts, by actor. */
+  readonly #lines: Map<string, Semaphore> = new Map();
+  #surplus = 0;
   readonly #retries: Retries;
   readonly #retrying: Semaphore = new Semaphore(TIMER_RETRIES_AT_A_TIME);
   readonly #due: Scan<DueTimer>;
@@ -124,10 +135,6 @@ export class DueTimers {
   #newScan(most: number, until: () => number, begin: () => DueTimer | undefined, limit?: Semaphore): Scan<DueTimer> {
     const { clock, store, isHosted } = this.#options;
     let trying = 0;
-    const tried = (): void => {
-      trying--;
-      scan.resume();
-    };
     const scan: Scan<DueTimer> = new Scan({
       clock,
       begin,
@@ -139,8 +146,17 @@ export class DueTimers {
         if (this.#pending.has(id) || !isHosted(row)) return;
         const pending = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isRenewed: false };
         this.#pending.set(id, pending);
-        trying++;
-        (limit?.run(() => this.#try(pending)) ?? this.#try(pending)).then(tried);
+        let line = this.#lines.get(stream);
+        if (line === undefined) this.#lines.set(stream, line = new Semaphore(LINE_MAX));
+        const isSurplus = line.size >= DELIVERIES_PER_ACTOR && this.#surplus < SURPLUS_TIMERS_MAX;
+        if (isSurplus) this.#surplus++;
+        else trying++;
+        (limit ?? line).run(() => this.#try(pending)).then(() => {
+          if (this.#lines.get(stream)?.size === 0) this.#lines.delete(stream);
+          if (isSurplus) this.#surplus--;
+          else trying--;
+          scan.resume();
+        });
       },
       failed: (error) => this.#scanFailed(error),
     });

@@ -11,6 +11,13 @@ interface Queued extends Due {
   readonly timer: TimerRow;
 }
 
+/** Which timers come before a message: those that were set before `mark`, and were due at `sentAt`. */
+export interface Arrival {
+  readonly mark: number;
+  /** Undefined stands for now. */
+  readonly sentAt: number | undefined;
+}
+
 /** Mirrors the actor's timers in the store, so that those that are due can run before a later message. */
 export class Timers {
   readonly #byName: Map<string, TimerRow> = new Map();
@@ -20,6 +27,8 @@ export class Timers {
   #passed: Map<string, number> | undefined;
   /** The errors of async handlers that ran for such timers, until the timers' own deliveries report and count them. */
   #failures: Map<string, { readonly failure: unknown }> | undefined;
+  /** The messages that were found waiting when a timer ran. */
+  #arrivals: WeakMap<object, Arrival> | undefined;
   #order = 0;
 
   /** How many there are. */
@@ -32,6 +41,16 @@ export class Timers {
     return this.#order;
   }
 
+  /** The latest moment at which a message can have arrived, if it was noted. */
+  arrivalOf(message: object): Arrival | undefined {
+    return this.#arrivals?.get(message);
+  }
+
+  /** Notes that messages have arrived, so that no later timer overtakes them. */
+  noteArrival(messages: readonly object[], arrival: Arrival): void {
+    this.#arrivals = new WeakMap(messages.map((message) => [message, arrival]));
+  }
+
   /** The timer of a name. */
   get(name: string): TimerRow | undefined {
     return this.#byName.get(name);
@@ -40,6 +59,7 @@ export class Timers {
   /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` keep that mark. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
+    this.#arrivals = undefined;
     for (const timer of timers) this.#set(timer);
   }
 

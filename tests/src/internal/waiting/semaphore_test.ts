@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { Semaphore } from "../../../src/internal/waiting/semaphore.ts";
+import { Semaphore } from "../../../../src/internal/waiting/semaphore.ts";
 
 Deno.test("whichever waiters leave, the others get the permit in order", { permissions: "none" }, async () => {
   for (let leavers = 0; leavers < 16; leavers++) {
