@@ -68,7 +68,7 @@ export type DeadLetterReason =
  * - `"restarted"`: the same, after a restart;
  * - `"failed"`: the factory, a handler, a hook or a stream of an actor threw `error`, or a child escalated it. Later
  *   events show what becomes of the actor. Also emitted when an ask sent by the actor fails and its rejection is never
- *   handled;
+ *   handled, and for the error of a {@linkcode LateReply} for which nobody waits;
  * - `"stopped"`: an actor has ended, for `reason`; if its `started` hook never finished, there was no `"started"`
  *   event;
  * - `"blocked"`: a sender has waited for room in the mailbox of `to` for `waitedMs` ms (5,000) and still waits. `from`

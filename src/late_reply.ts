@@ -211,7 +211,10 @@ export class LateReply<in out R = void> {
   /** Reports an error that no asker will get, unless it is an abort, or a `Rejection` that answers an ask too late. */
   #report(cell: Cell, error: unknown, wasAsked: boolean): void {
     if (isAbortBy(this.#giveUp?.signal, error) || cell.wasToldToEnd(error) || (wasAsked && isRejection(error))) return;
-    if (!cell.runtime.events.isRead) cell.reportIfUnobserved({ error, isKnown: false });
+    const { events, reports } = cell.runtime;
+    const hasReaderEnded = events.isRead && !events.isObserved;
+    if (hasReaderEnded) reports.logFailure({ addr: cell.addr, reason: "failed", error, isFatal: false });
+    else cell.survive({ error, isKnown: false });
   }
 }
 

@@ -207,7 +207,7 @@ export interface ActorSystemOptions {
    * tells, counted in `dropped`; the error of a {@linkcode LateReply} for which nobody waits; hooks that a drain has
    * skipped; and a rejected promise that a handler has started and nobody awaits.
    *
-   * @default {`console.error`: the first failure with its causes and stack, and then only counts of its repeats}
+   * @default {the log: the first failure with its causes and stack, and then only counts of its repeats}
    */
   readonly onUnobservedFailure?: (failure: UnobservedFailure) => void;
   /**

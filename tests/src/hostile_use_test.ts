@@ -153,7 +153,7 @@ Deno.test("an unobserved failure is logged also when what was thrown has no text
   } finally {
     console.error = write;
   }
-  assertEquals(lines, ["Actor /hostile ended (failed): (unreadable)"]);
+  assertEquals(lines.map((text) => `${text}`.split("\n")[0]), ["Actor /hostile ended (failed): (unreadable)"]);
 });
 
 Deno.test("a hook that is a getter and throws is a failure, and the siblings that restart with its actor do", async () => {

@@ -67,7 +67,8 @@ export class Reporter {
     // Its own stack would only point to this line.
     error.stack = `${error}`;
     const addr = KeyedRef.of(NOWHERE, stream);
-    runtimeOf(this.#system).reports.failed({ addr, reason: "failed", error, isFatal: false }, `entities.${event.kind}`);
+    const { reports } = runtimeOf(this.#system);
+    reports.failed({ addr, reason: "failed", error, isFatal: false }, { code: `entities.${event.kind}` });
   }
 }
 

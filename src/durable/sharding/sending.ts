@@ -6,6 +6,7 @@
 import type { SendOptions, SendResult } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
+import { ENTITIES_CLOSED } from "../../internal/reporting/disposal.ts";
 import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { MailboxClosedError, MessageError } from "../../message_errors.ts";
 import { OwnerLostError } from "../common/errors.ts";
@@ -117,7 +118,7 @@ export class Sending<in T> implements Outgoing<T> {
     this.#end();
     if (this.#job.isTell) return this.#resolve("closed" satisfies SendResult);
     const { target, messageType } = this.#job;
-    const text = `Cannot send "${messageType}" to ${target}: the entities are closed`;
+    const text = `Cannot send "${messageType}" to ${target}: ${ENTITIES_CLOSED}`;
     this.#fail(new MailboxClosedError(text, { target, messageType, cause: this.#reason }));
   }
 

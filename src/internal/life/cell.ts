@@ -25,7 +25,7 @@ import { RestartGroup } from "./restart_group.ts";
 import { RunLoop } from "../running/run_loop.ts";
 import type { Runtime } from "./runtime.ts";
 import { LocalAddr } from "../sending/sending.ts";
-import { canEscalate, isUnobserved, tellEnd, Watches } from "./watches.ts";
+import { canEscalate, reporterOfEnd, tellEnd, Watches } from "./watches.ts";
 
 /** Shared by actors that are spawned without options, to save an empty object of 56 bytes each. */
 export const DEFAULT_OPTIONS: SpawnOptions<AnyMessage> = Object.freeze({});
@@ -393,8 +393,7 @@ export class Cell {
     (parent === undefined ? runtime.topLevel : parent.#children)?.remove(this, this.options.name);
     this.#mailbox?.clear((envelope) => this.#discard(envelope));
     if (runtime.events.isObserved) runtime.events.emit({ kind: "stopped", addr, reason });
-    const unheard = isUnobserved(this, reason) ? () => runtime.reports.failed(notice) : undefined;
-    tellEnd(this, notice, unheard);
+    tellEnd(this, notice, reporterOfEnd(this, notice));
     runtime.reports.flush(addr);
     this.#closed?.resolve(notice);
     if (typeof this.#onClosed === "function") this.#onClosed(notice);

@@ -163,10 +163,17 @@ function queue(watcher: Cell, notice: Terminated, isWanted: () => boolean, heari
   watcher.push(new LocalEnvelope(undefined, 0, undefined, turn));
 }
 
-/** Whether an actor ended with a failure that nobody observes, not counting watchers. */
-export function isUnobserved(cell: Cell, reason: StopReason): boolean {
-  if (!isFailure(reason) || cell.isFailureKnown || cell.runtime.events.isObserved) return false;
-  return reason !== "escalated" || !canEscalate(cell);
+const REMEDY = "By default, a failure ends its actor. To keep it alive, give it a strategy, such as " +
+  "SupervisorStrategy.restart(3, 10_000). To refuse a message without failing, throw a Rejection";
+
+/** Returns what reports the failure that has ended an actor, unless the events or an escalation pass it on. */
+export function reporterOfEnd(cell: Cell, notice: Terminated): (() => void) | undefined {
+  const { events, reports } = cell.runtime;
+  if (!isFailure(notice.reason) || events.isObserved) return undefined;
+  if (notice.reason === "escalated" && canEscalate(cell)) return undefined;
+  const notes = cell.options.strategy === undefined ? { remedy: REMEDY } : {};
+  // An asker has observed the error, but cannot tell from it that the actor has ended.
+  return cell.isFailureKnown ? () => reports.logFailure(notice, notes) : () => reports.failed(notice, notes);
 }
 
 /** Whether an escalation reaches the parent. It does not if the parent has ended or is ending its children. */

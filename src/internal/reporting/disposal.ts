@@ -3,9 +3,13 @@
  * @module
  */
 
-/** What to append to the error of such a call: nothing if the program has closed the target in another way. */
+const HINT = ". Note that `await using` closes its object at the end of the block or module. " +
+  "If a server or a timer needs it for longer, use `const`";
+
+/** Why entities refuse a new call. Their parts do not know how they were closed. */
+export const ENTITIES_CLOSED: string = "the entities are closed" + HINT;
+
+/** What to append to an error of a system: nothing, unless `await using` has shut it down. */
 export function disposalHint({ isDisposed }: { readonly isDisposed: boolean }): string {
-  if (!isDisposed) return "";
-  return ". The cause is `await using`, which shuts down at the end of its block or module. " +
-    "If a server or a timer runs on after that, use `const` instead";
+  return isDisposed ? `. The system was disposed of${HINT}` : "";
 }

@@ -27,21 +27,29 @@ interface Thrown {
   readonly frames: readonly string[];
 }
 
+/** What the log says of a failure besides its actor and its error. */
+export interface FailureNotes {
+  /** Replaces the code that follows from what has become of the actor. */
+  readonly code?: LogCode;
+  readonly remedy?: string;
+}
+
 /** A record whose message is complete. Without an error, all records of its code form one group. */
 export function occurrenceOf(record: LogRecord): Occurrence {
   return { record, place: placeOf(chainOf(record.error)), variant: record.message };
 }
 
 /** A failure of an actor. The console shows the first of its group with the causes and stacks. */
-export function occurrenceOfFailure(failure: UnobservedFailure, code?: LogCode): Occurrence {
+export function occurrenceOfFailure(failure: UnobservedFailure, { code, remedy }: FailureNotes = {}): Occurrence {
   const { addr: { id: subject }, error, dropped } = failure;
   const [ownCode, what] = outcomeOf(failure);
   const chain = chainOf(error);
   const heading = `Actor ${lineOf(subject, LOGGED_CHARS_MAX)} ${what}`;
   const stacks = chain.map(({ text, frames }) => [text, ...frames].join("\n    "));
+  const message = `${heading}: ${summaryOf(chain)}${remedy === undefined ? "" : `. ${remedy}`}`;
   return {
-    record: { level: "error", code: code ?? ownCode, subject, message: `${heading}: ${summaryOf(chain)}`, error },
-    details: `${heading}: ${stacks.join("\n  Caused by ")}`,
+    record: { level: "error", code: code ?? ownCode, subject, message, error },
+    details: `${heading}: ${stacks.join("\n  Caused by ")}${remedy === undefined ? "" : `\n  ${remedy}`}`,
     // The texts about dropped tells differ by their count, so those are told apart by reason and actor instead.
     place: dropped?.reason ?? `${what} ${placeOf(chain)}`,
     variant: dropped === undefined ? chain.at(-1)!.text : heading,

@@ -8,11 +8,11 @@ import { type Clock, type ClockTimer, queueRealMicrotask } from "../../clock.ts"
 import { CinemaError } from "../../errors.ts";
 import type { DeadLetterReason } from "../../events.ts";
 import { DROPS_REPORTED_EVERY_MS } from "../../limits.ts";
-import type { LogCode, LogRecord } from "../../log_record.ts";
+import type { LogRecord } from "../../log_record.ts";
 import type { UnobservedFailure } from "../../options.ts";
 import { runOutside } from "../platform/async_context.ts";
 import { callAtExit, callNow } from "../platform/at_exit.ts";
-import { occurrenceOf, occurrenceOfFailure } from "./occurrences.ts";
+import { type FailureNotes, occurrenceOf, occurrenceOfFailure } from "./occurrences.ts";
 import { Repeats } from "./repeats.ts";
 import { UNKNOWN_ACTOR } from "./unknown_actor.ts";
 import { virtualTimes } from "../waiting/virtual_time.ts";
@@ -68,9 +68,14 @@ export class Reports {
     this.#openLog().add(occurrenceOf(record));
   }
 
+  /** The same for the failure of an actor. */
+  logFailure(failure: UnobservedFailure, notes?: FailureNotes): void {
+    this.#openLog().add(occurrenceOfFailure(failure, notes));
+  }
+
   /** Reports a failure in a microtask, so that an error in the callback cannot interrupt the runtime. */
-  failed(failure: UnobservedFailure, code?: LogCode): void {
-    const report = this.#onFailure ?? (() => this.#openLog().add(occurrenceOfFailure(failure, code)));
+  failed(failure: UnobservedFailure, notes?: FailureNotes): void {
+    const report = this.#onFailure ?? (() => this.logFailure(failure, notes));
     // In an actor's context, a rejection of the callback would be reported again, without end.
     runOutside(() =>
       queueRealMicrotask(() => {

@@ -5,6 +5,7 @@
 
 import { AskTimeoutError, localStateOf } from "../../ask_timeout_error.ts";
 import { firstCauseOf, isRejection } from "../../errors.ts";
+import { disposalHint } from "../reporting/disposal.ts";
 import { isWrapped, typeOf, Wrapper } from "./envelope.ts";
 import type { AnyMessage } from "../../message.ts";
 import { ActorFailedError, HandlerAbandonedError, MailboxClosedError } from "../../message_errors.ts";
@@ -211,13 +212,18 @@ function causeOfDelay(cell: Cell): string | undefined {
 /** The maximum number of actors of a cycle that an error lists. */
 const CYCLE_SHOWN_MAX = 8;
 
-/** {@linkcode closedError} for a local actor. The message mentions a failure that has ended the actor. */
-export function closedErrorOf({ id, loop: { stop } }: Cell, messageType: string): MailboxClosedError {
-  return closedError(
-    id,
-    messageType,
-    stop !== undefined && isFailure(stop.reason) ? ` after a failure (${stop.reason})` : "",
-  );
+/** {@linkcode closedError} for a local actor, with the reason unless the program has stopped it on purpose. */
+export function closedErrorOf(cell: Cell, messageType: string): MailboxClosedError {
+  const { id, runtime, loop: { stop } } = cell;
+  const why = stop !== undefined && isFailure(stop.reason)
+    ? ` after a failure (${stop.reason})`
+    : disposalHint(runtime);
+  return closedError(id, messageType, { why, ...fatalCauseOf(cell) });
+}
+
+/** The failure that ends an actor, if any, as the cause of the errors that follow from it. */
+function fatalCauseOf({ loop: { stop } }: Cell): ErrorOptions {
+  return stop?.error === undefined ? {} : { cause: stop.error };
 }
 
 /** The actor behind each `ActorFailedError`, which may reach a server through a pool or another address. */
@@ -236,11 +242,13 @@ export function failedActorOf(error: unknown): Cell | undefined {
 }
 
 /** The error for a message to an actor that has ended or is stopping. */
-export function closedError(target: string, messageType: string, why = ""): MailboxClosedError {
-  return new MailboxClosedError(`Cannot deliver "${messageType}": ${target} has ended or is stopping${why}`, {
-    target,
-    messageType,
-  });
+export function closedError(
+  target: string,
+  messageType: string,
+  { why = "", ...options }: ErrorOptions & { why?: string } = {},
+): MailboxClosedError {
+  const text = `Cannot deliver "${messageType}": ${target} has ended or is stopping${why}`;
+  return new MailboxClosedError(text, { ...options, target, messageType });
 }
 
 /** A list node for an ask whose handler has returned a late reply. It is unlinked when the ask settles. */
@@ -307,10 +315,11 @@ export function failOpenAsks(cell: Cell): void {
   for (const ask of asks) failOpen(cell, ask);
 }
 
-function failOpen({ id: target }: Cell, ask: Ask): void {
+function failOpen(cell: Cell, ask: Ask): void {
+  const target = cell.id;
   const { messageType } = ask;
   const text = `Cannot answer "${messageType}": ${target} ended or restarted before settling its LateReply`;
-  ask.fail(new HandlerAbandonedError(text, { target, messageType }));
+  ask.fail(new HandlerAbandonedError(text, { target, messageType, ...fatalCauseOf(cell) }));
 }
 
 /**

@@ -1,0 +1,99 @@
+// What a program is told when it meets the commonest trouble in one process.
+
+import { assert, assertEquals, assertMatch, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
+import { ActorSystem, LateReply, MailboxClosedError, Rejection, SupervisorStrategy } from "../../mod.ts";
+import { Entities, workflow } from "../../src/durable/mod.ts";
+import { recordLog } from "../support/recorded_log.ts";
+import { act, Scripted, Stage } from "../support/scripted.ts";
+
+const error = new Error("Down");
+const failing = act(() => Promise.reject(error));
+const nothing = act(() => {});
+
+Deno.test("a throw that ends an actor is logged with remedies though its asker knows, and causes later errors", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const open = act(() => new LateReply());
+  const errors = await Promise.all([open, failing, nothing].map((msg) => assertRejects(() => addr.send(msg), Error)));
+  await stage.clock.settle();
+  errors.push(await assertRejects(() => addr.send(nothing), MailboxClosedError));
+  for (const { cause } of errors) assertStrictEquals(cause, error);
+  assertEquals(log.records.map(({ code, error }) => [code, error]), [["actor-ended", error]]);
+  assertMatch(log.records[0]!.message, /^Actor \/a ended \(failed\): Error: Down\. .*strategy.*Rejection/);
+  assertEquals(stage.unobserved, []);
+});
+
+Deno.test("an asker's error is not logged if the actor lives on, or a watcher learns of its end", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const resuming = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
+  const watched = await stage.spawn("b");
+  await stage.spawn("watcher", { started: (ctx) => ctx.watch(watched), terminated: () => {} });
+  await assertRejects(() => watched.send(act(() => Promise.reject(new Rejection("No")))));
+  for (const addr of [resuming, watched]) await assertRejects(() => addr.send(failing));
+  await stage.clock.settle();
+  assertEquals(log.records, []);
+});
+
+Deno.test("an actor that runs out of restarts is logged, without the advice to use a strategy", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(1, 1_000) });
+  for (let i = 0; i < 2; i++) await assertRejects(() => addr.send(failing));
+  await stage.clock.settle();
+  assertMatch(log.records.map(({ message }) => message).join(), /^Actor \/a ended \(\S+\): Error: Down$/);
+});
+
+Deno.test("an ask, a tell and a spawn after `await using` name it, unless the program had shut down itself", async () => {
+  for (const isShutDown of [false, true]) {
+    const dropped = Promise.withResolvers<unknown>();
+    const system = new ActorSystem({ onUnobservedFailure: ({ error }) => dropped.resolve(error) });
+    const spawn = () => system.spawn(() => new Scripted({}));
+    const addr = spawn();
+    if (isShutDown) await system.shutdown();
+    await system[Symbol.asyncDispose]();
+    await addr.doSend(nothing);
+    const errors = [await assertRejects(() => addr.send(nothing)), await dropped.promise, assertThrows(spawn)];
+    for (const error of errors) assertEquals(`${error}`.includes("await using"), !isShutDown, `${error}`);
+  }
+});
+
+Deno.test("a call to entities after `await using` names it", async () => {
+  const Jobs = workflow("job", (_: void) => Promise.resolve());
+  const entities = await Entities.open();
+  entities.host(Jobs);
+  await entities[Symbol.asyncDispose]();
+  await assertRejects(() => entities.at(Jobs, "a").start(), MailboxClosedError, "await using");
+});
+
+Deno.test("a drain logs the piped work that it cancels, and a plain stop does not", async () => {
+  for (const drain of [true, false]) {
+    using log = recordLog();
+    const stage = new Stage();
+    const addr = await stage.spawn("a");
+    for (let i = 0; i < 5; i++) await addr.send(act((ctx) => ctx.pipeToSelf(ctx.sleep(300), () => nothing)));
+    await stage.system.shutdown({ drain });
+    await stage.clock.settle();
+    assert(log.records.every(({ code, subject }) => code === "pipe-cancelled" && subject === "/a"));
+    assertEquals(log.records.reduce((sum, { repeats = 1 }) => sum + repeats, 0), drain ? 5 : 0);
+    assertEquals(stage.unobserved, []);
+  }
+});
+
+Deno.test("a late error that nobody waits for is an event, and is logged once the events have ended", async () => {
+  using log = recordLog();
+  const stage = new Stage();
+  const events = Array.fromAsync(stage.system.events);
+  const addr = await stage.spawn("a");
+  const [early, late] = [new LateReply(), new LateReply()];
+  for (const reply of [early, late]) await addr.doSend(act(() => reply));
+  await stage.clock.settle();
+  early.reject(error);
+  await stage.system.shutdown();
+  late.reject(new Error("Later"));
+  await stage.clock.settle();
+  assertEquals((await events).filter(({ kind }) => kind === "failed"), [{ kind: "failed", addr, error }]);
+  assertEquals(log.records.map(({ message }) => message), ["Actor /a failed: Error: Later"]);
+  assertEquals(stage.unobserved, []);
+});
