@@ -3,9 +3,9 @@
  * @module
  */
 
-import type { AnyMessage, Reply } from "../mod.ts";
+import type { AnyMessage, MessagesOf, Reply } from "../mod.ts";
 import type { JsonCarries } from "../src/spi.ts";
-import { encodeWith, isChecked } from "./json.ts";
+import { encodeWith, isChecked, json } from "./json.ts";
 import { integerCheckOf } from "./protobuf_integers.ts";
 import { NAME_BYTES_MAX } from "./wire/envelope.ts";
 import { NOTHING } from "./wire/frame.ts";
@@ -126,6 +126,42 @@ export class CodecTable {
 }
 
 /**
+ * Declares which methods of an actor other processes may call. Each travels under its own name, and its argument and
+ * reply are encoded by {@linkcode json}, which does not validate them. For other names or codecs, pass a table instead.
+ *
+ * @typeParam A The class of the actor.
+ * @typeParam K The names of the methods.
+ * @throws {TypeError} When `methods` is not a list of names.
+ *
+ * @example
+ * ```ts
+ * import { MethodActor } from "@cinema/cinema";
+ * import { protocol } from "@cinema/cinema/remote";
+ * import { assertEquals } from "@std/assert";
+ *
+ * class Counter extends MethodActor {
+ *   #total = 0;
+ *   add({ n }: { n: number }): number {
+ *     return this.#total += n;
+ *   }
+ *   reset(): void {
+ *     this.#total = 0;
+ *   }
+ * }
+ * const CounterProtocol = protocol(Counter, ["add"]); // only this process can call reset()
+ * assertEquals(CounterProtocol.types, ["add"]);
+ * ```
+ */
+export function protocol<A, K extends MessagesOf<A>["type"]>(
+  actor: abstract new (...args: never) => A,
+  // If a method takes or returns what cannot be sent, the compiler's error shows the reason.
+  methods:
+    & readonly K[]
+    & (JsonCarries<{ [T in MessagesOf<A> as T["type"] & K]: { request: Payload<T>; reply: Reply<T> } }> extends infer C
+      ? [C] extends ["JSON"] ? unknown : C
+      : never),
+): Protocol<Extract<MessagesOf<A>, { readonly type: K }>>;
+/**
  * Declares the wire names and codecs of a set of messages. Both sides must use the same names, but need not share code.
  * An exported protocol can name its messages in a type annotation:
  * `export const GreeterProtocol: Protocol<Greet> = protocol({ ... })`.
@@ -146,7 +182,12 @@ export class CodecTable {
  * assertEquals(GreeterProtocol.types, ["greet"]);
  * ```
  */
-export function protocol<M extends AnyMessage = never>(table: ProtocolTable<M>): Protocol<M> {
+export function protocol<M extends AnyMessage = never>(table: ProtocolTable<M>): Protocol<M>;
+export function protocol<M extends AnyMessage>(
+  source: ProtocolTable<M> | (abstract new (...args: never) => unknown),
+  methods?: readonly string[],
+): unknown {
+  const table = typeof source === "function" ? tableOf(methods) : source;
   const byType = new Map<string, MessageCodecs>();
   const names = new Set<string>();
   for (const [type, entry] of Object.entries(table as object)) {
@@ -157,7 +198,15 @@ export function protocol<M extends AnyMessage = never>(table: ProtocolTable<M>):
     names.add(codecs.name);
     byType.set(type, codecs);
   }
-  return new CodecTable(byType) as unknown as Protocol<M>;
+  return new CodecTable(byType);
+}
+
+/** The table that a list of methods stands for. The class cannot confirm the names, since a handler may be a field. */
+function tableOf(methods: unknown): Record<string, TableEntry> {
+  if (!Array.isArray(methods) || !methods.every((name) => typeof name === "string")) {
+    throw new TypeError('Cannot create a protocol: list the names of the methods, as in protocol(Counter, ["add"])');
+  }
+  return Object.fromEntries(methods.map((name) => [name, { name, request: json(), reply: json() }]));
 }
 
 /** An unvalidated entry of a codec table. Callers may not have been type-checked. */

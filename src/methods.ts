@@ -1,5 +1,5 @@
 /**
- * Method calls: actors whose messages are their methods, and another way to write `send`.
+ * Method calls: actors whose messages are their methods, and another way to write `send` and `doSend`.
  * @module
  */
 
@@ -89,10 +89,44 @@ export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendRe
         : 'Cannot ask through a gateway with this function: import ask from "@cinema/cinema/client"',
     );
   }
-  const given = typeof addr === "object" && addr !== null ? "this object" : String(addr);
-  throw new TypeError(
-    `Cannot ask ${given}: pass the address of an actor, as spawn() or entities.at() returns it`,
-  );
+  throw notAnAddress("ask", addr);
+}
+
+/**
+ * Like {@linkcode ask}, but a call waits only for room in the mailbox, not for a reply:
+ * `tell(addr).add({ n: 1 }, options)` is `addr.doSend({ type: "add", n: 1 }, options)`.
+ *
+ * A call resolves with `"sent"`, or with why not. It rejects only if `ask` would refuse its argument.
+ *
+ * @example
+ * ```ts
+ * import { ActorSystem, ask, MethodActor, tell } from "@cinema/cinema";
+ * import { assertEquals } from "@std/assert";
+ *
+ * class Counter extends MethodActor {
+ *   #total = 0;
+ *   add({ n }: { n: number }): number {
+ *     return this.#total += n;
+ *   }
+ * }
+ *
+ * await using system = new ActorSystem();
+ * const counter = system.spawn(() => new Counter());
+ * assertEquals(await tell(counter).add({ n: 2 }), "sent");
+ * assertEquals(await ask(counter).add({ n: 1 }), 3);
+ * ```
+ */
+export function tell<M extends AnyMessage>(
+  addr: { doSend(msg: M, options?: SendOptions): Promise<SendResult> },
+): Tells<M> {
+  if (typeof addr?.doSend !== "function") throw notAnAddress("tell", addr);
+  const send = (message: M, options?: SendOptions) => addr.doSend(message, options);
+  return new MethodCaller({ send }) as unknown as Tells<M>;
+}
+
+function notAnAddress(verb: "ask" | "tell", value: unknown): TypeError {
+  const given = typeof value === "object" && value !== null ? "this object" : String(value);
+  return new TypeError(`Cannot ${verb} ${given}: pass the address of an actor, as spawn() or entities.at() returns it`);
 }
 
 /**
@@ -106,6 +140,17 @@ export type Methods<M extends AnyMessage> = {
       ? Record<never, never> extends F ? (fields?: F, options?: SendOptions) => Promise<Reply<T>>
       : (fields: F, options?: SendOptions) => Promise<Reply<T>>
       : never;
+};
+
+/**
+ * What {@linkcode tell} returns: one method for each message.
+ *
+ * @typeParam M The messages.
+ */
+export type Tells<M extends AnyMessage> = {
+  readonly [K in keyof Methods<M>]: Methods<M>[K] extends (...args: infer P) => unknown
+    ? (...args: P) => Promise<SendResult>
+    : never;
 };
 
 /**

@@ -15,10 +15,19 @@ import {
   type ServerEvent,
   type Transport,
 } from "../../remote/mod.ts";
-import { bindNode, checkName, Dialler, isLoopback, type Losses, openClient, tcpTransport } from "../../remote/spi.ts";
+import {
+  bindNode,
+  checkName,
+  Dialler,
+  isLoopback,
+  type Losses,
+  openClient,
+  parseAddress,
+  tcpTransport,
+} from "../../remote/spi.ts";
 import { checkTimeout, type Clock, type ClockTimer, ignore, type Random, toHex } from "../../src/spi.ts";
 import { ActorConnections, type Loss } from "../node/actor_connections.ts";
-import { isEveryHost, parseAddress } from "../node/address.ts";
+import { isEveryHost } from "../node/address.ts";
 import { formatAddress } from "../node/format_address.ts";
 import { ClusterFrameWriter, type Gossip } from "./cluster_frame.ts";
 import { exchange } from "./exchange.ts";

@@ -7,7 +7,7 @@
  */
 
 import type { Random } from "../../src/spi.ts";
-import { parseAddress } from "../node/address.ts";
+import { parseAddress } from "../../remote/spi.ts";
 import type { Gossip, NodeInfo, NodeStatus } from "./cluster_frame.ts";
 import { Contacts } from "./contacts.ts";
 import { FORGET_MS, NAME_MAX, PEERS_MAX } from "./limits.ts";

@@ -5,10 +5,10 @@
 
 import type { ActorRef, AnyMessage } from "../../mod.ts";
 import type { CloseOptions, MessageRouter, Protocol } from "../../remote/mod.ts";
-import { checkName, checkOptions, shown } from "../../remote/spi.ts";
+import { checkName, checkOptions, parseAddress, shown } from "../../remote/spi.ts";
 import { checkTimeout } from "../../src/spi.ts";
 import { peersOf } from "./entity_peers.ts";
-import { checkReachable, isEveryHost, parseAddress } from "./address.ts";
+import { checkReachable, isEveryHost } from "./address.ts";
 import { formatAddress } from "./format_address.ts";
 import {
   checkNumber,

@@ -12,10 +12,10 @@ import {
   KeyRing,
   type Losses,
   openClient,
+  parseAddress,
   type Preambles,
   type Service,
 } from "../../remote/spi.ts";
-import { parseAddress } from "./address.ts";
 import type { Destination } from "./actor_connections.ts";
 import { DIAL_TIMEOUT_MS } from "./limits.ts";
 import type { ClusterNodeOptions, EngineOptions } from "./options.ts";

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { isLoopback } from "../../remote/spi.ts";
+import { isLoopback, parseAddress } from "../../remote/spi.ts";
 import type { Clock, ClockTimer } from "../../src/spi.ts";
-import { isIpAddress, parseAddress } from "./address.ts";
+import { isIpAddress } from "./address.ts";
 import { formatAddress } from "./format_address.ts";
 import { LOOKUP_INTERVAL_MS, SEED_ADDRESSES_MAX } from "./limits.ts";
 

@@ -5,10 +5,10 @@
 
 import { connect, isIPv6 } from "node:net";
 import type { Address } from "../../remote/mod.ts";
-import { shown } from "../../remote/spi.ts";
+import { parseAddress, shown } from "../../remote/spi.ts";
 import { StoreError } from "../../src/durable/spi.ts";
 import { textOf } from "../../src/spi.ts";
-import { isEveryHost, parseAddress } from "../node/address.ts";
+import { isEveryHost } from "../node/address.ts";
 import { formatAddress } from "../node/format_address.ts";
 import { ROUTE_MS } from "./limits.ts";
 

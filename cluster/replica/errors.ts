@@ -3,11 +3,10 @@
  * @module
  */
 
-import { isLoopback } from "../../remote/spi.ts";
+import { isLoopback, parseAddress } from "../../remote/spi.ts";
 import type { Leaseholder } from "../../src/durable/store/postgres/replica_table.ts";
 import { StoreError } from "../../src/durable/spi.ts";
 import { textOf } from "../../src/spi.ts";
-import { parseAddress } from "../node/address.ts";
 
 const ONE_PROCESS = "Where instances cannot connect to each other, as on Cloud Run, stop the running one and use one " +
   "process with Entities.open(system, { store }): a new instance then replaces the old one";

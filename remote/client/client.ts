@@ -15,6 +15,7 @@ import {
   systemRandom,
   textOf,
 } from "../../src/spi.ts";
+import { parseAddress } from "../address.ts";
 import { ConnectError } from "../errors.ts";
 import type { ClientEvent } from "../events.ts";
 import {
@@ -85,29 +86,24 @@ export let keyedAddr: (client: RemoteClient, to: KeyedName, protocol: Protocol<A
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
- * import { json, LocalNode, MessageRouter, protocol, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
+ * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+ * import { protocol, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
  * import { assertEquals } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
- * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
- * class Greeter extends Actor<Greet> {
- *   greet({ name }: Greet): string {
+ * class Greeter extends MethodActor {
+ *   greet({ name }: { name: string }): string {
  *     return `Hello, ${name}!`;
  *   }
  * }
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
  *
  * await using system = new ActorSystem();
- * const handler = new LocalNode("greeter-node").handler(system.spawn(() => new Greeter()), { name: "greeter" });
- * const router = new MessageRouter().route(GreeterProtocol, handler);
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, router);
+ * await using server = await RemoteServer.bind("127.0.0.1:0");
+ * server.register("greeter", system.spawn(() => new Greeter()), GreeterProtocol);
  *
- * await using client = await RemoteClient.connect({ hostname: "127.0.0.1", port: server.address.port });
+ * await using client = await RemoteClient.connect(`127.0.0.1:${server.address.port}`);
  * const greeter = client.remoteAddr("greeter", GreeterProtocol);
- * assertEquals(await greeter.send({ type: "greet", name: "World" }), "Hello, World!");
+ * assertEquals(await ask(greeter).greet({ name: "World" }), "Hello, World!");
  * ```
  */
 export class RemoteClient implements AsyncDisposable {
@@ -192,12 +188,16 @@ export class RemoteClient implements AsyncDisposable {
   }
 
   /**
-   * Connects to a server, and resolves when the handshake is complete.
+   * Connects to the server at `"host:port"`, and resolves when the handshake is complete.
    *
    * @throws {ConnectError} When nobody listens there, or the handshake fails; `cause` says why.
-   * @throws {TypeError | RangeError} When an option is wrong.
+   * @throws {TypeError | RangeError} When the text is not an address, or an option is wrong.
    */
-  static async connect(options: ConnectOptions): Promise<RemoteClient> {
+  static connect(address: string, options?: Omit<ConnectOptions, keyof Address>): Promise<RemoteClient>;
+  /** Connects to the server at the `hostname` and `port` of the options, or rejects with a `ConnectError`. */
+  static connect(options: ConnectOptions): Promise<RemoteClient>;
+  static async connect(at: string | ConnectOptions, rest?: Omit<ConnectOptions, keyof Address>): Promise<RemoteClient> {
+    const options = typeof at === "string" ? { ...rest, ...parseAddress(at) } : at;
     checkOptions("connect", options);
     const to = { ...options, ...addressOf(options) };
     const dialler = await Dialler.create(to);

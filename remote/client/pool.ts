@@ -4,6 +4,7 @@
  */
 
 import { checkTimeout } from "../../src/spi.ts";
+import { parseAddress } from "../address.ts";
 import { ConnectError } from "../errors.ts";
 import { POOL_MAX } from "../limits.ts";
 import type { CloseOptions, ConnectOptions } from "../options.ts";
@@ -29,10 +30,10 @@ export interface PoolOptions extends Omit<ConnectOptions, "hostname" | "port" | 
  *
  * @example
  * ```ts
- * import { ConnectionPool, MessageRouter, RemoteServer } from "@cinema/cinema/remote";
+ * import { ConnectionPool, RemoteServer } from "@cinema/cinema/remote";
  * import { assertStrictEquals } from "@std/assert";
  *
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, new MessageRouter());
+ * await using server = await RemoteServer.bind("127.0.0.1:0");
  * await using pool = new ConnectionPool();
  * const [one, other] = await Promise.all([pool.connect(server.address), pool.connect(server.address)]);
  * assertStrictEquals(one, other);
@@ -58,8 +59,10 @@ export class ConnectionPool implements AsyncDisposable {
    * attempt is not cached.
    *
    * @throws {ConnectError} When connecting fails, the pool is full, or it is closed.
+   * @throws {TypeError} When a text is not of the form `"host:port"`.
    */
-  connect(to: Address): Promise<RemoteClient> {
+  connect(to: string | Address): Promise<RemoteClient> {
+    if (typeof to === "string") return Promise.try(() => this.connect(parseAddress(to)));
     const { hostname, port } = to;
     const address = `${hostname}:${port}`;
     const known = this.#clients.get(address);

@@ -3,19 +3,32 @@
  * @module
  */
 
-import { checkTimeout, currentInstrument, Events, systemClock, systemRandom, textOf, toHex } from "../../src/spi.ts";
+import type { ActorRef, AnyMessage } from "../../mod.ts";
+import {
+  checkTimeout,
+  CinemaError,
+  currentInstrument,
+  Events,
+  systemClock,
+  systemRandom,
+  textOf,
+  toHex,
+} from "../../src/spi.ts";
+import { parseAddress } from "../address.ts";
 import { BindError } from "../errors.ts";
 import type { ServerEvent } from "../events.ts";
 import { KeyRing } from "../keys.ts";
 import { CLOSE_TIMEOUT_MS, SERVER_RECEIVE_BYTES_MAX } from "../limits.ts";
 import { Losses } from "../losses.ts";
 import { type BindOptions, checkOptions, type CloseOptions } from "../options.ts";
+import type { Protocol } from "../protocol.ts";
 import { isLoopback, transportFor } from "../transport/choose.ts";
 import type { Address, Listener } from "../transport/transport.ts";
 import { cleanAddress } from "../typed_text.ts";
-import { Acceptor, type NodeIdentity } from "./acceptor.ts";
-import { type MessageRouter, type Routes, routesOf } from "./router.ts";
+import { Acceptor, type AcceptorOptions, type NodeIdentity } from "./acceptor.ts";
+import { MessageRouter, type Routes, routesOf } from "./router.ts";
 import { ReadGate } from "./read_gate.ts";
+import { Registrations } from "./registrations.ts";
 
 /**
  * Binds a server with the identity, channel and services of a cluster node. Assigned in the static block of the class.
@@ -26,32 +39,31 @@ export let bindNode: (options: BindOptions, router: MessageRouter, identity: Nod
 export let sendersTo: (server: RemoteServer) => string[];
 
 /**
- * Serves the actors of a {@linkcode MessageRouter} to other processes. Only routed actors can be reached.
+ * Serves actors to other processes. Only those that are registered, or routed by its {@linkcode MessageRouter}, can be
+ * reached.
  *
- * `await using` shuts it down at the end of the block.
+ * `await using` shuts it down at the end of the block. To keep serving, end the block with `await server.closed`.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
- * import { json, LocalNode, MessageRouter, protocol, RemoteServer } from "@cinema/cinema/remote";
+ * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+ * import { protocol, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
  * import { assertEquals } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
- * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
- * class Greeter extends Actor<Greet> {
- *   greet({ name }: Greet): string {
+ * class Greeter extends MethodActor {
+ *   greet({ name }: { name: string }): string {
  *     return `Hello, ${name}!`;
  *   }
  * }
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
  *
  * await using system = new ActorSystem();
- * const handler = new LocalNode("greeter-node").handler(system.spawn(() => new Greeter()), { name: "greeter" });
- * const router = new MessageRouter().route(GreeterProtocol, handler);
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, router);
- * assertEquals([server.node, server.connections], ["greeter-node", 0]);
+ * await using server = await RemoteServer.bind("127.0.0.1:0");
+ * server.register("greeter", system.spawn(() => new Greeter()), GreeterProtocol);
+ *
+ * await using client = await RemoteClient.connect(`127.0.0.1:${server.address.port}`);
+ * const greeter = client.remoteAddr("greeter", GreeterProtocol);
+ * assertEquals(await ask(greeter).greet({ name: "World" }), "Hello, World!");
  * ```
  */
 export class RemoteServer implements AsyncDisposable {
@@ -59,6 +71,8 @@ export class RemoteServer implements AsyncDisposable {
   readonly #events: Events<ServerEvent>;
   readonly #acceptor: Acceptor;
   readonly #node: string;
+  readonly #registrations: Registrations;
+  readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   readonly #ended: Promise<void>;
   #shutdown: Promise<void> | undefined;
 
@@ -70,26 +84,42 @@ export class RemoteServer implements AsyncDisposable {
   private constructor(
     listener: Listener,
     acceptor: Acceptor,
-    events: Events<ServerEvent>,
-    node: string,
+    { events, server, routes }: Pick<AcceptorOptions, "events" | "server" | "routes">,
   ) {
     this.#listener = listener;
     this.#acceptor = acceptor;
     this.#events = events;
-    this.#node = node;
+    this.#node = server.node;
+    this.#registrations = new Registrations(routes);
     this.#ended = this.#accept();
   }
 
   /**
-   * Starts a server, and resolves once it is listening.
+   * Starts a server at `"host:port"`, and resolves once it is listening. Port `0` means any free port.
    *
    * @throws {BindError} When the address is invalid, in use or not local; `cause` is the underlying error. Also when
    * other machines could reach the address without authentication (neither `key` nor `tls.ca`), unless `insecure` is
    * set.
-   * @throws {TypeError | RangeError} When an option is wrong.
+   * @throws {TypeError | RangeError} When the text is not an address, or an option is wrong.
    */
-  static async bind(options: BindOptions, router: MessageRouter): Promise<RemoteServer> {
-    return await RemoteServer.#bind(options, router, undefined);
+  static bind(
+    address: string,
+    options?: Omit<BindOptions, keyof Address>,
+    router?: MessageRouter,
+  ): Promise<RemoteServer>;
+  /** Starts a server at `"host:port"` for the actors of a router, with the default options. */
+  static bind(address: string, router: MessageRouter): Promise<RemoteServer>;
+  /** Starts a server at the `hostname` and `port` of the options, or rejects with a `BindError`. */
+  static bind(options: BindOptions, router?: MessageRouter): Promise<RemoteServer>;
+  static async bind(
+    at: string | BindOptions,
+    second?: Omit<BindOptions, keyof Address> | MessageRouter,
+    third?: MessageRouter,
+  ): Promise<RemoteServer> {
+    const hasOptions = typeof at === "string" && !(second instanceof MessageRouter);
+    const options = typeof at === "string" ? { ...hasOptions && second, ...parseAddress(at) } : at;
+    const router = hasOptions ? third : second as MessageRouter | undefined;
+    return await RemoteServer.#bind(options, router ?? new MessageRouter(), undefined);
   }
 
   static async #bind(
@@ -116,7 +146,7 @@ export class RemoteServer implements AsyncDisposable {
     const losses = server.losses ?? new Losses(clock, events);
     const parts = { clock, random, keys, server, routes, gate, events, instrument, losses };
     const acceptor = new Acceptor({ ...options, ...parts });
-    return new RemoteServer(listener, acceptor, events, server.node);
+    return new RemoteServer(listener, acceptor, parts);
   }
 
   /** The listening address. If port `0` was requested, this has the assigned port. */
@@ -143,6 +173,23 @@ export class RemoteServer implements AsyncDisposable {
     return this.#events.subscribe();
   }
 
+  /** Resolves when the server has shut down; it never rejects. */
+  get closed(): Promise<void> {
+    return this.#closed.promise;
+  }
+
+  /**
+   * Lets clients send the messages of `protocol` to an actor under `name`, until the actor ends. Registering the same
+   * actor and protocol again changes nothing, so an actor may register itself in `started`.
+   *
+   * @throws {TypeError} When an argument is invalid, or the server has a living actor of that name.
+   * @throws {CinemaError} When the server was shut down.
+   */
+  register<M extends AnyMessage>(name: string, addr: ActorRef<NoInfer<M>>, protocol: Protocol<M>): void {
+    if (this.#shutdown !== undefined) throw new CinemaError(`Cannot register "${name}": the server was shut down`);
+    this.#registrations.add(name, addr as unknown as ActorRef<AnyMessage>, protocol);
+  }
+
   /**
    * Stops listening and tells the clients that the server is closing. Each client stops sending, and disconnects once
    * its open messages are answered. Clients that remain after `timeout` ms are disconnected. Further calls return the
@@ -165,7 +212,9 @@ export class RemoteServer implements AsyncDisposable {
     this.#listener.close();
     await this.#acceptor.close(timeoutMs);
     await this.#ended;
+    this.#registrations.clear();
     this.#events.close();
+    this.#closed.resolve();
   }
 
   async #accept(): Promise<void> {

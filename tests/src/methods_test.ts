@@ -1,4 +1,4 @@
-// Actors whose messages are their methods, and calls by `ask`.
+// Actors whose messages are their methods, and calls by `ask` and `tell`.
 
 import { assertEquals, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
 import {
@@ -9,6 +9,7 @@ import {
   type Message,
   MethodActor,
   pool,
+  tell,
   UnhandledMessageError,
 } from "../../mod.ts";
 
@@ -92,4 +93,20 @@ Deno.test("awaiting, printing or serializing the methods sends nothing", async (
   assertEquals([JSON.stringify(methods), `${methods}`], ["{}", "[object Object]"]);
   Deno.inspect(methods);
   assertEquals(sent, []);
+});
+
+Deno.test("tell waits for room but not for the handler, and says why a message was not sent", async () => {
+  await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+  const addr = system.spawn(() => new Pet(), { capacity: 1, stopTimeout: 0 });
+  const pet = tell(addr);
+  assertEquals([await pet.tick(), await ask(addr).tick()], ["sent", `${addr.id} 2`]);
+  assertEquals([await pet.hang(), await pet.tick()], ["sent", "sent"]);
+  const stop = new AbortController();
+  const waiting = pet.tick({}, { signal: stop.signal });
+  stop.abort();
+  assertEquals(await waiting, "aborted");
+  await system.stop(addr);
+  assertEquals(await pet.tick(), "closed");
+  await assertRejects(() => pet.update("Rex" as never), TypeError, "Cannot call update()");
+  assertThrows(() => tell(undefined as never), TypeError, "Cannot tell undefined");
 });

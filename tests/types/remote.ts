@@ -4,7 +4,18 @@
  * @module
  */
 
-import { type ActorRef, type Addr, Message } from "@cinema/cinema";
+import {
+  Actor,
+  type ActorRef,
+  type Addr,
+  ask,
+  type ContextOf,
+  Message,
+  type MessagesOf,
+  MethodActor,
+  type SendResult,
+  tell,
+} from "@cinema/cinema";
 import {
   type Codec,
   type LocalNode,
@@ -14,6 +25,7 @@ import {
   protocol,
   type RemoteAddr,
   type RemoteClient,
+  type RemoteServer,
 } from "@cinema/cinema/remote";
 import type protobuf from "protobufjs";
 import { same, types } from "./support.ts";
@@ -129,4 +141,44 @@ types("an actor is routed for what it takes, and for no more", (
   router.route(small, node.handler(addr, { name: "calculator" }));
   // @ts-expect-error: the actor does not take `name`
   router.route(other, node.handler(addr, { name: "calculator" }));
+});
+
+declare class Shelf extends MethodActor {
+  constructor(size: number);
+  size: number;
+  put(fields: { item: string; at: Date }): Promise<number>;
+  clear(_: object, ctx: ContextOf<Shelf>): void;
+  each(fields: { visit: () => void }): void;
+  reader(): () => string;
+}
+declare class Adder extends Actor<Add | Reset> {}
+
+types("a list of methods makes a protocol of just those, if JSON can carry them", () => {
+  const Shelving = protocol(Shelf, ["put", "clear"]);
+  protocol(Adder, ["add"]) satisfies Protocol<Add>;
+  const _annotated: Protocol<Add | Reset> = protocol(Adder, ["add", "reset"]);
+  // @ts-expect-error: The list lacks a message of the annotation.
+  const _partial: Protocol<Add | Reset> = protocol(Adder, ["add"]);
+  // @ts-expect-error: It is not a method.
+  protocol(Shelf, ["size"]);
+  // @ts-expect-error: A hook is not a message.
+  protocol(Shelf, ["started"]);
+  // @ts-expect-error: The argument has a function.
+  protocol(Shelf, ["put", "each"]);
+  // @ts-expect-error: The reply is a function.
+  protocol(Shelf, ["reader"]);
+
+  const server = {} as RemoteServer;
+  server.register("shelf", {} as Addr<MessagesOf<Shelf>>, Shelving);
+  // @ts-expect-error: The actor does not take these messages.
+  server.register("shelf", {} as Addr<Add>, Shelving);
+
+  const shelf = ({} as RemoteClient).remoteAddr("shelf", Shelving);
+  ask(shelf).put({ item: "book", at: new Date() }) satisfies Promise<number>;
+  tell(shelf).put({ item: "book", at: new Date() }, { timeout: 1 }) satisfies Promise<SendResult>;
+  tell(shelf).clear();
+  // @ts-expect-error: A field is missing.
+  tell(shelf).put({ item: "book" });
+  // @ts-expect-error: It is not listed.
+  tell(shelf).reader();
 });

@@ -1,6 +1,7 @@
 /**
- * The object that `ask` returns. An address does not know the names of its messages at run time, so a proxy at the end
- * of the prototype chain finds each name at its first use. A getter then takes over, which is several times as fast.
+ * The object that `ask` and `tell` return. An address does not know the names of its messages at run time, so a proxy
+ * at the end of the prototype chain finds each name at its first use. A getter then takes over, which is several times
+ * as fast.
  * @module
  */
 

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertFalse, assertThrows } from "@std/assert";
-import { checkReachable, isEveryHost, parseAddress } from "../../../cluster/node/address.ts";
+import { parseAddress } from "../../../remote/spi.ts";
+import { checkReachable, isEveryHost } from "../../../cluster/node/address.ts";
 import { formatAddress } from "../../../cluster/node/format_address.ts";
 
 const permissions = "none";

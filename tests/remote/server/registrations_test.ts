@@ -1,0 +1,120 @@
+// The short way to a remote actor: a list of methods, `register`, and addresses as text.
+
+import { assertEquals, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
+import { ActorSystem, ask, CinemaError, MessageRefusedError, MethodActor, tell } from "../../../mod.ts";
+import {
+  BindError,
+  ConnectError,
+  ConnectionPool,
+  json,
+  LocalNode,
+  MemoryNetwork,
+  MessageRouter,
+  NoRouteError,
+  protocol,
+  RemoteClient,
+  RemoteServer,
+} from "../../../remote/mod.ts";
+import { needs } from "../../support/permissions.ts";
+import { watch } from "../../support/signals.ts";
+
+needs("net");
+
+class Counter extends MethodActor {
+  #total = 0n;
+  add({ n }: { n: bigint }): bigint {
+    return this.#total += n;
+  }
+  clear(): void {
+    this.#total = 0n;
+  }
+  sweep(): void {}
+}
+const Counting = protocol(Counter, ["add", "clear"]);
+
+async function stage() {
+  const stack = new AsyncDisposableStack();
+  const transport = new MemoryNetwork();
+  const system = stack.use(new ActorSystem());
+  const server = stack.use(await RemoteServer.bind("server:7000", { transport }));
+  const client = stack.use(await RemoteClient.connect("server:7000", { transport }));
+  const local = system.spawn(() => new Counter());
+  server.register("counter", local, Counting);
+  return Object.assign(stack, { system, server, client, local, remote: client.remoteAddr("counter", Counting) });
+}
+
+Deno.test("the listed methods of a registered actor can be asked and told, and no others", async () => {
+  await using scene = await stage();
+  const { client, remote } = scene;
+  assertEquals(await tell(remote).add({ n: 2n }), "sent");
+  assertEquals(await ask(remote).add({ n: 3n }), 5n);
+  assertEquals(await ask(remote).clear(), undefined);
+  await assertRejects(() => remote.send({ type: "sweep" } as never), MessageRefusedError);
+  await assertRejects(() => ask(client.remoteAddr("counter", protocol(Counter, ["sweep"]))).sweep(), NoRouteError);
+  assertThrows(() => protocol(Counter as never), TypeError, "list the names of the methods");
+});
+
+Deno.test("a client without the class reaches a listed method with a table", async () => {
+  await using scene = await stage();
+  const table: typeof Counting = protocol({
+    add: { name: "add", request: json(), reply: json() },
+    clear: { name: "clear", request: json() },
+  });
+  const counter = ask(scene.client.remoteAddr("counter", table));
+  assertEquals([await counter.clear(), await counter.add({ n: 1n })], [undefined, 1n]);
+});
+
+Deno.test("a name belongs to its actor until that stops, and then to a successor or to nobody", async () => {
+  await using scene = await stage();
+  const { system, server, local, remote } = scene;
+  const successor = system.spawn(() => new Counter());
+  server.register("counter", local, Counting);
+  assertThrows(() => server.register("counter", successor, Counting), TypeError, "already has an actor");
+  assertThrows(() => server.register("other", new Counter() as never, Counting), TypeError, "pass the address");
+  assertEquals(await ask(remote).add({ n: 5n }), 5n);
+  const stopped = system.stop(local);
+  server.register("counter", successor, Counting);
+  await stopped;
+  assertEquals(await ask(remote).add({ n: 1n }), 1n);
+  await system.stop(successor);
+  await assertRejects(() => ask(remote).clear(), NoRouteError);
+});
+
+Deno.test("closed resolves when the server has shut down, which then registers nothing", async () => {
+  await using scene = await stage();
+  const { server, local, remote } = scene;
+  const closed = watch(server.closed);
+  await ask(remote).clear();
+  assertEquals(closed.ended, "pending");
+  await Promise.all([server.shutdown(), server.closed]);
+  assertThrows(() => server.register("late", local, Counting), CinemaError, "shut down");
+});
+
+Deno.test("a server has the actors of its router beside the registered ones, and leaves the router as it was", async () => {
+  await using system = new ActorSystem();
+  const spawn = () => system.spawn(() => new Counter());
+  const router = new MessageRouter().route(Counting, new LocalNode("a").handler(spawn(), { name: "routed" }));
+  for (
+    const bind of [() => RemoteServer.bind("127.0.0.1:0", router), () => RemoteServer.bind("127.0.0.1:0", {}, router)]
+  ) {
+    await using server = await bind();
+    server.register("registered", spawn(), Counting);
+    assertThrows(() => server.register("routed", spawn(), Counting), TypeError, "already has an actor");
+    await using client = await RemoteClient.connect(server.address);
+    for (const name of ["routed", "registered"]) await ask(client.remoteAddr(name, Counting)).clear();
+  }
+});
+
+Deno.test("an address as text takes the same options, and a wrong one is explained", async () => {
+  const key = crypto.getRandomValues(new Uint8Array(32));
+  await using server = await RemoteServer.bind("127.0.0.1:0", { key });
+  const address = `127.0.0.1:${server.address.port}`;
+  await assertRejects(() => RemoteServer.bind(address), BindError);
+  await assertRejects(() => RemoteClient.connect(address), ConnectError);
+  await using _client = await RemoteClient.connect(address, { key });
+  await using pool = new ConnectionPool({ key });
+  assertStrictEquals(await pool.connect(address), await pool.connect(server.address));
+  await assertRejects(() => RemoteServer.bind("127.0.0.1"), TypeError, "it has no port");
+  await assertRejects(() => RemoteClient.connect(`tcp://${address}`), TypeError, "omit the scheme");
+  await assertRejects(() => pool.connect(""), TypeError, "it is empty");
+});
