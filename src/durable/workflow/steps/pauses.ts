@@ -44,23 +44,23 @@ export class Pauses {
     this.#turnsMax = turnsMax;
   }
 
-  /** Begins a pause. */
+  /** Ends the turn of a task, and begins its pause. */
   add(task: Pausing, ms: number): void {
-    task.dueAt = this.#clock.now() + ms;
+    this.endTurn(task.step);
+    task.dueAt = this.#clock.now() + Math.max(0, ms);
     task.order = ++this.#order;
     this.#heap.push(task);
     if (task.dueAt < this.#alarmAt) this.#arm(task.dueAt);
   }
 
-  /** Cancels the pause of a task that has just ended or was stopped. Returns whether it was pausing. */
-  cancel(task: Pausing): boolean {
-    if (task.order === 0) return false;
-    if (++this.#cancelled === this.#heap.size) this.#dropPauses();
-    return true;
+  /** Cancels the pause of a task that is over, unless the pause has ended. */
+  cancel(task: Pausing): void {
+    if (task.order !== 0 && ++this.#cancelled === this.#heap.size) this.#dropPauses();
   }
 
-  /** Gives a task its turn as soon as there is room. */
+  /** Gives a task a new turn as soon as there is room. */
   awaitTurn(task: Pausing): void {
+    this.endTurn(task.step);
     this.#ready.push(task);
     this.#giveTurns();
   }

@@ -5,24 +5,25 @@
 
 import type { Clock, ClockTimer } from "../../../clock.ts";
 import { STEP_TIMEOUT_MS } from "../../common/limits.ts";
-import type { Try } from "./try.ts";
+
+interface Reporter {
+  report(error: Error): void;
+}
 
 /** The aborted attempts of a task whose code is still running. */
 export class Stragglers {
-  /** The attempt that was aborted when the task was given up. A result that it still returns counts. */
-  last: Try | undefined;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #report: (error: Error) => void;
+  readonly #task: Reporter;
   /** Their time limits. */
   readonly #timers: Set<ClockTimer> = new Set();
   #finish: (() => void) | undefined;
 
   /** `timeoutMs` is that of the step. */
-  constructor(clock: Clock, timeoutMs: number, report: (error: Error) => void) {
+  constructor(clock: Clock, timeoutMs: number, task: Reporter) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === Infinity ? STEP_TIMEOUT_MS : timeoutMs;
-    this.#report = report;
+    this.#task = task;
   }
 
   /** Whether there are any. */
@@ -30,18 +31,16 @@ export class Stragglers {
     return this.#timers.size > 0;
   }
 
-  /** Adds an attempt, by the promise that resolves when its code has ended. Calls `gone` if it is the last to go. */
-  add(ended: PromiseLike<unknown>, gone: () => void): void {
+  /** Adds an attempt, by the promise that resolves when its code has ended. */
+  add(ended: PromiseLike<unknown>): void {
     const release = (): void => {
       timer.cancel();
-      if (!this.#timers.delete(timer) || this.exist) return;
-      this.#finish?.();
-      gone();
+      if (this.#timers.delete(timer) && !this.exist) this.#finish?.();
     };
     const expire = (): void => {
       const text = `An attempt is still running ${this.#timeoutMs} ms after it was aborted, and the workflow ` +
         "continues without it: make the step stop when its signal aborts";
-      if (this.#finish !== undefined) this.#report(new Error(text));
+      if (this.#finish !== undefined) this.#task.report(new Error(text));
       release();
     };
     const timer: ClockTimer = this.#clock.schedule(this.#timeoutMs, expire);
