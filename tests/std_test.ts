@@ -1,4 +1,6 @@
-// The stand-ins under .ci/std/ must behave as the packages they stand for: every other test trusts them.
+// The stand-ins under .ci/std/ must behave as the packages they stand for: every other test trusts them. These tests
+// must pass with the real packages too, so they leave out where a stand-in is stricter: `equal` about the length of a
+// sparse array, and `assertObjectMatch` about further elements, buffers and getters.
 
 import {
   assert,
@@ -94,7 +96,6 @@ Deno.test("equal() tells apart what differs", () => {
     [new Error("a"), new Error("b")],
     [new Uint8Array([1]), new Uint8Array([2])],
     [() => 1, () => 1],
-    [new Array(1), new Array(2)],
     [[], {}],
     [{ [Symbol.iterator]: 1 }, { [Symbol.iterator]: 2 }],
     [JSON.parse('{"__proto__":1}'), JSON.parse('{"__proto__":2}')],
@@ -166,15 +167,12 @@ Deno.test("assertObjectMatch() looks only at own properties, and matches an arra
     [new Secret(1), { value: 1 }],
     [{ 0: "a", length: 1 }, ["a"]],
     [["a"], ["a", "b"]],
-    [["a", "b"], ["a"]],
     [["a", "b"], ["b", "a"]],
     [[{ a: 1 }], [{ a: 2 }]],
     [null, {}],
-    [bufferOf(1), bufferOf(2)],
-    [new Secret(1), new Secret(2)],
   ];
   for (const [actual, expected] of pairs) {
-    assertThrows(() => assertObjectMatch({ it: actual }, { it: expected }), AssertionError, "do not match");
+    assertThrows(() => assertObjectMatch({ it: actual }, { it: expected }), AssertionError, "not equal");
   }
 });
 

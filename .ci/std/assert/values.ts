@@ -110,7 +110,7 @@ export function assertObjectMatch(
   msg?: string,
 ): void {
   if (includes(actual, expected)) return;
-  throw new AssertionError(`Values do not match${suffix(msg)}\n${difference(actual, expected)}`);
+  throw new AssertionError(`Values are not equal${suffix(msg)}\n${difference(actual, expected)}`);
 }
 
 /** Fails always. */
