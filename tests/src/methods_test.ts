@@ -110,3 +110,25 @@ Deno.test("tell waits for room but not for the handler, and says why a message w
   await assertRejects(() => pet.update("Rex" as never), TypeError, "Cannot call update()");
   assertThrows(() => tell(undefined as never), TypeError, "Cannot tell undefined");
 });
+
+Deno.test("a refused argument is named for what it is", async () => {
+  class Rename {
+    name = "Rex";
+  }
+  await using system = new ActorSystem();
+  const pet = ask(system.spawn(() => new Pet()));
+  await assertRejects(() => pet.update(new Rename()), TypeError, "not an instance of Rename");
+  await assertRejects(() => pet.update("Rex" as never), TypeError, "not an instance of String");
+});
+
+Deno.test("a wrapper that names its first parameter gets an object, and one that does not leaves a default in force", async () => {
+  const ownDefaults = ({ limit = 10 }: { limit?: number }) => limit;
+  const wholeDefault = ({ limit }: { limit?: number } = { limit: 5 }) => limit;
+  class Wrapped extends MethodActor {
+    named = (fields: object) => ownDefaults(fields);
+    spread = (...args: [object]) => wholeDefault(...args);
+  }
+  await using system = new ActorSystem();
+  const wrapped = ask(system.spawn(() => new Wrapped()));
+  assertEquals([await wrapped.named(), await wrapped.spread()], [10, 5]);
+});

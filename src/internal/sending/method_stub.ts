@@ -21,6 +21,7 @@ export function methodOf(to: Sender, type: string): (fields?: object, options?: 
     const prototype = Object.getPrototypeOf(fields ?? 0);
     const isPlain = prototype === Object.prototype || !prototype || !Object.getPrototypeOf(prototype);
     if (isPlain && !("type" in fields)) return to.send({ type, ...fields }, options);
-    return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"`));
+    const not = isPlain || fields === null ? "" : `, not an instance of ${fields.constructor?.name}`;
+    return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"${not}`));
   };
 }
