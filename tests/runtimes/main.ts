@@ -178,6 +178,8 @@ for (const runtime of isShort ? [NODE] : ALL) {
     await assertRejects(() => here.run("rejections.ts bug"), Error, "A bug of the program");
     assertEquals(await here.run("rejections.ts forgotten"), "2 reported");
     assertEquals(await here.run("rejections.ts survive"), "8 reported");
+    await here.write({ "signal_exit.ts": await read("tests/runtimes/signal_exit_program.ts") });
+    assertEquals(await here.run("signal_exit.ts"), "2 reported");
     if (isShort) return;
     for (const how of ["ownPassedOn", "surviveUntilShutdown", "surviveBrokenCallback"]) {
       await assertRejects(() => here.run(`rejections.ts ${how}`), Error, "Passed on");

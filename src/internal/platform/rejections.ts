@@ -7,6 +7,7 @@
  * @module
  */
 
+import { queueRealMicrotask } from "../../clock.ts";
 import { contextOwner } from "./async_context.ts";
 import { isFromCallback, type Reports } from "../reporting/reports.ts";
 
@@ -25,6 +26,9 @@ interface Process {
 }
 
 const platform = globalThis as unknown as { process?: Process };
+
+/** An event by which this copy of the library finds out whether its wrapper is still a part of `process.emit`. */
+const PROBE = "cinema:probe";
 
 const interceptors: { readonly claim: Claim; readonly handled: Handled }[] = [];
 
@@ -106,12 +110,27 @@ function onWeb(): void {
 }
 
 /**
+ * Keeps `emit` wrapped. Whenever `signal-exit` (of execa and many others) adds or removes its listeners for signals, it
+ * goes back to the `emit` that it saw at import. Node.js looks for unhandled rejections only after the microtasks.
+ */
+function onNode(process: Process): void {
+  let checked = wrapEmit(process);
+  function check(): void {
+    if (process.emit !== checked) checked = process.emit(PROBE, interceptors) ? process.emit : wrapEmit(process);
+  }
+  for (const event of ["newListener", "removeListener"]) {
+    process.prependListener(event, (name: unknown) => name === "SIGTERM" && queueRealMicrotask(check));
+  }
+}
+
+/**
  * Wraps `emit`. A listener would turn off what Node.js does with all other rejections, and could not keep the event
  * from the listeners of the program, which often end the process.
  */
-function onNode(process: Process): void {
+function wrapEmit(process: Process): Process["emit"] {
   const { emit } = process;
-  process.emit = function (name, ...args) {
+  return process.emit = function (name, ...args) {
+    if (name === PROBE && args[0] === interceptors) return true;
     if (name === "rejectionHandled" && handledLate(args[0] as Promise<unknown>)) return true;
     if (name !== "unhandledRejection") return emit.call(this, name, ...args);
     const [reason, promise] = args as [unknown, Promise<unknown>];

@@ -1,0 +1,24 @@
+// Replaces `process.emit` as the package `signal-exit` does when it is imported first, and prints what was reported.
+
+import process from "node:process";
+
+const { emit } = process;
+const { ActorSystem } = await import("@cinema/cinema");
+
+let reports = 0;
+const system = new ActorSystem({ surviveUnhandledRejections: true, onUnobservedFailure: () => void reports++ });
+const onSignal = (): void => {};
+
+function forget(): Promise<unknown> {
+  Promise.reject(new Error("Forgotten"));
+  return new Promise((resolve) => setTimeout(resolve));
+}
+
+process.on("SIGTERM", onSignal);
+process.emit = emit.bind(process);
+await forget();
+process.off("SIGTERM", onSignal);
+process.emit = emit;
+await forget();
+await system.shutdown();
+console.log(`${reports} reported`);
