@@ -5,10 +5,17 @@
 
 import { CinemaError } from "../../mod.ts";
 import { HandshakeError } from "../../remote/mod.ts";
-import { backoffMs, type Clock, type ClockTimer, queueRealMicrotask, textOf } from "../../src/spi.ts";
+import { backoffMs, type Clock, type ClockTimer, queueRealMicrotask, textOf, writeLog } from "../../src/spi.ts";
 import { JoinError, type JoinErrorCode } from "./errors.ts";
 import type { ClusterEvent } from "./events.ts";
-import { JOIN_RETRY_MAX_MS, JOIN_RETRY_MIN_MS, OTHER_SEEDS_MS, UNREACHABLE_MS } from "./limits.ts";
+import {
+  JOIN_RETRY_MAX_MS,
+  JOIN_RETRY_MIN_MS,
+  JOIN_WARN_AGAIN_MS,
+  JOIN_WARN_MS,
+  OTHER_SEEDS_MS,
+  UNREACHABLE_MS,
+} from "./limits.ts";
 import type { Seeds } from "./seeds.ts";
 
 /** The dependencies of a join. */
@@ -44,6 +51,9 @@ export class Joining {
   readonly #newlyMet: string[] = [];
   // The last error of each address, kept until an `unreachable` event reports its seed.
   readonly #failures: Map<string, unknown> = new Map();
+  // Why each seed was last reported as unreachable.
+  readonly #causes: Map<string, unknown> = new Map();
+  #warnAt: number;
   #refusedAt: number | undefined;
   #isCaughtUp = false;
   #isOver = false;
@@ -52,13 +62,19 @@ export class Joining {
   constructor(options: JoiningOptions) {
     const { clock, firstAfterMs = Infinity } = options;
     this.#options = options;
+    // With `firstAfter`, the program expects that nobody may answer.
+    this.#warnAt = firstAfterMs < Infinity ? Infinity : clock.now() + JOIN_WARN_MS;
     if (firstAfterMs < Infinity) this.#firstTimer = clock.schedule(firstAfterMs, () => this.#beFirst());
     this.#attempt();
   }
 
   /** Resolves when the node has caught up with a seed. Rejects if the join is refused or cancelled, as by `signal`. */
   async finish(signal?: AbortSignal): Promise<void> {
-    const abort = () => this.giveUp(signal!.reason);
+    const abort = () => {
+      // The join rejects with the signal's own reason, which cannot name the seeds.
+      if (this.#isAsking && signal!.reason?.name === "TimeoutError") this.#warn("join() has timed out");
+      this.giveUp(signal!.reason);
+    };
     signal?.addEventListener("abort", abort, { once: true });
     try {
       await this.#done.promise;
@@ -166,7 +182,18 @@ export class Joining {
     const reason = failures.length === 1
       ? error
       : new CinemaError(`No other node can be reached through ${seed}: ${failures.map(textOf).join("; ")}`);
+    this.#causes.set(seed, reason);
     emit({ kind: "unreachable", addr: seed, error: reason, retryInMs });
+  }
+
+  /** Logs the seeds, and why each has not answered. */
+  #warn(what: string): void {
+    const seeds = this.#options.seeds.names;
+    const causes = seeds.map((seed) => `${seed} (${textOf(this.#causes.get(seed) ?? "no answer")})`).join(", ");
+    const message = `${what}, because no seed has answered: ${causes}. Check the addresses, or pass firstAfter if ` +
+      "this node may run alone";
+    const [error] = this.#causes.values();
+    writeLog({ level: "warn", code: "join-waiting", subject: seeds.join(", "), message, error });
   }
 
   /** Stops waiting for an answer from an address. */
@@ -195,6 +222,10 @@ export class Joining {
 
   #attempt(): void {
     const { clock, seeds } = this.#options;
+    if (clock.now() >= this.#warnAt) {
+      this.#warnAt = clock.now() + JOIN_WARN_AGAIN_MS;
+      this.#warn("join() is still waiting");
+    }
     const retryMs = backoffMs(++this.#attempts, { minMs: JOIN_RETRY_MIN_MS, maxMs: JOIN_RETRY_MAX_MS });
     this.#timer = clock.schedule(retryMs, () => this.#attempt());
     this.#retryAt = clock.now() + retryMs;

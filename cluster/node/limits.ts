@@ -42,6 +42,12 @@ export const JOIN_RETRY_MIN_MS = 200;
 /** See {@linkcode JOIN_RETRY_MIN_MS}. */
 export const JOIN_RETRY_MAX_MS = 5_000;
 
+/** How long a join waits without a warning: nodes that start together need a few seconds. */
+export const JOIN_WARN_MS = 5_000;
+
+/** The time between further warnings, so that a seed that is down for a night does not fill the log. */
+export const JOIN_WARN_AGAIN_MS = 600_000;
+
 /** How long a join waits for the other seeds after the first answer: several round trips, including a TLS handshake. */
 export const OTHER_SEEDS_MS = 500;
 

@@ -39,6 +39,11 @@ export class Seeds {
     for (const seed of seeds) this.#found.set(seed, this.#isName(seed) ? undefined : [seed]);
   }
 
+  /** The seeds as they were given. */
+  get names(): string[] {
+    return [...this.#found.keys()];
+  }
+
   /** All known addresses, without duplicates. */
   get addresses(): string[] {
     return [...new Set([...this.#found.values()].flatMap((found) => found ?? []))];

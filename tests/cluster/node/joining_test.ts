@@ -3,6 +3,7 @@ import type { ClusterEvent } from "../../../cluster/node/events.ts";
 import { Joining } from "../../../cluster/node/joining.ts";
 import { JOIN_RETRY_MAX_MS, OTHER_SEEDS_MS, UNREACHABLE_MS } from "../../../cluster/node/limits.ts";
 import { JoinError } from "../../../cluster/mod.ts";
+import { type LogRecord, setLogger } from "../../../mod.ts";
 import { ConnectError, HandshakeError, type HandshakeErrorCode } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { type Lookup, Seeds } from "../../../cluster/node/seeds.ts";
@@ -347,4 +348,26 @@ Deno.test({
     await clock.settle();
     assertEquals(asked, ["0: a:1 b:1 c:1"]);
   },
+});
+
+Deno.test("a join that waits or times out logs its seeds and the cause, unless the node may run alone", async () => {
+  const records: LogRecord[] = [];
+  using stack = new DisposableStack();
+  setLogger((record) => records.push(record));
+  stack.defer(() => setLogger(undefined));
+  await stage(["a:1"], { firstAfterMs: 30_000 }).clock.advance(60_000);
+  const { clock, joining } = stage();
+  const error = new ConnectError("Connection refused");
+  joining.failed("a:1", error);
+  await clock.advance(4_000);
+  assertEquals(records.length, 0);
+  await clock.advance(60_000);
+  assertEquals(records.map(({ code, error }) => [code, error]), [["join-waiting", error]]);
+  assertStringIncludes(records[0]!.message, "a:1 (Connection refused), b:1 (no answer)");
+
+  const late = new AbortController();
+  const finished = joining.finish(late.signal);
+  late.abort(new DOMException("Too late", "TimeoutError"));
+  assertStrictEquals(await assertRejects(() => finished), late.signal.reason);
+  assertStringIncludes(records[1]!.message, "timed out, because no seed has answered: a:1");
 });
