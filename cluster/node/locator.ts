@@ -17,6 +17,7 @@ import type { ClusterHome, ResolvedName, UnknownNames } from "./following_addr.t
 import type { NameLookups } from "./name_lookups.ts";
 import type { OwnActors } from "./own_actors.ts";
 import { isOffer } from "./services.ts";
+import { isStopping } from "./stopping_marks.ts";
 import { WatchTargets } from "./watch_targets.ts";
 
 /** What a locator needs of its node. */
@@ -107,10 +108,10 @@ export class Locator implements ClusterHome {
     return this.#choose(name, "", this.#groups.hosts(name).filter((host) => !this.#isVacated(host))) !== undefined;
   }
 
-  /** Like `lookup`, but skips an entry that its node is known to have given up. */
+  /** Like `lookup`, but skips an entry that its node is known to have given up, or whose actor is stopping. */
   #destination(name: string, key: string): Location | undefined {
     const found = this.lookup(name, key);
-    if (found === undefined || !this.#isVacated(found)) return found;
+    if (found === undefined || !(this.#isVacated(found) || isStopping(this.#core, found))) return found;
     return this.#choose(name, key, this.#usable(name));
   }
 
@@ -125,12 +126,18 @@ export class Locator implements ClusterHome {
     return this.#parts.lookups.isBehind ? [] : hosts;
   }
 
+  /** Leaves out the actors that are stopping, unless all are: then their refusal is the best explanation. */
+  #withoutStopping(hosts: readonly Location[]): readonly Location[] {
+    const others = hosts.filter((host) => !isStopping(this.#core, host));
+    return others.length > 0 ? others : hosts;
+  }
+
   #isVacated(location: Location): boolean {
     return this.#core.handovers.isVacated(location);
   }
 
   #choose(name: string, key: string, hosts: readonly Location[]): Location | undefined {
-    return placeAmong(name, key, hosts) ?? this.#parts.peers()?.lookup(name);
+    return placeAmong(name, key, this.#withoutStopping(hosts)) ?? this.#parts.peers()?.lookup(name);
   }
 
   /** A home for each actor that is registered under `name` now, bound to that actor alone. */
@@ -140,7 +147,7 @@ export class Locator implements ClusterHome {
 
   /** Like `each`, without the losers of a name conflict. `place` identifies the actor in rendezvous hashing. */
   receivers(name: string): { readonly place: string; readonly home: ClusterHome }[] {
-    return receiversAmong(this.#usable(name)).map((host) => ({
+    return receiversAmong(this.#withoutStopping(this.#usable(name))).map((host) => ({
       place: placeName(name, host),
       home: this.#homeAt(host),
     }));

@@ -7,7 +7,7 @@
 import type { ActorRef, AnyMessage } from "../../mod.ts";
 import { LocalNode, MessageRouter, type Protocol } from "../../remote/mod.ts";
 import { type Routes, routesOf } from "../../remote/spi.ts";
-import { endOf, stopReasonOf } from "../../src/spi.ts";
+import { endOf, onStopping, stopReasonOf } from "../../src/spi.ts";
 import { groupNameOf, numberedName, numberOf } from "../directory/groups.ts";
 
 /** Puts a name into the directory, and takes it out again. */
@@ -16,6 +16,8 @@ export interface Registrar {
   register(name: string, actorType: string, isGroup: boolean): void;
   /** Removes a name; `reason` is why. Returns whether it was there. */
   unregister(name: string, reason: string): boolean;
+  /** Announces that the actor of a group with this name takes no more messages. */
+  stopping(name: string): void;
 }
 
 interface Offer {
@@ -42,6 +44,8 @@ export class OwnActors {
   readonly #registrar: Registrar;
   readonly #offers: Map<string, Offer> = new Map();
   readonly #groups: Map<string, Members> = new Map();
+  /** Ends the wait for the stop of a group's actor, by its name. */
+  readonly #unsubscribe: Map<string, () => void> = new Map();
   #router: MessageRouter = new MessageRouter();
 
   constructor(id: string, registrar: Registrar) {
@@ -127,6 +131,8 @@ export class OwnActors {
     members.free.pop();
     members.names.set(name, addr);
     members.addrs.set(addr, name);
+    if (stopReasonOf(addr) !== undefined) this.#registrar.stopping(name);
+    else this.#unsubscribe.set(name, onStopping(addr, () => this.#registrar.stopping(name)));
   }
 
   #leave(name: string): void {
@@ -134,6 +140,8 @@ export class OwnActors {
     const members = this.#groups.get(group);
     const addr = members?.names.get(name);
     if (members === undefined || addr === undefined) return;
+    this.#unsubscribe.get(name)?.();
+    this.#unsubscribe.delete(name);
     members.names.delete(name);
     members.addrs.delete(addr);
     members.free.push(numberOf(name));

@@ -269,7 +269,8 @@ class OpenService implements Service<AnyMessage>, Receiver {
   }
 }
 
-function offerName(service: string, what: string): string {
+/** The hidden name of an offer in the directory. */
+export function offerName(service: string, what: string): string {
   return `${MARK}${service}/${what}`;
 }
 

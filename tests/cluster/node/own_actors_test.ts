@@ -16,6 +16,7 @@ function stage(system: ActorSystem, max = Infinity) {
       names.set(name, actorType);
       log.push(`+${name} ${actorType}${isGroup ? " group" : ""}`);
     },
+    stopping: () => {},
     unregister: (name, reason) => {
       log.push(`-${name} ${reason}`);
       return names.delete(name);

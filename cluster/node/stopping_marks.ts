@@ -1,0 +1,37 @@
+/**
+ * Marks the actors of groups that are stopping, so that senders choose others. Such an actor keeps its own entry until
+ * it has ended, because watchers take the removal for its end. The mark is a second, hidden entry of the directory,
+ * which nodes of earlier versions pass on and ignore.
+ * @module
+ */
+
+import { CinemaError } from "../../mod.ts";
+import type { Location } from "../directory/entry.ts";
+import type { Core, CoreEffect } from "./core.ts";
+import { offerName } from "./services.ts";
+
+/** Marks an actor of this node. */
+export function markStopping(core: Core, actor: Location, now: number): CoreEffect[] {
+  try {
+    return core.register(markOf(actor), "stopping", true, now);
+  } catch (error) {
+    // A node that has `maxEntries` names must still be able to stop its actors.
+    if (error instanceof CinemaError) return [];
+    throw error;
+  }
+}
+
+/** Removes the mark of an actor of this node, if it has one. */
+export function unmarkStopping(core: Core, actor: Location, now: number): CoreEffect[] {
+  return core.unregister(markOf(actor), "stopped", now);
+}
+
+/** Whether an actor of any node is marked. */
+export function isStopping(core: Core, actor: Location): boolean {
+  return core.hosts(markOf(actor)).some(({ node }) => node === actor.node);
+}
+
+/** Unlike the actor's name, the version that added its entry is short, and does not pass to a successor. */
+function markOf({ addedIn }: Location): string {
+  return offerName("stopping", `${addedIn}`);
+}

@@ -1,0 +1,24 @@
+/**
+ * Tells the layers above when an actor stops taking messages, which in a drain is long before its end.
+ * @module
+ */
+
+import type { ActorRef } from "../../addr.ts";
+
+/** Few actors have a listener, so a cell has no field for them. */
+const listeners: WeakMap<ActorRef<never>, Set<() => void>> = new WeakMap();
+
+/** Calls back, synchronously, when a local actor is next asked to stop. Returns a function that unsubscribes. */
+export function onStopping(addr: ActorRef<never>, callback: () => void): () => void {
+  const callbacks = listeners.get(addr) ?? new Set();
+  listeners.set(addr, callbacks.add(callback));
+  return () => void callbacks.delete(callback);
+}
+
+/** Calls the listeners of an actor, once. */
+export function tellStopping(addr: ActorRef<never>): void {
+  const callbacks = listeners.get(addr);
+  if (callbacks === undefined) return;
+  listeners.delete(addr);
+  for (const callback of callbacks) callback();
+}
