@@ -8,6 +8,7 @@ import process from "node:process";
 import postgres from "postgres";
 import type { ConnectOptions } from "../src/durable/opening/platform.ts";
 import { SCHEMA } from "../src/durable/store/postgres/tables.ts";
+import { rootCertificate } from "./replica/root_certificate.ts";
 
 /** A client, and the schema that has the store's tables. */
 export interface Connected {
@@ -102,11 +103,16 @@ export function translate(
   const [ssl, isStrict] = [take("ssl"), take("sslaccept") === "strict"];
   // As libpq does, it prefers TLS. Heroku and RDS require that, and print no parameter for it.
   const unsaid = query.has("sslrootcert") || query.has("sslcert") ? "require" : "prefer";
-  const mode = TLS_MODES.get(take("sslmode") ?? ssl ?? (env["PGSSLMODE"] || env["PGSSL"] || unsaid));
+  const named = take("sslmode") ?? ssl ?? (env["PGSSLMODE"] || env["PGSSL"] || unsaid);
+  const mode = TLS_MODES.get(named);
   if (mode === undefined) {
     throw refusal("its sslmode must be disable, allow, prefer, require, verify-ca or verify-full");
   }
   query.set("sslmode", isStrict && mode !== "disable" ? "verify-full" : mode);
+  // With an authority the client insists on TLS, whereas libpq connects without it in the weaker modes.
+  const mayVerify = /^(require|verify)/.test(query.get("sslmode")!) && named !== "no-verify";
+  const authority = mayVerify && !query.has("sslrootcert") ? rootCertificate() : undefined;
+  if (authority !== undefined) query.set("sslrootcert", authority);
 
   // Prisma puts schema=public into every URL. That schema is the program's, and Supabase publishes its tables.
   const schema = take("schema") || "public";

@@ -1,6 +1,6 @@
 // URLs as providers print them, on a server that requires TLS and has a certificate of its own authority.
 
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Entities, StoreError, workflow } from "@cinema/cinema/durable";
 import { Authority } from "../../support/certificates.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
@@ -15,6 +15,7 @@ Deno.test("the URLs of Heroku, RDS, Neon, Supabase and Prisma open the same stor
     "server.crt": cert,
     "server.key": key,
     "ca.pem": authority.cert,
+    "other.pem": (await Authority.create("other")).cert,
     "pg_hba.conf": "hostssl all all 127.0.0.1/32 scram-sha-256",
     "postgresql.auto.conf": "ssl = on",
   };
@@ -49,4 +50,22 @@ Deno.test("the URLs of Heroku, RDS, Neon, Supabase and Prisma open the same stor
     const { message } = await assertRejects(() => starts(`${url}?${query}`), StoreError);
     assert(!message.includes(new URL(url).password));
   }
+
+  // Each runs in a process of its own, because tests share their environment.
+  const program = `${server.folder}/open.ts`;
+  const code = 'import { Entities } from "@cinema/cinema/durable"; await (await Entities.open(Deno.args[0])).close()';
+  await Deno.writeTextFile(program, code);
+  const outcomeWith = async (file: string, query: string, flags = "-NER"): Promise<string> => {
+    const args = ["run", "-q", flags, "--config", "tests/postgres/deno.json", program, `${url}?${query}`];
+    const env = { PGSSLROOTCERT: `${server.folder}/data/${file}` };
+    const { success, stderr } = await new Deno.Command(Deno.execPath(), { args, env }).output();
+    return `${success ? "opens" : "fails"} ${new TextDecoder().decode(stderr)}`.trim();
+  };
+  assertEquals(await outcomeWith("ca.pem", "sslmode=verify-full"), "opens");
+  assertMatch(await outcomeWith("other.pem", "sslmode=require"), /^fails .*PGSSLROOTCERT/);
+  for (const query of [`sslrootcert=${ca}`, "sslmode=prefer", "sslmode=no-verify"]) {
+    assertEquals(await outcomeWith("other.pem", query), "opens", query);
+  }
+  assertMatch(await outcomeWith("missing.pem", "sslmode=require"), /^opens PGSSLROOTCERT is ignored/);
+  assertMatch(await outcomeWith("other.pem", "sslmode=require", "-NE"), /^opens PGSSLROOTCERT is ignored/);
 });

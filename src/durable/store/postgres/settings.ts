@@ -17,7 +17,8 @@ const POOLER_PARAMETER = "The pooler does not pass that parameter on: remove it 
   "client's options. If the server has such a setting, use ALTER ROLE ... SET instead";
 const LOGIN = "Check the user, password and database in the connection URL";
 const TLS = "Check sslmode in the connection URL, or the client's option ssl";
-const CERTIFICATE = "Check the host name, and pass the certificate authority of the server as sslrootcert";
+const CERTIFICATE = "Check the host name, and pass the certificate authority of the server as sslrootcert. " +
+  "For a URL without that, Cinema uses the file that PGSSLROOTCERT names";
 const AUTHENTICATION = "Check channel_binding and require_auth in the connection URL, and the server's pg_hba.conf";
 
 /** The server's codes for a startup parameter that it does not know, cannot parse, or may not change. */
@@ -31,6 +32,7 @@ const CLIENT_CODES: ReadonlyMap<unknown, string> = new Map([
   ["CHANNEL_BINDING_REQUIRED", AUTHENTICATION],
   ["SASL_MECHANISM_NOT_SUPPORTED", AUTHENTICATION],
   ["CERT_HAS_EXPIRED", "Renew the certificate of the server"],
+  ["CERT_SIGNATURE_FAILURE", CERTIFICATE],
   ["DEPTH_ZERO_SELF_SIGNED_CERT", CERTIFICATE],
   ["ERR_TLS_CERT_ALTNAME_INVALID", CERTIFICATE],
   ["SELF_SIGNED_CERT_IN_CHAIN", CERTIFICATE],

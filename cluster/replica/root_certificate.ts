@@ -1,0 +1,35 @@
+/**
+ * Finds the certificate authority that the environment names for PostgreSQL.
+ * @module
+ */
+
+import { readFileSync } from "node:fs";
+import process from "node:process";
+import { warnOnce } from "../../src/spi.ts";
+
+const VARIABLE = "PGSSLROOTCERT";
+
+/** The value for `sslrootcert`, if the variable and its file can be read without a prompt. No default file is read. */
+export function rootCertificate(): string | undefined {
+  const path = isGranted({ name: "env", variable: VARIABLE }) ? process.env[VARIABLE] : undefined;
+  if (!path) return undefined;
+  if (path === "system" || isReadable(path)) return path;
+  const text = `${VARIABLE} is ignored, so the server is not checked against it: ${path} cannot be read. ` +
+    "Check that the file exists, and on Deno allow it with --allow-read";
+  warnOnce("certificate-ignored", path, text);
+  return undefined;
+}
+
+function isReadable(path: string): boolean {
+  if (!isGranted({ name: "read", path })) return false;
+  try {
+    readFileSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function isGranted(permission: Deno.PermissionDescriptor): boolean {
+  return typeof Deno === "undefined" || Deno.permissions.querySync(permission).state === "granted";
+}
