@@ -79,6 +79,9 @@ export class HeldError extends Error {
   }
 }
 
+/** How the reason for a hold begins if the code has thrown an ordinary error outside of a step. */
+export const CODE_FAILED = "its code has failed";
+
 /** The code of a workflow does not issue the commands of its history. */
 export class MismatchError<R = unknown> extends HeldError {
   /** Private, so that a log of the error does not print it. */

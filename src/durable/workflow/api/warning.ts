@@ -11,6 +11,8 @@ export interface Warning {
   readonly topic?: string | undefined;
   /** Whether it is about the code and not about one event, so that a replay reports it too. It needs a topic. */
   readonly isAboutCode?: true | undefined;
+  /** Whether nothing has gone wrong, so that it does not count as a failure. */
+  readonly isAdvice?: true | undefined;
 }
 
 /** The topics that a kind of workflow has been warned of in this process. */

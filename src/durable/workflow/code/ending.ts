@@ -6,7 +6,7 @@
  * @module
  */
 
-import { AgainError, CancelledError } from "../api/errors.ts";
+import { AgainError, CancelledError, CODE_FAILED } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { LateCall } from "../history/commands.ts";
 import type { Rule } from "../history/lifecycle.ts";
@@ -188,7 +188,7 @@ export class Ending {
   /** The reason for holding the workflow if its main function throws this error. */
   reasonFor(error: unknown): string {
     const group = isFailure(error) ? undefined : this.#leftovers?.groupOf(error);
-    if (group === undefined) return "its code has failed";
+    if (group === undefined) return CODE_FAILED;
     return `its code awaits a promise that a loser of "${group}" has made, and that was cancelled with it. ` +
       "To share a step or a wait, call it before race() or map(). The promise has thrown";
   }

@@ -52,7 +52,7 @@ export interface LenientHost<C extends Command> {
 function lateStepWarning(name: string): Warning {
   const text = `"${name}" begins after a cancel or a return. Host the kind with { strict: true }, and put clean-up ` +
     "into shield(); or keep this behaviour with { strict: false }";
-  return { text, topic: "late step" };
+  return { text, topic: "late step", isAdvice: true };
 }
 
 /** Created at the first cancel or return. It takes over the late commands outside of `race` and `map`. */
