@@ -14,6 +14,7 @@ export function engineIn(store: SharedStore): ExclusiveStore {
     onImport: () => {},
     projections: store.projections.bind(store),
     forgetCursor: store.forgetCursor.bind(store),
+    firstStates: store.firstStates.bind(store),
     compactedActors: store.compactedActors.bind(store),
     releases: store.releases.bind(store),
     addRelease: store.addRelease.bind(store),

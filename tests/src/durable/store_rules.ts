@@ -373,6 +373,15 @@ rule(
   },
 );
 
+rule("a store lists the states that the actors of a kind had before their first events", async (engine) => {
+  const writer = await Writer.of(engine);
+  await writer.write(...["k/c", "k/", "l/a"].map((stream) => turn(stream, { state: state('{"n":1}') })));
+  await writer.write(turn("k/b", { events: [event(1)], state: state("{}", 1), isCompacted: true }));
+  const read = async (from: string) =>
+    (await engine.firstStates("k", from, 4)).map(({ stream, text }) => stream + text);
+  assertEquals([await read("k/"), await read("k/b\x01")], [['k/{"n"', "k/b", 'k/c{"n"'], ['k/c{"n"']]);
+});
+
 rule(
   "a store that removes events knows which projections hold them back, and which actors lack them",
   async (engine) => {

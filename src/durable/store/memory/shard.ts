@@ -23,6 +23,7 @@ import {
   type Commit,
   type DueTimer,
   type ExclusiveStore,
+  type FirstState,
   type HistoryPage,
   isLastPage,
   type KeyRange,
@@ -289,6 +290,15 @@ export class MemoryShard implements ExclusiveStore {
 
   compactedActors(): Promise<number> {
     return Promise.resolve(0);
+  }
+
+  firstStates(kind: string, from: string, lengthMax: number): Promise<readonly FirstState[]> {
+    const found: FirstState[] = [];
+    for (const [stream, { state }] of this.#actors) {
+      if (state === undefined || kindOf(stream) !== kind || compareText(stream, from) < 0) continue;
+      found.push({ stream, version: state.version, text: state.seq === 0 ? state.text.slice(0, lengthMax) : "" });
+    }
+    return Promise.resolve(found.sort((a, b) => compareText(a.stream, b.stream)));
   }
 
   tidy(now: number): Promise<void> {

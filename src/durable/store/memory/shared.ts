@@ -12,6 +12,7 @@ import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } fr
 import {
   type Claim,
   type Commit,
+  type FirstState,
   type KeyRange,
   newClaimId,
   type ReleaseRow,
@@ -124,6 +125,11 @@ export class SharedMemory implements SharedStore {
 
   compactedActors(): Promise<number> {
     return Promise.resolve(0);
+  }
+
+  async firstStates(kind: string, from: string, lengthMax: number): Promise<readonly FirstState[]> {
+    const all = await Promise.all([...this.#shards.values()].map((shard) => shard.firstStates(kind, from, lengthMax)));
+    return all.flat().sort((a, b) => compareText(a.stream, b.stream));
   }
 
   #lives(node: string): boolean {

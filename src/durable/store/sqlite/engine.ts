@@ -25,6 +25,7 @@ import {
   type Commit,
   type DueTimer,
   type ExclusiveStore,
+  type FirstState,
   type HistoryPage,
   isLastPage,
   type KeyRange,
@@ -307,6 +308,11 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     const from = streamOf(kind, "");
     const [row] = await this.#read(["compactedActors", 0, from, afterPrefix(from)], 1);
     return Number(row![0]);
+  }
+
+  async firstStates(kind: string, from: string, lengthMax: number): Promise<readonly FirstState[]> {
+    const rows = await this.#read(["firstStates", 0, lengthMax, from, afterPrefix(streamOf(kind, ""))], 3);
+    return rows.map(([stream, version, text]) => ({ stream: stream!, version: Number(version), text: text! }));
   }
 
   async forgetCursor(projection: string): Promise<void> {
