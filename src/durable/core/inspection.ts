@@ -62,6 +62,10 @@ export interface DurableView<E = unknown> {
   readonly waiting: number;
   /** Actors that are being loaded from the store, or are waiting to be. */
   readonly recoveries: number;
+  /** Starts, statuses and other calls to workflows that wait to be sent. */
+  readonly waitingCalls: number;
+  /** Calls to actors and workflows that this process has refused so far because of overload. */
+  readonly refusedCalls: number;
   /** Tells and due timers that are being delivered or are waiting for a retry. */
   readonly deliveries: number;
   /** How many shards this process has. */

@@ -19,6 +19,9 @@ export const IS_RESENT_TO: unique symbol = Symbol("is resent to");
 /** Set if the actor itself reports the errors of late replies for which no caller waits. */
 export const REPORTS_LATE_ERRORS: unique symbol = Symbol("reports late errors");
 
+/** A property of an actor: true while it only prepares for its current ask, and will drop that if it fails first. */
+export const IS_PREPARING: unique symbol = Symbol("is preparing");
+
 /** Internal spawn options. */
 export interface Described {
   readonly [LABEL]?: string;

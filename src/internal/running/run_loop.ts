@@ -108,6 +108,11 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     return "terminated" in (this.incarnation?.actor ?? this.actorClass?.prototype ?? {});
   }
 
+  /** The ask whose handler has returned a promise that has not settled. */
+  get openAsk(): Work["ask"] {
+    return this.#openTurn?.ask;
+  }
+
   /** The stop that was requested. */
   get stop(): StopRequest | undefined {
     return this.control?.stop;

@@ -13,6 +13,7 @@ import { type Abortable, type AbortListener, listenTo } from "../waiting/abort_l
 import type { Deadline, Deadlines } from "../waiting/deadlines.ts";
 import type { Cell } from "../life/cell.ts";
 import { isFailure } from "../life/control_lane.ts";
+import { IS_PREPARING } from "../life/described.ts";
 import { cycleOf, type Wait } from "./deadlocks.ts";
 import type { Answer } from "../reporting/instrument.ts";
 import { currentSender } from "./sender.ts";
@@ -112,6 +113,12 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     this.#reject = reject;
   }
 
+  /** Calls `listener` if the ask fails from now on. */
+  onFailure(listener: () => void): void {
+    const reject = this.#reject;
+    if (reject !== undefined) this.#reject = (error) => (listener(), reject(error));
+  }
+
   /** Lets `signal` cancel the ask. */
   cancelOn(signal: AbortSignal): void {
     this.#listener = listenTo(signal, this);
@@ -165,7 +172,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   expire(): void {
     const { to, messageType, timeoutMs } = this;
     const { id: target, queued, busyMs } = to;
-    const facts = { target, messageType, timeoutMs, started: this.#isStarted, queued, busyMs };
+    const facts = { target, messageType, timeoutMs, started: this.#isStarted && !isPreparedFor(this), queued, busyMs };
     const cause = causeOfDelay(to);
     this.fail(new AskTimeoutError(cause === undefined ? facts : { ...facts, why: `${localStateOf(facts)}. ${cause}` }));
   }
@@ -194,6 +201,11 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     if (this.place !== undefined) this.place.leave("aborted");
     this.place = undefined;
   }
+}
+
+function isPreparedFor(ask: Ask): boolean {
+  const { openAsk, incarnation } = ask.to.loop;
+  return openAsk === ask && (incarnation?.actor as { [IS_PREPARING]?: boolean } | undefined)?.[IS_PREPARING] === true;
 }
 
 /** Why an actor does not answer, if the runtime knows more than the length of its queue. */

@@ -11,6 +11,7 @@ import {
   type HostOptions,
   type Store,
 } from "../../../src/durable/mod.ts";
+import { durableStoresOf, type DurableView } from "../../../src/durable/core/inspection.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 
 interface Note extends Message {
@@ -84,6 +85,11 @@ export class Process implements AsyncDisposable {
     process.entities = await Entities.open(process.#system, { store });
     process.entities.host(Scripts, () => new Scripted((text) => process.tried.push(text)), options);
     return process;
+  }
+
+  /** What the observer and telemetry see. */
+  get view(): DurableView {
+    return durableStoresOf(this.#system).views[0]!;
   }
 
   /** Moves the time until a promise has settled. */

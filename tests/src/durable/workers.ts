@@ -1,7 +1,7 @@
 // An actor whose work takes virtual time, for the tests of slow actors and overload.
 
-import type { Clock } from "../../../mod.ts";
-import { type DurableContextOf, DurableMethodActor, entity } from "../../../src/durable/mod.ts";
+import type { Clock, MessagesOf } from "../../../mod.ts";
+import { type DurableContextOf, DurableMethodActor, type Entity, entity } from "../../../src/durable/mod.ts";
 
 export class Worker extends DurableMethodActor<{ done: number }> {
   readonly #clock: Clock;
@@ -33,6 +33,6 @@ export class Worker extends DurableMethodActor<{ done: number }> {
   }
 }
 
-export const Workers: ReturnType<typeof entity<Worker>> = entity<Worker>("worker");
+export const Workers: Entity<MessagesOf<Worker>> = entity<Worker>("worker");
 
 export const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);

@@ -125,3 +125,11 @@ export class Delivery {
     this.origin = origin;
   }
 }
+
+/** The origin of a message that is stored as a row. */
+export type StoredOrigin = Exclude<Origin, { kind: "key" }>;
+
+/** The origin of a timer or a tell; undefined for a message that comes straight from its sender. */
+export function storedOriginOf(received: AnyMessage | Delivery | undefined): StoredOrigin | undefined {
+  return received instanceof Delivery && received.origin.kind !== "key" ? received.origin : undefined;
+}
