@@ -111,8 +111,14 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       name: "generated code",
       args: ["run", "--no-lock", "--allow-read", "--allow-env", "--allow-sys", ".tools/generate/proto.ts", "--check"],
     },
-    { name: "generated page", args: ["run", "--allow-read", ".tools/generate/page.ts", "--check"] },
-    { name: "generated worker", args: ["run", "--allow-read", ".tools/generate/worker.ts", "--check"] },
+    {
+      name: "generated page",
+      args: ["run", "--no-lock", "--allow-read", "--allow-env", ".tools/generate/page.ts", "--check"],
+    },
+    {
+      name: "generated worker",
+      args: ["run", "--no-lock", "--allow-read", "--allow-env", ".tools/generate/worker.ts", "--check"],
+    },
     {
       name: "page, lint",
       args: ["lint", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/"],

@@ -5,11 +5,11 @@
  * `deno task generate page` writes the file. With `--check`, as in the gate, it only compares it with what is there, so
  * that nobody changes one and forgets the other.
  *
- * The modules of the page are joined into one, those that are imported before those that import them. Nothing is
- * renamed: two modules that have the same name at their top level are a mistake, which is told.
- *
  * @module
  */
+
+import { basename } from "node:path";
+import { rollup } from "../rollup.ts";
 
 const PAGE = "cluster/observer/page";
 const TARGET = "cluster/observer/gen/assets.ts";
@@ -36,39 +36,14 @@ async function read(path: string): Promise<string> {
   return text.replaceAll("\r\n", "\n");
 }
 
-/** The modules that `name` needs and that are not there yet, and then itself. */
-async function visit(name: string, texts: Map<string, string>, path: readonly string[] = []): Promise<void> {
-  if (path.includes(name)) throw new Error(`The page imports in a circle: ${[...path, name].join(" -> ")}`);
-  if (texts.has(name)) return;
-  const text = await read(`script/${name}`);
-  for (const [, imported = ""] of text.matchAll(/^import [^;]*? from "\.\/([\w.]+)";$/gm)) {
-    await visit(imported, texts, [...path, name]);
-  }
-  texts.set(name, text);
-}
-
-/** A module as a part of the joined one. */
-function asPart(name: string, text: string): string {
-  const body = text
-    .replace(/^\/\/ @ts-check\n/, "")
-    .replaceAll(/^import [^;]*? from "\.\/[\w.]+";\n/gm, "")
-    .replaceAll(/^\/\*\* @import .*\*\/\n/gm, "")
-    .replaceAll(/^export (?=const|function|class|async)/gm, "");
-  const rest = /^(?:import|export)\b.*$/m.exec(body);
-  if (rest !== null) throw new Error(`${name} cannot be joined, because of: ${rest[0]}`);
-  return `// ${name}\n\n${body.replaceAll(/\n{3,}/g, "\n\n").trim()}\n`;
-}
-
-/** Refuses names that two modules have at their top level. */
-function checkNames(texts: ReadonlyMap<string, string>): void {
-  const owners = new Map<string, string>();
-  for (const [file, text] of texts) {
-    for (const [, name = ""] of text.matchAll(/^(?:export )?(?:async )?(?:const|let|function|class) (\w+)/gm)) {
-      const owner = owners.get(name);
-      if (owner !== undefined) throw new Error(`${file} and ${owner} both have ${name} at their top level: rename one`);
-      owners.set(name, file);
-    }
-  }
+/** The modules of the page as one, each below its name. */
+async function joinScript(): Promise<string> {
+  const transform = (code: string, path: string) =>
+    `// ${basename(path)}\n${code.replaceAll("\r\n", "\n").replace("// @ts-check\n", "")}`;
+  const plugins = [{ name: "headings", transform }];
+  const bundle = await rollup({ input: `${PAGE}/script/${ENTRY}`, treeshake: false, plugins });
+  const { output: [{ code }] } = await bundle.generate({ format: "es" });
+  return code;
 }
 
 /** A text as a template literal. */
@@ -77,10 +52,7 @@ function quote(text: string): string {
 }
 
 async function generate(): Promise<string> {
-  const modules = new Map<string, string>();
-  await visit(ENTRY, modules);
-  checkNames(modules);
-  const script = [...modules].map(([name, text]) => asPart(name, text)).join("\n");
+  const script = await joinScript();
   const styles = await Promise.all(STYLES.map((name) => read(`style/${name}`)));
   const assets = {
     "index.html": { type: "text/html; charset=utf-8", text: await read("index.html") },

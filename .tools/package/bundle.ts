@@ -4,22 +4,15 @@
  *
  *     bundle.ts FOLDER ENTRY...
  *
- * Each entry is a path from the folder, and keeps that path. The bundler is rollup, because esbuild renames classes.
+ * Each entry is a path from the folder, and keeps that path.
  *
  * @module
  */
 
 import { readdirSync, rmdirSync, rmSync } from "node:fs";
 import { relative, resolve } from "node:path";
+import { rollup } from "../rollup.ts";
 import { plainCode } from "./plain_code.ts";
-
-/** It is not in deno.json or its lock, so that only those who make the package download it. */
-const TOOL = "npm:@rollup/wasm-node@4.69.3";
-
-/** What is used of rollup. */
-interface Rollup {
-  rollup(options: object): Promise<{ write(options: object): Promise<unknown> }>;
-}
 
 /** A chunk is named after the folder that most of its modules come from, so that a stack trace tells the layer. */
 function chunkName(paths: readonly string[]): string {
@@ -30,7 +23,6 @@ function chunkName(paths: readonly string[]): string {
 
 const [given, ...entries] = Deno.args;
 const folder = resolve(given!);
-const { rollup }: Rollup = await import(TOOL);
 const bundle = await rollup({
   input: Object.fromEntries(entries.map((path) => [path.replace(/\.js$/, ""), resolve(folder, path)])),
   external: (id: string, importer?: string, isResolved?: boolean) =>
