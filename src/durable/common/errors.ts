@@ -196,7 +196,3 @@ export class HeldBy extends Error {
     this.what = what;
   }
 }
-
-/** Why a call fails after `close()`. The module of a server ends at once, while its listener keeps running. */
-export const ENTITIES_CLOSED: string = "the entities are closed. `await using` closes them when its block or module " +
-  "ends: in a server, declare them with const";

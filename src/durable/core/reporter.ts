@@ -10,11 +10,12 @@ import { lineOf } from "../../internal/data/short_text.ts";
 import type { DurableProbe } from "../../internal/reporting/instrument.ts";
 import { warn } from "../../log.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
-import type { DurableEvent } from "../common/events.ts";
+import { type DurableEvent, mereAdvice } from "../common/events.ts";
 import { KeyedRef } from "../host/entity_ref.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { Routes } from "../host/routes.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
+import { CODE_FAILED } from "../workflow/api/errors.ts";
 import { type DurableStores, durableStoresOf } from "./inspection.ts";
 
 /** A failure that no caller is sure to see. */
@@ -24,6 +25,8 @@ interface Failure {
   /** What has failed, for the log. */
   readonly text: string;
   readonly cause: unknown;
+  /** What follows the text of the cause. */
+  readonly remedy?: string;
 }
 
 /** The address in a failure only identifies what failed, and accepts no messages. */
@@ -60,10 +63,16 @@ export class Reporter {
     }
     const failure = failureOf(event);
     if (failure === undefined) return;
-    const { stream, text, cause } = failure;
+    const { stream, text, cause, remedy = "" } = failure;
+    if (mereAdvice.has(event)) {
+      if (!isObserved) warn("entities.warning", `/${stream}`, `${lineOf(`/${stream}`, 200)}: ${text}`);
+      return;
+    }
     this.#probe?.failed(event.kind, kindOf(stream));
     if (isObserved) return;
-    const error = cause === undefined ? new CinemaError(text) : new CinemaError(`${text}: ${textOf(cause)}`, { cause });
+    const error = cause === undefined
+      ? new CinemaError(text)
+      : new CinemaError(`${text}: ${textOf(cause)}${remedy}`, { cause });
     // Its own stack would only point to this line.
     error.stack = `${error}`;
     const addr = KeyedRef.of(NOWHERE, stream);
@@ -71,6 +80,8 @@ export class Reporter {
     reports.failed({ addr, reason: "failed", error, isFatal: false }, { code: `entities.${event.kind}` });
   }
 }
+
+const NOT_A_BUG = ". If that is no bug, throw a Rejection to end the workflow, or throw inside a step to retry";
 
 const SKIP_REASONS = {
   busy: "an earlier run has not ended",
@@ -101,8 +112,10 @@ function failureOf(event: DurableEvent): Failure | undefined {
         cause,
       };
     }
-    case "held":
-      return { stream: streamOf(event.workflow, event.key), text: "The workflow is held", cause: event.error };
+    case "held": {
+      const remedy = textOf(event.error).startsWith(CODE_FAILED) ? NOT_A_BUG : "";
+      return { stream: streamOf(event.workflow, event.key), text: "The workflow is held", cause: event.error, remedy };
+    }
     case "warning":
       return { stream: streamOf(event.workflow, event.key), text: event.text, cause: undefined };
     case "schedule-skipped": {

@@ -10,7 +10,7 @@ import { warnOfUnknown } from "../../internal/options/check_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../message_errors.ts";
 import { textHash } from "../actor/messages/answers.ts";
-import { Delivery, type Origin } from "../actor/messages/delivery.ts";
+import { Delivery, type Origin, sendingSteps } from "../actor/messages/delivery.ts";
 import { typeIn } from "../common/kind.ts";
 import { OPTIONS } from "../common/known_options.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "../common/limits.ts";
@@ -18,7 +18,7 @@ import { keyOf } from "../store/turn.ts";
 import { plainCopyOf } from "../value/plain_copy.ts";
 import { decode, encode } from "../value/storable.ts";
 import type { Routes } from "./routes.ts";
-import { failCall } from "./try_scope.ts";
+import { enclosingTry, failCall } from "./try_scope.ts";
 
 /**
  * The address of a durable actor. It is the same for as long as the store is kept, and costs nothing until something is
@@ -107,6 +107,13 @@ function warnOfKey(options: SendOptions & AtOptions): void {
   if (options?.idempotencyKey !== undefined) warnOfUnknown(OPTIONS.send, { idempotencyKey: true });
 }
 
+/** Notes which step sends a message without a key, if any. Only the receiver can tell whether that matters. */
+function noteStep(copy: AnyMessage): AnyMessage {
+  const step = enclosingTry()?.runningStep;
+  if (step !== undefined) sendingSteps.set(copy, step);
+  return copy;
+}
+
 /** Implements {@linkcode EntityRef}: copies each message, attaches its idempotency key, and routes it. */
 export class KeyedRef {
   readonly id: string;
@@ -189,7 +196,7 @@ export class KeyedRef {
     try {
       typeIn(msg);
       const plain = this.#idempotencyKey === undefined ? plainCopyOf(msg) : undefined;
-      if (plain !== undefined) return plain;
+      if (plain !== undefined) return noteStep(plain);
       text = encode(msg, "the message")!;
     } catch (cause) {
       const messageType = String(msg?.type);
@@ -202,7 +209,7 @@ export class KeyedRef {
     }
     const copy: AnyMessage = decode(text);
     const key = this.#idempotencyKey;
-    if (key === undefined) return copy;
+    if (key === undefined) return noteStep(copy);
     const content = this.#content ?? textHash(text);
     if (typeof key === "string") {
       return new Delivery(copy, { kind: "key", id: `${copy.type} ${key}`, content, keptMs: ANSWER_KEPT_MS });

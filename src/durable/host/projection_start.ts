@@ -1,21 +1,33 @@
 /**
- * Tells a new projection which events it cannot get.
+ * Tells a new projection what it cannot get: compacted events, and changes that were made without events.
  * @module
  */
 
+import { lineOf } from "../../internal/data/short_text.ts";
+import { warn } from "../../log.ts";
+import type { HostedKind } from "../actor/hosted_kind.ts";
+import { textOfState } from "../actor/state/state_codec.ts";
 import type { DurableEvent } from "../common/events.ts";
+import { SMALL_STATE_LENGTH } from "../common/limits.ts";
 import type { ProjectionStore } from "../store/store.ts";
+import { readRow } from "../store/tagged_rows.ts";
+import { streamOf } from "../store/turn.ts";
 
 /** The start of a projection in this process. Its parts in all shards share it, so it reports once. */
 export class ProjectionStart {
   readonly #isNew: () => Promise<boolean>;
   readonly #reportLoss: () => Promise<void>;
 
-  constructor(store: ProjectionStore, name: string, entity: string, emit: (event: DurableEvent) => void) {
+  constructor(store: ProjectionStore, name: string, kind: HostedKind, emit: (event: DurableEvent) => void) {
     this.#isNew = untilItSucceeds(async () => !(await store.projections()).some((known) => known.name === name));
     this.#reportLoss = untilItSucceeds(async () => {
-      const actors = await store.compactedActors(entity);
+      const entity = kind.name;
+      const [actors, older] = [await store.compactedActors(entity), await findPlainState(store, kind)];
       if (actors > 0) emit({ kind: "projection-incomplete", name, entity, actors });
+      if (older === undefined) return;
+      const text = `The projection "${name}" is incomplete: actors such as ${lineOf(`/${older}`, 200)} have a state ` +
+        "from before they had events. Fill them in from their states, using entities.keys()";
+      warn("projection-incomplete", name, text);
     });
   }
 
@@ -27,6 +39,22 @@ export class ProjectionStart {
     const isNew = await this.#isNew();
     await storeCursor();
     if (isNew) await this.#reportLoss();
+  }
+}
+
+/** The stream of an actor that has left its initial state without an event, if there is one. */
+async function findPlainState(
+  store: ProjectionStore,
+  { name, initial, releases }: HostedKind,
+): Promise<string | undefined> {
+  await releases.ready(undefined);
+  const usual = textOfState(initial.sample);
+  for (let from = streamOf(name, "");;) {
+    // A text that is cut cannot be read, and so does not count as an initial state.
+    const page = await store.firstStates(name, from, usual.length + SMALL_STATE_LENGTH);
+    const found = page.map(readRow).find(({ text }) => text !== "" && text !== usual && !releases.isInitial(text));
+    if (found !== undefined || page.length === 0) return found?.stream;
+    from = `${page.at(-1)!.stream}\x01`;
   }
 }
 

@@ -8,6 +8,8 @@ import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/as
 
 /** What an address needs to know about the step attempt that calls it. */
 export interface TryScope {
+  /** The name of its step, until the attempt is over. */
+  readonly runningStep: string | undefined;
   /** Keeps an error from ending the process if the step awaits it late, or never. */
   mayGoUnheard(error: unknown): void;
 }

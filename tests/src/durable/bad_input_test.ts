@@ -71,7 +71,7 @@ class Doer extends DurableActor<Do, { value?: unknown; text: string }> {
         this.state.text = "half \ud800, \0 and \u2028";
         break;
       case "promise":
-        return Promise.reject(new Error("nobody looks at this"));
+        return Promise.reject(new Error("it is awaited"));
       case "later": {
         const late = this.#later ??= () => ctx.delete();
         return typeof late;
@@ -111,7 +111,7 @@ test("a state or a reply that cannot be kept fails its turn, which has changed n
       ],
     );
     assertEquals((await causeOf("circle")).startsWith("TypeError"), true);
-    assertEquals((await causeOf("promise")).startsWith("TypeError: do() returned a promise"), true);
+    assertEquals(await causeOf("promise"), "Error: it is awaited");
     assertEquals(await odd.send({ type: "do", what: "texts" }), "half \ud800, \0 and \u2028");
     assertEquals(await odd.send({ type: "do", what: "later" }), "function");
     assertEquals((await causeOf("too late")).includes("the handler has already returned"), true);

@@ -99,6 +99,9 @@ export function isQuery(message: AnyMessage | Delivery): boolean {
   return Query.has(message);
 }
 
+/** The step that has sent a message without an idempotency key, by the engine's copy of it. Other nodes are not told. */
+export const sendingSteps: WeakMap<AnyMessage, string> = new WeakMap();
+
 const begun: WeakSet<object> = new WeakSet();
 
 /** Marks a message whose async handler was called. That may have had effects, so only its sender may send it again. */

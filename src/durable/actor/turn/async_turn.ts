@@ -52,12 +52,15 @@ export class AsyncTurn {
 
   /** Begins the turn, which must then be ended. If it cannot begin yet, resolves when it should try again. */
   tryToBegin(): Promise<void> | undefined {
-    const { asyncTurns, gate } = this.#host;
-    const wait = asyncTurns.hold(this.cell);
-    if (wait !== undefined) return wait;
-    this.voided = gate.closed;
-    asyncTurns.add(this);
-    return undefined;
+    const wait = this.#host.asyncTurns.hold(this.cell);
+    if (wait === undefined) this.begin();
+    return wait;
+  }
+
+  /** Like `tryToBegin`, for a handler that is already running and so cannot be held back. */
+  begin(): void {
+    this.voided = this.#host.gate.closed;
+    this.#host.asyncTurns.add(this);
   }
 
   /** Calls the handler, and settles as it does, unless it times out or the turn is aborted. */

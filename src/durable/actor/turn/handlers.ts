@@ -29,7 +29,7 @@ const RESERVED: ReadonlySet<string> = new Set([
   ...Object.getOwnPropertyNames(Object.prototype),
 ]);
 
-const DECLARE_ASYNC = "declare it async, do not wrap it in a function that is not, and compile for ES2017 or later";
+const LOAD_IN_HANDLER = ". Await it in the handlers that need it, as in this.#client ??= await connect()";
 
 /** A method of the user's class, or a field that is a function. */
 function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unknown) | undefined {
@@ -92,13 +92,12 @@ export function hasHook(actor: AnyDurable, hook: Hook): boolean {
 
 /** Calls a hook of an actor, if it has it. */
 export function callHook(actor: AnyDurable, hook: Hook): void {
-  checkSynchronous(methodOf(actor, hook)?.call(actor), hook);
+  checkSynchronous(methodOf(actor, hook)?.call(actor), hook, hook === "started" ? LOAD_IN_HANDLER : "");
 }
 
 /**
- * Calls the actor's handler for a message. Adds what it persists to `events`, and returns its reply.
- *
- * @throws What the handler throws, and {@linkcode TypeError} when it returns a promise.
+ * Calls the actor's handler for a message. Adds what it persists to `events`, and returns its reply. If that is a
+ * promise, pass it to {@linkcode awaitMessage} at once.
  */
 export function handleMessage(
   actor: AnyDurable,
@@ -106,10 +105,9 @@ export function handleMessage(
   context: DurableContext<never>,
   events: PersistedEvent[],
 ): unknown {
-  const { type } = message;
   beginTurn(actor, events);
   try {
-    return checkSynchronous(callHandler(actor, message, context), type, DECLARE_ASYNC);
+    return callHandler(actor, message, context);
   } finally {
     beginTurn(actor, undefined);
   }
@@ -125,6 +123,8 @@ export interface AsyncCall {
   readonly events: PersistedEvent[];
   readonly reads: AwaitedReads | undefined;
   readonly scope: TurnScope;
+  /** What the handler has returned, if it was called already. That call ran outside of `scope`. */
+  readonly promise: PromiseLike<unknown> | undefined;
   /** Calls the handler and waits for it. It may reject earlier. */
   readonly run: (handler: () => Promise<unknown>) => Promise<unknown>;
 }
@@ -136,13 +136,13 @@ export interface AsyncCall {
  */
 export async function awaitMessage(actor: AnyDurable, message: AnyMessage, call: AsyncCall): Promise<unknown> {
   const { type } = message;
-  const { context, events, reads, scope, run } = call;
+  const { context, events, reads, scope, promise, run } = call;
   const declared = declaredBy(actor);
   if (declared !== undefined) declared.asyncActor = actor;
   checkScopes(actor);
   beginTurn(actor, events);
   try {
-    const reply = await run(() => scope.run(() => callHandler(actor, message, context) as Promise<unknown>));
+    const reply = await run(() => Promise.resolve(promise ?? scope.run(() => callHandler(actor, message, context))));
     if (!reads?.isPending) return reply;
     throw new TypeError(`${type}() has returned before a read of a collection had finished: await every read`);
   } finally {

@@ -107,6 +107,12 @@ export class Release {
     return this.#types.get(JSON.stringify(path));
   }
 
+  /** Whether its initial state can have this field with this value. */
+  beginsWith({ path, text }: Default): boolean {
+    return this.drawn.some((parent) => isWithin(path, parent)) ||
+      this.defaults.some((own) => own.text === text && own.path.length === path.length && isWithin(own.path, path));
+  }
+
   /** Whether a field belongs to an object in which the release noticed new fields, unlike an empty dictionary. */
   isInRecord(path: Path): boolean {
     const parent = path.slice(0, -1);
@@ -115,7 +121,8 @@ export class Release {
   }
 }
 
-function defaultsIn(state: object): Default[] {
+/** The fields of a state, parents first. */
+export function defaultsIn(state: object): Default[] {
   return Array.from(fieldsIn(state), ([path, value]) => {
     return { path, type: typeOf(value), text: isFields(value) ? "{}" : encode(value, "the initial state")! };
   });

@@ -20,7 +20,7 @@ import {
   undefinedFields,
   undefinedWarning,
 } from "./migration.ts";
-import { Release } from "./release.ts";
+import { defaultsIn, Release } from "./release.ts";
 import { type RetypedField, retypedFields } from "./retyped_fields.ts";
 import { RowUpgrades } from "./row_upgrades.ts";
 import { decodeFields } from "../state/state_codec.ts";
@@ -166,6 +166,12 @@ export class Releases {
     const writer = this.#find(release);
     const earlier = [...writer ? [writer] : [], ...this.#after(writer, row.version)];
     return retypedFields(state, this.#running, earlier, row.version < this.#running.version);
+  }
+
+  /** Whether a stored state has nothing but the defaults of some releases. It needs `ready`. */
+  isInitial(text: string): boolean {
+    const releases = [this.#running, ...this.#recorded ?? []];
+    return isReadable(text) && defaultsIn(decode(text)).every((field) => releases.some((one) => one.beginsWith(field)));
   }
 
   async #record(store: ReleaseStore): Promise<void> {

@@ -4,6 +4,7 @@ import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { type Entities, MemoryStore, type StepContext, workflow } from "../../../../src/durable/mod.ts";
 import type { ManualClock } from "../../../../src/testing/mod.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { DAY, HOUR } from "./branch_scenes.ts";
 import { at, type Code, delay, type Job, live, newWorld, outcomeOf, test } from "./jobs.ts";
 
@@ -240,12 +241,14 @@ test("a finally that no cancel can reach is reported", async () => {
   assertMatch(reports, /a finally or a shield\(\) has not finished/);
 });
 
-test("without the option, a step after a cancel runs and is reported; with strict: false it only runs", async () => {
+test("without the option, a step after a cancel runs and is warned of; with strict: false it only runs", async () => {
   const code: Code = (_, { sleep, step }) => sleep(2 * DAY).finally(() => step("unlock", nothing));
+  using log = recordLog();
   const absent = await observe(code, cancel, {});
-  assertMatch(absent.reports, /"unlock" begins after a cancel or a return.*strict: true/);
+  assertMatch(log.records[0]!.message, /"unlock" begins after a cancel or a return.*strict: true/);
   const chosen = await observe(code, cancel, { strict: false });
   assertEquals([absent.rows.at(-1), chosen.rows.at(-1), chosen.count], ["unlock: done", "unlock: done", 0]);
+  assertEquals([absent.count, log.records.length], [0, 1]);
 });
 
 test("a workflow keeps the rule that its kind had when it was cancelled", async () => {

@@ -74,7 +74,11 @@ test("a step, an undo and code that keep failing are reported with their causes"
   assertEquals(errors.map(({ message, cause }) => [message, `${cause.cause}`]).sort(), [
     ['The step "charge" failed on attempt 3: fetch failed', "Error: 401"],
     ['The undo of "charge" failed on attempt 3: fetch failed', "Error: 401"],
-    ["The workflow is held: its code has failed: A bug", "TypeError: A bug"],
+    [
+      "The workflow is held: its code has failed: A bug. If that is no bug, throw a Rejection to end the workflow, " +
+      "or throw inside a step to retry",
+      "TypeError: A bug",
+    ],
   ]);
 });
 
