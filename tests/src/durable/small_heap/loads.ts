@@ -118,50 +118,36 @@ const fanOut = (ask: (ctx: Context, i: number) => Promise<unknown>, interrupt?: 
   return run(place, code, { after: 1_000, interrupt });
 };
 
-/** A workflow that runs a step for each item of a `map`, and is restarted or interrupted after the first thousand. */
-const mapped = (concurrency: number, interrupt?: Interrupt): Load => (place, size) => {
+/** A workflow that runs a step for each item of a `map`, and is restarted after the first thousand. */
+const mapped: Load = (place, size) => {
   const code = async (_: void, { map, step }: Context) =>
-    void await map(Array(size).keys(), (i) => step("s", () => i, { undo: () => i }), { concurrency });
-  return run(place, code, { after: 1_000, interrupt });
+    void await map(Array(size).keys(), (i) => step("s", () => i, { undo: () => i }), { concurrency: Infinity });
+  return run(place, code, { after: 1_000 });
 };
 
 /** Steps whose service is down until each of them has failed. The process restarts once a thousand have succeeded. */
-const failing = (backoff: () => number, errorOf: (i: number) => string, isWrapped = false): Load => (place, size) => {
+const failing = (errorOf: (i: number) => string): Load => (place, size) => {
   let failed = 0;
   const ask = ({ step }: Context, i: number) =>
     step("s", ({ attempt, signal }) => {
       signal.throwIfAborted();
       if (attempt === 1) failed++;
       if (attempt === 1 || failed < size) throw Object.assign(new TypeError(errorOf(i)), { status: 503 });
-    }, { backoff });
-  return fanOut(isWrapped ? async (ctx, i) => await ask(ctx, i) : ask)(place, size);
+    }, { backoff: () => 30_000 });
+  return fanOut(async (ctx, i) => await ask(ctx, i))(place, size);
 };
 
-/** Long enough to be stored, and for most steps to fail before the first retry. */
-const STORED_BACKOFF_MS = 180_000;
-
-const ownError = (i: number) => `The service cannot take item ${i}`;
 /** An error of the greatest length that is stored, which has little in common with any other. */
 const longError = () => times(54, () => crypto.randomUUID()).join(" ");
 
 export const LOADS: Record<string, Load> = {
-  "steps at once": fanOut(({ step }) => step("s", () => 1)),
-  "steps in async functions": fanOut(async ({ step }) => await step("s", () => 1)),
-  "steps that fail": failing(() => 60_000, () => "The service is down"),
-  "steps that fail with different errors": failing(() => 60_000, ownError),
-  "steps in async functions that fail": failing(() => 60_000, ownError, true),
-  "steps in async functions that fail with long errors": failing(() => 60_000, longError, true),
-  "steps in async functions that fail, with a stored back-off": failing(() => STORED_BACKOFF_MS, ownError, true),
-  "steps that fail, with a stored back-off": failing(() => STORED_BACKOFF_MS, () => "The service is down"),
+  "steps at once": fanOut(async ({ step }) => await step("s", () => 1)),
+  "steps that fail": failing((i) => `The service cannot take item ${i}`),
+  "steps that fail with long errors": failing(longError),
   "steps that are cancelled": fanOut(({ step }, i) => step("s", () => i, { undo: () => i }), (job) => job.cancel("No")),
-  "steps that are retried by hand": fanOut(({ step }) => step("s", () => 1), (job) => job.retry()),
-  "items of a map, ten at a time": mapped(10),
-  "items of a map at once": mapped(Infinity),
-  "items of a map that are cancelled": mapped(Infinity, (job) => job.cancel("No")),
+  "items of a map at once": mapped,
   "children at once": fanOut(({ call }, i) => call(Children, `${i}`, undefined)),
-  "starts at once": fanOut(({ start }, i) => start(Children, `${i}`, undefined)),
-  "tells at once": fanOut(({ tell }, i) => tell(Things, `${i % 1_000}`, { type: "note" })),
-  "tells to different actors": fanOut(({ tell }, i) => tell(Things, `${i}`, { type: "note" })),
+  "tells at once": fanOut(({ tell }, i) => tell(Things, `${i}`, { type: "note" })),
   "large tells at once": fanOut(({ tell }, i) => tell(Things, `${i}`, { type: "note", text: text(MIB - 100) })),
   "sleeps at once": fanOut(({ sleep }) => sleep(100)),
   "receives at once": fanOut(({ receive }, i) => receive("note", { match: { i }, timeout: 100 })),

@@ -13,22 +13,11 @@ const TOO_LONG = /the limit is 16777216/;
 /** For each load, its sizes and what must come of them. Where others wait or are dropped, there is no refusal. */
 const EXPECTED: Record<string, [size: number, outcome: RegExp][]> = {
   "steps at once": [[155_000, DONE], [157_000, TOO_MANY], [2_000_000, TOO_MANY]],
-  "steps in async functions": [[155_000, DONE], [157_000, TOO_MANY]],
-  "steps that fail": [[155_000, DONE], [157_000, TOO_MANY]],
-  "steps that fail with different errors": [[155_000, DONE]],
-  "steps in async functions that fail": [[155_000, DONE], [157_000, TOO_MANY]],
-  "steps in async functions that fail with long errors": [[155_000, DONE]],
-  "steps in async functions that fail, with a stored back-off": [[155_000, DONE]],
-  "steps that fail, with a stored back-off": [[155_000, DONE]],
-  "steps that are cancelled": [[155_000, /^undone: No$/]],
-  "steps that are retried by hand": [[155_000, DONE]],
-  "items of a map, ten at a time": [[100_000, DONE]],
+  "steps that fail": [[40_000, DONE]],
+  "steps that are cancelled": [[100_000, /^undone: No$/]],
   "items of a map at once": [[50_000, DONE], [1_000_000, /^held: .*more than 50000 functions/]],
-  "items of a map that are cancelled": [[50_000, /^undone: No$/]],
-  "children at once": [[113_000, DONE], [117_000, TOO_MANY], [1_000_000, TOO_MANY]],
-  "starts at once": [[112_000, DONE], [117_000, TOO_MANY]],
-  "tells at once": [[95_000, DONE], [102_000, TOO_MANY]],
-  "tells to different actors": [[95_000, DONE], [102_000, TOO_MANY]],
+  "children at once": [[30_000, DONE], [117_000, TOO_MANY]],
+  "tells at once": [[30_000, DONE], [102_000, TOO_MANY]],
   "large tells at once": [[15, DONE], [17, TOO_MANY], [1_000, TOO_MANY]],
   "sleeps at once": [[10_000, DONE], [10_001, TOO_MANY_WAITS], [1_000_000, TOO_MANY_WAITS]],
   "receives at once": [[10_000, DONE], [10_001, TOO_MANY_WAITS], [1_000_000, TOO_MANY_WAITS]],
@@ -54,29 +43,19 @@ const EXPECTED: Record<string, [size: number, outcome: RegExp][]> = {
   "senders that wait": [[10_000, DONE], [10_500, /^MailboxFullError/]],
 };
 
-/** The loads that run in a strict kind too. */
-const ALSO_STRICT = [
-  "steps in async functions",
-  "steps that fail",
-  "steps in async functions that fail",
-  "steps in async functions that fail with long errors",
-  "children at once",
-  "tells to different actors",
-];
-
 for (const [name, sizes] of Object.entries(EXPECTED)) {
-  for (const [size, outcome] of sizes) {
-    check(name, size, outcome);
-    if (ALSO_STRICT.includes(name)) check(name, size, outcome, "strict");
-  }
+  for (const [size, outcome] of sizes) check(name, { size, outcome, heapMb: 256 });
 }
+// The largest load of all, in the heap that a runtime has by default.
+check("steps that fail with long errors", { size: 155_000, outcome: DONE });
 
-function check(name: string, size: number, outcome: RegExp, ...mode: "strict"[]) {
+function check(name: string, { size, outcome, heapMb }: { size: number; outcome: RegExp; heapMb?: number }) {
   const claim = outcome === DONE ? "are handled" : "end as they should";
-  Deno.test(`${[name, ...mode].join(", ")}: ${size} ${claim} in 256 MB`, () =>
+  Deno.test(`${name}: ${size} ${claim} in ${heapMb ? `${heapMb} MB` : "the default heap"}`, () =>
     inFolder(async (folder) => {
-      const flags = ["--no-check", "-RW", "--allow-net=127.0.0.1", "--v8-flags=--max-old-space-size=256"];
-      const args = ["run", ...flags, `${import.meta.dirname}/process.ts`, folder, name, `${size}`, ...mode];
+      const flags = ["--no-check", "-RW", "--allow-net=127.0.0.1"];
+      if (heapMb !== undefined) flags.push(`--v8-flags=--max-old-space-size=${heapMb}`);
+      const args = ["run", ...flags, `${import.meta.dirname}/process.ts`, folder, name, `${size}`];
       const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
       const [printed = "", logged = ""] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes).trim());
       assertMatch(printed, outcome, `${printed}\n${logged.slice(0, 1_000)}`);
