@@ -10,7 +10,7 @@ import { PLACEMENT } from "./placement.ts";
 import type { Property } from "./property.ts";
 import { SESSIONS } from "./sessions.ts";
 import { SUPERVISION } from "./supervision.ts";
-import { WORKFLOWS } from "./workflows.ts";
+import { PARKED_WORKFLOWS, WORKFLOWS } from "./workflows.ts";
 
 /** Every law, by the part of the system that it is about. */
 export const ALL_PROPERTIES: Readonly<Record<string, readonly Property[]>> = {
@@ -26,4 +26,5 @@ export const ALL_PROPERTIES: Readonly<Record<string, readonly Property[]>> = {
   directory: DIRECTORY,
   placement: PLACEMENT,
   workflows: WORKFLOWS,
+  parked: PARKED_WORKFLOWS,
 };

@@ -25,6 +25,10 @@ export interface KindView {
   readonly held: number | undefined;
   /** The number of workflows that have started and not ended, including the held ones; undefined for actors. */
   readonly unfinished?: number;
+  /** How many of those only wait for a slot of `maxSteps` or for a retry, apart from stored back-offs. */
+  readonly waiting?: number;
+  /** How many workflows have left memory because of a backlog: waiting, held and paused ones. */
+  readonly parked?: number;
   /** Whether this process hosts it with a queue, which `entities.queue` reads. */
   readonly hasQueue?: true;
 }

@@ -15,6 +15,7 @@ import { holdOf, phaseOf } from "../history/lifecycle.ts";
 import { statusOf } from "../history/status.ts";
 import type { Summary } from "../history/summary.ts";
 import type { RunIndex } from "../index/run_index.ts";
+import type { Parking } from "./parking.ts";
 import type { Run } from "./run.ts";
 
 /** A workflow that is under way. */
@@ -34,6 +35,7 @@ export interface OverviewSources {
   readonly index: RunIndex;
   /** The runs of this process, by key. */
   readonly runs: ReadonlyMap<string, Run>;
+  readonly parking: Parking;
   /** Asks the journal of a workflow for its summary. */
   look(key: string): Promise<Summary>;
 }
@@ -42,7 +44,7 @@ export interface OverviewSources {
 export class Overview {
   readonly #sources: OverviewSources;
   readonly #runs: ReadonlyMap<string, Run>;
-  /** The most recently suspended workflows. They are unloaded, or soon will be. */
+  /** The most recently suspended or parked workflows. They are unloaded, or soon will be. */
   readonly #suspended: Map<string, WorkflowView> = new Map();
   #recalledAt = -Infinity;
 
@@ -53,11 +55,16 @@ export class Overview {
 
   /** Records what a workflow waits for, once its run has ended. */
   suspended(key: string, summary: Summary, held: Hold | undefined): void {
-    this.#suspended.set(key, {
-      ...this.#viewOf(key, summary, held),
-      status: "waiting",
-      ...optional("step", summary.waits),
-    });
+    this.#remember({ ...this.#viewOf(key, summary, held), status: "waiting", ...optional("step", summary.waits) });
+  }
+
+  /** Records a workflow that has left memory because of a backlog. */
+  parked(key: string, summary: Summary, held: Hold | undefined): void {
+    this.#remember(this.#viewOf(key, summary, held));
+  }
+
+  #remember(view: WorkflowView): void {
+    this.#suspended.set(view.key, view);
     if (this.#suspended.size > WAITING_SHOWN_MAX) this.#suspended.delete(this.#suspended.keys().next().value!);
   }
 
@@ -81,6 +88,18 @@ export class Overview {
     let count = stored.size;
     for (const [key, { held }] of this.#runs) if (held !== undefined && !stored.has(key)) count++;
     return count;
+  }
+
+  /** See `KindView.waiting`. */
+  get waitingCount(): number {
+    let count = this.#sources.parking.counts.waiting;
+    for (const run of this.#runs.values()) if (run.isWaiting) count++;
+    return count;
+  }
+
+  /** See `KindView.parked`. */
+  get parkedCount(): number {
+    return this.#sources.parking.counts.parked;
   }
 
   /**
@@ -108,7 +127,10 @@ export class Overview {
       ...working.flatMap((runs, urgency) =>
         runs.map(([key, run]) => ({ urgency, view: () => this.#viewOf(key, run.summary, run.held) }))
       ),
-      ...[...this.#suspended.values()].reverse().map((view) => ({ urgency: 3, view: () => view })),
+      ...[...this.#suspended.values()].reverse().map((view) => ({
+        urgency: view.status === "held" ? 0 : 3,
+        view: () => view,
+      })),
     ];
   }
 
@@ -118,7 +140,9 @@ export class Overview {
     const keys = oldest.map(({ stream }) => keyOf(stream)).filter(isUnknown).slice(0, count);
     await Promise.all(keys.map(async (key) => {
       const summary = await this.#sources.look(key);
-      if (phaseOf(summary) !== "ended" && isUnknown(key)) this.suspended(key, summary, holdOf(summary));
+      if (phaseOf(summary) === "ended" || !isUnknown(key)) return;
+      if (this.#sources.parking.get(key) !== undefined) this.parked(key, summary, holdOf(summary));
+      else this.suspended(key, summary, holdOf(summary));
     }));
   }
 

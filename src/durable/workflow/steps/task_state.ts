@@ -82,8 +82,19 @@ export type Occurrence =
 /** The state of a task that has not been started, or was stopped. */
 export const STOPPED: TaskState = { is: "stopped" };
 
-/** The state in which a task begins, after the stored attempts of earlier runs. */
-export function firstState(task: { step: string; tries: Tries; triesMax: number }, now: number): TaskState {
+/** What the store does not know of the state of a parked task: why it is held, or the rest of a short back-off. */
+export interface Unstored {
+  readonly hold?: { readonly reason: string; readonly isRetry: boolean } | undefined;
+  readonly pauseMs?: number | undefined;
+}
+
+/** The state in which a task begins, after the attempts of earlier runs. */
+export function firstState(
+  task: { step: string; tries: Tries; triesMax: number },
+  now: number,
+  { hold, pauseMs }: Unstored = {},
+): TaskState {
+  if (hold !== undefined) return { is: "held", error: new HeldError(hold.reason), isRetry: hold.isRetry };
   const { failures = 0, crashes = 0, restarts = 0, retryAt } = task.tries;
   const isRetry = failures > 0;
   if (crashes >= CRASHES_MAX) {
@@ -91,7 +102,9 @@ export function firstState(task: { step: string; tries: Tries; triesMax: number 
     return { is: "held", error: new HeldError(text), isRetry };
   }
   if (failures >= task.triesMax) return { is: "ending" };
-  return retryAt === undefined ? { is: "queued", isRetry, isLast: false } : waitingUntil(retryAt, now);
+  if (retryAt !== undefined) return waitingUntil(retryAt, now);
+  if (pauseMs !== undefined) return pauseMs > 0 ? { is: "pausing", ms: pauseMs } : { is: "due" };
+  return { is: "queued", isRetry, isLast: false };
 }
 
 /** The state after an occurrence. It is the same object if the occurrence comes too late, or changes nothing. */

@@ -141,7 +141,7 @@ const failing = (errorOf: (i: number) => string): Load => (place, size) => {
 const longError = () => times(54, () => crypto.randomUUID()).join(" ");
 
 export const LOADS: Record<string, Load> = {
-  "steps at once": fanOut(async ({ step }) => await step("s", () => 1)),
+  "steps at once": fanOut(({ step }) => step("s", () => 1)),
   "steps that fail": failing((i) => `The service cannot take item ${i}`),
   "steps that fail with long errors": failing(longError),
   "steps that are cancelled": fanOut(({ step }, i) => step("s", () => i, { undo: () => i }), (job) => job.cancel("No")),
