@@ -48,6 +48,11 @@ export const BENCHMARKS: Choices = {
       "A page of workflows among 1,000 and 1,000,000, and what their index costs, on SQLite and PostgreSQL; arguments can change the number",
     commands: [`${POSTGRES} tests/postgres/list_cost.ts`],
   },
+  "overload": {
+    description:
+      "What is answered at 1.2, 2 and 5 times the capacity, on PostgreSQL, in 20 minutes; loads and factors can be named",
+    commands: [`${POSTGRES} bench/overload.ts`],
+  },
   "hand-over": {
     description:
       "How long callers wait while actors on PostgreSQL move between processes, and how long 3,200 distant shards take; in a minute",

@@ -9,7 +9,7 @@ import { ActorSystem, type Message, systemClock } from "@cinema/cinema";
 import { DurableActor, type DurableContext, Entities, entity } from "@cinema/cinema/durable";
 import { expectHandled, times } from "../../bench/compare.ts";
 import { CLIENTS, inStore, type Trial } from "./clients.ts";
-import { Relay } from "./relay.ts";
+import { Relay } from "../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const LATENCY_MS = 25;

@@ -11,7 +11,7 @@ import { Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { delay } from "@std/async";
 import { postgresJs } from "./clients.ts";
 import { type Add, Counter } from "./counters.ts";
-import { Relay } from "./relay.ts";
+import { Relay } from "../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const KINDS = Array.from({ length: 50 }, (_, n) => entity<Add>(`kind-${n}`));

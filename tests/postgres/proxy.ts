@@ -4,7 +4,7 @@
  * @module
  */
 
-import { close, writeAll } from "./relay.ts";
+import { close, writeAll } from "../../.tools/postgres/relay.ts";
 
 /**
  * What becomes of a statement, and of its connection:

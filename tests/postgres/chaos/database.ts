@@ -7,7 +7,7 @@
 import { delay } from "@std/async";
 import { pgPool, postgresJs } from "../clients.ts";
 import { behindPgBouncer } from "../pgbouncer.ts";
-import { Relay } from "../relay.ts";
+import { Relay } from "../../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 
 /** The round-trip time from the nodes. */

@@ -5,7 +5,7 @@ import { StoreError } from "@cinema/cinema/durable";
 import { state, turn, Writer } from "../../src/durable/engines.ts";
 import { inStore, pgPool, postgresJs, serverUrl, type TestClient } from "../clients.ts";
 import { engineIn } from "../engine_in.ts";
-import { Relay } from "../relay.ts";
+import { Relay } from "../../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { retried } from "./retried.ts";
 

@@ -7,7 +7,7 @@ import { state, turn, Writer } from "../../src/durable/engines.ts";
 import { CLIENTS, inStore } from "../clients.ts";
 import { Counter, Counters } from "../counters.ts";
 import { engineIn } from "../engine_in.ts";
-import { Relay } from "../relay.ts";
+import { Relay } from "../../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { retried } from "./retried.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import { type Due, Heap, isDueBefore } from "../../../internal/data/heap.ts";
+import type { Mailbox } from "../../../mailbox.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../../common/limits.ts";
 import { AT_START, type TimerRow, type Turn } from "../../store/turn.ts";
 
@@ -27,8 +28,8 @@ export class Timers {
   #passed: Map<string, number> | undefined;
   /** The errors of async handlers that ran for such timers, until the timers' own deliveries report and count them. */
   #failures: Map<string, { readonly failure: unknown }> | undefined;
-  /** The messages that were found waiting when a timer ran. */
-  #arrivals: WeakMap<object, Arrival> | undefined;
+  /** The messages that were found waiting when a timer ran, up to the number `last`. */
+  #waiting: (Arrival & { readonly last: number }) | undefined;
   #order = 0;
 
   /** How many there are. */
@@ -41,14 +42,15 @@ export class Timers {
     return this.#order;
   }
 
-  /** The latest moment at which a message can have arrived, if it was noted. */
-  arrivalOf(message: object): Arrival | undefined {
-    return this.#arrivals?.get(message);
+  /** By when the current message of the mailbox had arrived, if that was noted. */
+  arrivalIn({ taken }: Mailbox): Arrival | undefined {
+    return this.#waiting !== undefined && taken <= this.#waiting.last ? this.#waiting : undefined;
   }
 
-  /** Notes that messages have arrived, so that no later timer overtakes them. */
-  noteArrival(messages: readonly object[], arrival: Arrival): void {
-    this.#arrivals = new WeakMap(messages.map((message) => [message, arrival]));
+  /** Keeps later timers behind the messages that wait now. One that sets itself again would run before each of them. */
+  noteWaiting(mailbox: Mailbox, now: number): void {
+    if (this.arrivalIn(mailbox) !== undefined) return;
+    this.#waiting = { mark: this.#order, sentAt: now, last: mailbox.taken + mailbox.queued };
   }
 
   /** The timer of a name. */
@@ -59,7 +61,7 @@ export class Timers {
   /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` keep that mark. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
-    this.#arrivals = undefined;
+    this.#waiting = undefined;
     for (const timer of timers) this.#set(timer);
   }
 
