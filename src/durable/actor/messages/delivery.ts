@@ -99,7 +99,7 @@ export function isQuery(message: AnyMessage | Delivery): boolean {
   return Query.has(message);
 }
 
-/** The step that has sent a message without an idempotency key, by the engine's copy of it. Other nodes are not told. */
+/** The step that has sent a message without an idempotency key. Other nodes are not told. */
 export const sendingSteps: WeakMap<AnyMessage, string> = new WeakMap();
 
 const begun: WeakSet<object> = new WeakSet();
