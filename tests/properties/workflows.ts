@@ -16,6 +16,7 @@ import { Trial } from "./workflows/branches/trial.ts";
 import { EngineRun, hasEffect } from "./workflows/engine.ts";
 import { type Effect, PlainRun } from "./workflows/plain.ts";
 import { type Scenario, SCENARIOS, textOf } from "./workflows/program.ts";
+import { RERUNS } from "./workflows/reruns.ts";
 import { brokenLaws } from "./workflows/scenes/laws.ts";
 import { Play } from "./workflows/scenes/play.ts";
 import { SCENES } from "./workflows/scenes/scene.ts";
@@ -150,6 +151,7 @@ export const WORKFLOWS: readonly Property[] = [
       }
     },
   ),
+  RERUNS,
 ];
 
 /** The same laws, while every workflow that waits is parked as in a backlog. */

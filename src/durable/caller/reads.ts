@@ -73,7 +73,7 @@ export class StoredWorkflows {
       for (let looks = 1;; looks++) {
         const { history, isPending } = await this.#look(stream);
         const summary = summaryOf(history);
-        if (hasResult(summary)) return outcomeOf(summary)!;
+        if (hasResult(summary) && !isPending) return outcomeOf(summary)!;
         if (phaseOf(summary) === "unstarted" && !isPending) await this.#checkNotDeleted(stream);
         signal?.throwIfAborted();
         const pause = new Delay(clock, backoffMs(looks, RESULT_POLL));
@@ -93,11 +93,11 @@ export class StoredWorkflows {
 
   async #look(stream: string): Promise<{ readonly history: HistoryView; readonly isPending: boolean }> {
     const history = await this.#load(stream);
-    if (phaseOf(history) !== "unstarted") return { history, isPending: false };
+    if (!takesStart(history)) return { history, isPending: false };
     const hasStart = await this.#source.hasStart(stream);
     // The start may have arrived between the two reads.
     const latest = await this.#load(stream);
-    return { history: latest, isPending: hasStart && phaseOf(latest) === "unstarted" };
+    return { history: latest, isPending: hasStart && takesStart(latest) };
   }
 
   async #checkNotDeleted(stream: string): Promise<void> {
@@ -111,4 +111,8 @@ export class StoredWorkflows {
     const { stored } = await recover(this.#journals, stream, await store.load(stream), source);
     return (stored?.state ?? new History()) as HistoryView;
   }
+}
+
+function takesStart(history: HistoryView): boolean {
+  return phaseOf(history) === "unstarted" || history.mayRerun === true;
 }

@@ -8,15 +8,17 @@ import { streamOf } from "../../store/turn.ts";
 import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";
 import { type Envelope, envelopeOf, type Inbox, selects } from "../history/inbox.ts";
-import { type HistoryView, phaseOf } from "../history/lifecycle.ts";
+import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
 import { withWaits } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
 
 /** Reports the messages of a workflow that has ended with this inbox, or that was never started. */
 export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inbox): void {
   const isStarted = phaseOf(history) !== "unstarted";
+  const isFollowed = hasNextRun(history);
+  const left = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowed);
   // A sender that waits for a reply is told anyway.
-  const lost = [...takenInVain(history), ...inbox.map(envelopeOf)].filter(({ ticket }) => ticket === undefined);
+  const lost = [...takenInVain(history), ...left].filter(({ ticket }) => ticket === undefined);
   if (lost.length === 0) return;
   const source = isStarted ? "receive" : "tell";
   const error = new Error(

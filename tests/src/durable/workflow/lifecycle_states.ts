@@ -25,7 +25,7 @@ const TIMEOUT_MS = 20_000;
 
 /** What is wrong with a step, an undo or a place in the code, until the scene is repaired. */
 type Trouble = "hangs" | "fails" | "holds" | "rejects" | "throws";
-type Place = "group" | "book" | "unbook" | "pay" | "refund" | "mail" | "after pay" | "tidy";
+type Place = "group" | "book" | "unbook" | "pay" | "refund" | "mail" | "after pay" | "tidy" | "next";
 
 interface State {
   readonly troubles?: Partial<Record<Place, Trouble>>;
@@ -34,6 +34,8 @@ interface State {
   /** Whether another workflow has the only slot of the queue, or has used up its rate. */
   readonly queue?: "full" | "rated";
   readonly isUnstarted?: true;
+  readonly isDelayed?: true;
+  readonly rerun?: Request["rerun"];
   /** The requests that lead to the state, after the start. */
   readonly after?: readonly ((scene: Scene) => Promise<unknown>)[];
 }
@@ -42,17 +44,21 @@ const cancel = ({ order }: Scene) => order.cancel("earlier cancel", { early: tru
 const pause = ({ order }: Scene) => order.pause();
 const terminate = ({ order }: Scene) => order.terminate("earlier terminate");
 const remove = ({ order }: Scene) => order.delete();
+const startNext = ({ order }: Scene) => order.start("next");
 const awaitRate = ({ clock }: Scene) => clock.advance(5 * MOMENT_MS);
 
 export const STATES: Record<string, State> = {
   "unstarted": { isUnstarted: true },
   "unstarted, cancelled early": { isUnstarted: true, after: [cancel] },
+  "delayed": { isDelayed: true },
+  "delayed, paused": { isDelayed: true, after: [pause] },
   "queued": { queue: "full" },
   "queued, paused": { queue: "full", after: [pause] },
   "queued, paused when the rate allowed it": { queue: "rated", after: [pause, awaitRate] },
   "queued, held": { troubles: { group: "throws" } },
   "running, waiting for a message": {},
   "running, waiting for a child": { then: "calls a child" },
+  "running, with a start waiting": { rerun: "wait", after: [startNext] },
   "running, in a step": { troubles: { pay: "hangs" } },
   "running, retrying a step": { troubles: { pay: "fails" } },
   "running, retrying a step without an undo": { then: "returns", troubles: { mail: "fails" } },
@@ -82,6 +88,8 @@ interface Request {
   readonly hasParent?: true;
   /** The kind that has a timeout. */
   readonly timed?: "order" | "parent";
+  /** That option of the kind. */
+  readonly rerun?: "skip" | "wait" | "replace";
 }
 
 const awaitTimeout = ({ clock }: Scene) => clock.advance(TIMEOUT_MS);
@@ -103,6 +111,10 @@ export const REQUESTS: Record<string, Request> = {
   "skip": { make: async ({ order }) => await order.skip((await order.status()).step ?? "pay") },
   "fork": { make: ({ order }) => order.fork("fork") },
   "delete": { make: ({ order }) => order.delete() },
+  "rerun": { make: ({ order }) => order.rerun() },
+  "skipping start": { rerun: "skip", make: startNext },
+  "waiting start": { rerun: "wait", make: startNext },
+  "replacing start": { rerun: "replace", make: startNext },
 };
 
 /** One order, with all that surrounds it. */
@@ -117,14 +129,24 @@ export class Scene {
   readonly order: WorkflowRef<string, string, Go>;
   readonly parent: WorkflowRef<null, string, never>;
 
-  constructor(entities: Entities, clock: ManualClock, state: State, { timed }: Pick<Request, "timed">) {
+  constructor(
+    entities: Entities,
+    clock: ManualClock,
+    state: State,
+    { timed, rerun }: Pick<Request, "timed" | "rerun">,
+  ) {
     this.entities = entities;
     this.clock = clock;
     this.#state = state;
     const timeoutOf = (kind: string) => timed === kind ? TIMEOUT_MS : Infinity;
     const rate = state.queue === "rated" ? { count: 1, per: 5 * MOMENT_MS } : undefined;
     const group = (customer: string) => (this.#pass("group"), customer);
-    entities.host(Orders, (_, context) => context.key === "order" ? this.#code(context) : this.#other(context), {
+    entities.host(Orders, (input, context) => {
+      if (input === "next") return context.step("next", () => this.#work("next")).then(() => "next");
+      return context.key === "order" ? this.#code(context) : this.#other(context);
+    }, {
+      rerun: state.rerun ?? rerun,
+      delay: state.isDelayed && 5 * MOMENT_MS,
       queue: { limit: rate ? 2 : 1, rate, group, groupLimit: 1, busy: "replace" },
       timeout: timeoutOf("order"),
     });
@@ -234,7 +256,13 @@ export async function cellOf(state: State, request: Request, store?: Store): Pro
 
 async function statusOf({ order }: Scene): Promise<string> {
   const { kind, isPaused, isTerminated, waits } = await order.status();
-  const name = isTerminated ? "terminated" : kind === "running" && waits === "queue" ? "queued" : kind;
+  const name = isTerminated
+    ? "terminated"
+    : kind === "running" && waits === "queue"
+    ? "queued"
+    : waits === "delay"
+    ? "delayed"
+    : kind;
   return isPaused ? `${name}, paused` : name;
 }
 

@@ -17,16 +17,50 @@ const TABLE: Record<string, string> = {
   "unstarted": `
     nothing            |       | none            | done                 | book pay
     start              | true  | running         | done                 | book pay
+    skipping start     | true  | done            | done                 | next
+    waiting start      | true  | done            | done                 | next
+    replacing start    | true  | done            | done                 | next
     no change (refused): message, fork
-    no change (false): cancel, terminate, pause, resume, skip, delete
-    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace, retry`,
+    no change (false): cancel, terminate, pause, resume, retry, skip, delete, rerun
+    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace`,
   "unstarted, cancelled early": `
     nothing            |       | none            | by earlier cancel    |
     start              | true  | undone          | by earlier cancel    |
     cancel             | true  | none            | by cancel            |
+    skipping start     | true  | undone          | by earlier cancel    |
+    waiting start      | true  | undone          | by earlier cancel    |
+    replacing start    | true  | undone          | by earlier cancel    |
     no change (refused): message, fork
-    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace, retry
-    no change (false): terminate, pause, resume, skip, delete`,
+    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace
+    no change (false): terminate, pause, resume, retry, skip, delete, rerun`,
+  "delayed": `
+    nothing            |       | delayed         | done                 | book pay
+    cancel             | true  | undone          | by cancel            |
+    parent's cancel    |       | undone          | by parent's cancel   |
+    parent's timeout   |       | undone          | by timeout           | book pay tidy refund unbook
+    parent's terminate |       | terminated      | by parent's end      |
+    timeout            |       | running         | done                 | book pay
+    terminate          | true  | terminated      | by terminate         |
+    pause              | true  | delayed, paused | done                 | book pay
+    waiting start      | true  | delayed         | done                 | next
+    replacing start    | true  | delayed         | done                 | next
+    no change (false): start, resume, retry, skip, rerun, skipping start
+    no change: message, replace
+    no change (refused): fork, delete`,
+  "delayed, paused": `
+    nothing            |       | delayed, paused | done                 | book pay
+    cancel             | true  | undone          | by cancel            |
+    parent's cancel    |       | undone          | by parent's cancel   |
+    parent's timeout   |       | undone          | by timeout           |
+    parent's terminate |       | terminated      | by parent's end      |
+    timeout            |       | running, paused | done                 | book pay
+    terminate          | true  | terminated      | by terminate         |
+    resume             | true  | delayed         | done                 | book pay
+    waiting start      | true  | delayed, paused | done                 | next
+    replacing start    | true  | delayed, paused | done                 | next
+    no change (false): start, pause, retry, skip, rerun, skipping start
+    no change: message, replace
+    no change (refused): fork, delete`,
   "queued": `
     nothing            |       | queued          | done                 | book pay
     cancel             | true  | undone          | by cancel            |
@@ -37,8 +71,10 @@ const TABLE: Record<string, string> = {
     replace            |       | undone          | by replace           |
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | queued, paused  | done                 | book pay
-    no change (false): start, resume, skip
-    no change: message, retry
+    waiting start      | true  | queued          | done                 | book pay next
+    replacing start    | true  | queued          | done                 | next
+    no change (false): start, resume, retry, skip, rerun, skipping start
+    no change: message
     no change (refused): fork, delete`,
   "queued, paused": `
     nothing            |       | queued, paused  | done                 | book pay
@@ -50,8 +86,10 @@ const TABLE: Record<string, string> = {
     replace            |       | undone          | by replace           |
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | queued          | done                 | book pay
-    no change (false): start, pause, skip
-    no change: message, retry
+    waiting start      | true  | queued, paused  | done                 | book pay next
+    replacing start    | true  | queued, paused  | done                 | next
+    no change (false): start, pause, retry, skip, rerun, skipping start
+    no change: message
     no change (refused): fork, delete`,
   "queued, paused when the rate allowed it": `
     nothing            |       | running, paused | done                 | book pay
@@ -63,8 +101,10 @@ const TABLE: Record<string, string> = {
     replace            |       | undone          | by replace           |
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | queued          | done                 | book pay
-    no change (false): start, pause, skip
-    no change: message, retry
+    waiting start      | true  | running, paused | done                 | book pay next
+    replacing start    | true  | queued, paused  | done                 | next
+    no change (false): start, pause, retry, skip, rerun, skipping start
+    no change: message
     no change (refused): fork, delete`,
   "queued, held": `
     nothing            |       | held            | done                 | book pay
@@ -74,8 +114,11 @@ const TABLE: Record<string, string> = {
     parent's terminate |       | terminated      | by parent's end      |
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | held, paused    | done                 | book pay
-    no change (false): start, resume, skip
-    no change: message, timeout, replace, retry
+    waiting start      | true  | held            | done                 | next
+    replacing start    | true  | held            | done                 | next
+    no change (false): start, resume, skip, rerun, skipping start
+    no change: message, timeout, replace
+    no change (true): retry
     no change (refused): fork, delete`,
   "running, waiting for a message": `
     nothing            |       | running         | done                 |
@@ -88,8 +131,9 @@ const TABLE: Record<string, string> = {
     replace            |       | undone          | by replace           | tidy refund unbook
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | running, paused | done                 |
-    no change (false): start, resume, skip
-    no change: retry
+    waiting start      | true  | running         | done                 | next
+    replacing start    | true  | done            | done                 | tidy refund unbook next
+    no change (false): start, resume, retry, skip, rerun, skipping start
     no change (refused): fork, delete`,
   "running, waiting for a child": `
     nothing            |       | running         | done                 |
@@ -102,9 +146,26 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | running, paused | done                 |
     skip               | true  | done            | done                 |
-    no change (false): start, resume
-    no change: message, retry
+    waiting start      | true  | running         | done                 | next
+    replacing start    | true  | done            | done                 | tidy refund unbook next
+    no change (false): start, resume, retry, rerun, skipping start
+    no change: message
     no change (refused): fork, delete`,
+  "running, with a start waiting": `
+    nothing            |       | running         | done                 | next
+    start              | true  | running         | running              | book pay
+    message            |       | done            | done                 | next
+    cancel             | true  | undone          | by cancel            | tidy refund unbook
+    parent's cancel    |       | done            | done                 | tidy refund unbook next
+    parent's timeout   |       | done            | done                 | tidy refund unbook next
+    parent's terminate |       | done            | done                 | next
+    timeout            |       | done            | done                 | tidy refund unbook next
+    replace            |       | queued          | queued               | tidy refund unbook
+    terminate          | true  | terminated      | by terminate         |
+    pause              | true  | running, paused | done                 | next
+    no change (false): resume, retry, skip, rerun
+    no change (refused): fork, delete
+    no change (true): skipping start, waiting start, replacing start`,
   "running, in a step": `
     nothing            |       | running         | done                 | pay
     cancel             | true  | undoing         | by cancel            | unbook pay refund
@@ -115,8 +176,10 @@ const TABLE: Record<string, string> = {
     replace            |       | undoing         | by replace           | unbook pay refund
     terminate          | true  | terminated      | by terminate         | pay
     pause              | true  | running, paused | done                 | pay
-    retry              |       | running         | done                 | pay pay
-    no change (false): start, resume
+    retry              | true  | running         | done                 | pay pay
+    waiting start      | true  | running         | done                 | pay next
+    replacing start    | true  | undoing         | done                 | unbook pay refund next
+    no change (false): start, resume, rerun, skipping start
     no change: message
     no change (true): skip
     no change (refused): fork, delete`,
@@ -131,8 +194,11 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | running, paused | done                 | pay
     skip               | true  | running         | done                 |
-    no change (false): start, resume
-    no change: message, retry
+    waiting start      | true  | running         | done                 | pay next
+    replacing start    | true  | undoing         | done                 | unbook pay refund next
+    no change (false): start, resume, rerun, skipping start
+    no change: message
+    no change (true): retry
     no change (refused): fork, delete`,
   "running, retrying a step without an undo": `
     nothing            |       | running         | done                 | mail
@@ -145,8 +211,11 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | running, paused | done                 | mail
     skip               | true  | done            | done                 |
-    no change (false): start, resume
-    no change: message, retry
+    waiting start      | true  | running         | done                 | mail next
+    replacing start    | true  | done            | done                 | tidy refund unbook next
+    no change (false): start, resume, rerun, skipping start
+    no change: message
+    no change (true): retry
     no change (refused): fork, delete`,
   "running, held by a step": `
     nothing            |       | held            | done                 | pay
@@ -159,8 +228,11 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | held, paused    | done                 | pay
     skip               | true  | running         | done                 |
-    no change (false): start, resume
-    no change: message, retry
+    waiting start      | true  | held            | done                 | pay next
+    replacing start    | true  | held            | done                 | unbook pay refund next
+    no change (false): start, resume, rerun, skipping start
+    no change: message
+    no change (true): retry
     no change (refused): fork, delete`,
   "running, held by its code": `
     nothing            |       | held            | done                 |
@@ -172,8 +244,11 @@ const TABLE: Record<string, string> = {
     replace            |       | undone          | by replace           | refund unbook
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | held, paused    | done                 |
-    no change (false): start, resume, skip
-    no change: message, retry
+    waiting start      | true  | held            | done                 | next
+    replacing start    | true  | done            | done                 | refund unbook next
+    no change (false): start, resume, skip, rerun, skipping start
+    no change: message
+    no change (true): retry
     no change (refused): fork, delete`,
   "running, paused": `
     nothing            |       | running, paused | done                 |
@@ -185,8 +260,10 @@ const TABLE: Record<string, string> = {
     replace            |       | undoing, paused | by replace           | tidy refund unbook
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | running         | done                 |
-    no change (false): start, pause, skip
-    no change: message, retry
+    waiting start      | true  | running, paused | done                 | next
+    replacing start    | true  | undoing, paused | done                 | tidy refund unbook next
+    no change (false): start, pause, retry, skip, rerun, skipping start
+    no change: message
     no change (refused): fork, delete`,
   "running, held and paused": `
     nothing            |       | held, paused    | done                 |
@@ -198,8 +275,10 @@ const TABLE: Record<string, string> = {
     replace            |       | undoing, paused | by replace           | tidy refund unbook
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | held            | done                 |
-    retry              |       | running, paused | done                 |
-    no change (false): start, pause, skip
+    retry              | true  | running, paused | done                 |
+    waiting start      | true  | held, paused    | done                 | next
+    replacing start    | true  | undoing, paused | done                 | tidy refund unbook next
+    no change (false): start, pause, skip, rerun, skipping start
     no change: message
     no change (refused): fork, delete`,
   "returned, retrying a step": `
@@ -212,9 +291,12 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | running, paused | done                 | mail
     skip               | true  | done            | done                 |
-    no change (false): start, cancel, resume
+    skipping start     | true  | running         | done                 | mail next
+    waiting start      | true  | running         | done                 | mail next
+    replacing start    | true  | done            | done                 | next
+    no change (false): start, cancel, resume, rerun
     no change (refused): message, fork, delete
-    no change: retry`,
+    no change (true): retry`,
   "returned, waiting for a child": `
     nothing            |       | running         | done                 |
     cancel             | false | done            | done                 |
@@ -226,9 +308,11 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | running, paused | done                 |
     skip               | true  | done            | done                 |
-    no change (false): start, resume
-    no change (refused): message, fork, delete
-    no change: retry`,
+    skipping start     | true  | running         | done                 | next
+    waiting start      | true  | running         | done                 | next
+    replacing start    | true  | done            | done                 | next
+    no change (false): start, resume, retry, rerun
+    no change (refused): message, fork, delete`,
   "returned, held": `
     nothing            |       | held            | done                 | mail
     cancel             | true  | undone          | by cancel            | refund unbook
@@ -240,17 +324,23 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | held, paused    | done                 | mail
     skip               | true  | done            | done                 |
-    no change (false): start, resume
+    skipping start     | true  | held            | done                 | mail next
+    waiting start      | true  | held            | done                 | mail next
+    replacing start    | true  | done            | done                 | next
+    no change (false): start, resume, rerun
     no change (refused): message, fork, delete
-    no change: retry`,
+    no change (true): retry`,
   "returned, paused": `
     nothing            |       | running, paused | done                 |
     parent's terminate |       | terminated      | by parent's end      |
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | running         | done                 |
-    no change (false): start, cancel, pause
+    skipping start     | true  | running, paused | done                 | next
+    waiting start      | true  | running, paused | done                 | next
+    replacing start    | true  | running, paused | done                 | next
+    no change (false): start, cancel, pause, retry, rerun
     no change (refused): message, fork, delete
-    no change: parent's cancel, parent's timeout, timeout, replace, retry
+    no change: parent's cancel, parent's timeout, timeout, replace
     no change (true): skip`,
   "cancelling, retrying its clean-up": `
     nothing            |       | undoing         | by earlier cancel    | tidy refund unbook
@@ -258,10 +348,13 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | undoing, paused | by earlier cancel    | tidy refund unbook
     skip               | true  | undone          | by earlier cancel    | refund unbook
-    no change (false): start, resume
+    skipping start     | true  | undoing         | done                 | tidy refund unbook next
+    waiting start      | true  | undoing         | done                 | tidy refund unbook next
+    replacing start    | true  | undoing         | done                 | tidy refund unbook next
+    no change (false): start, resume, rerun
     no change (refused): message, fork, delete
-    no change (true): cancel
-    no change: parent's cancel, parent's timeout, timeout, replace, retry`,
+    no change (true): cancel, retry
+    no change: parent's cancel, parent's timeout, timeout, replace`,
   "cancelling, held": `
     nothing            |       | held            | by earlier cancel    | tidy refund unbook
     cancel             | true  | undone          | by earlier cancel    | refund unbook
@@ -270,75 +363,105 @@ const TABLE: Record<string, string> = {
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | held, paused    | by earlier cancel    | tidy refund unbook
     skip               | true  | undone          | by earlier cancel    | refund unbook
-    no change (false): start, resume
+    skipping start     | true  | held            | done                 | tidy refund unbook next
+    waiting start      | true  | held            | done                 | tidy refund unbook next
+    replacing start    | true  | done            | done                 | refund unbook next
+    no change (false): start, resume, rerun
     no change (refused): message, fork, delete
-    no change: parent's cancel, parent's timeout, timeout, retry`,
+    no change: parent's cancel, parent's timeout, timeout
+    no change (true): retry`,
   "cancelling, paused": `
     nothing            |       | undoing, paused | by earlier cancel    | tidy refund unbook
     parent's terminate |       | terminated      | by parent's end      |
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | undone          | by earlier cancel    | tidy refund unbook
-    no change (false): start, pause, skip
+    skipping start     | true  | undoing, paused | done                 | tidy refund unbook next
+    waiting start      | true  | undoing, paused | done                 | tidy refund unbook next
+    replacing start    | true  | undoing, paused | done                 | tidy refund unbook next
+    no change (false): start, pause, retry, skip, rerun
     no change (refused): message, fork, delete
     no change (true): cancel
-    no change: parent's cancel, parent's timeout, timeout, replace, retry`,
+    no change: parent's cancel, parent's timeout, timeout, replace`,
   "undoing, retrying an undo": `
     nothing            |       | undoing         | by rejection         | unbook
     parent's terminate |       | terminated      | by parent's end      |
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | undoing, paused | by rejection         | unbook
     skip               | true  | undone          | by rejection         |
-    no change (false): start, resume
+    skipping start     | true  | undoing         | done                 | unbook next
+    waiting start      | true  | undoing         | done                 | unbook next
+    replacing start    | true  | undoing         | done                 | unbook next
+    no change (false): start, resume, rerun
     no change (refused): message, fork, delete
-    no change (true): cancel
-    no change: parent's cancel, parent's timeout, timeout, replace, retry`,
+    no change (true): cancel, retry
+    no change: parent's cancel, parent's timeout, timeout, replace`,
   "undoing, held": `
     nothing            |       | held            | by rejection         | unbook
     parent's terminate |       | terminated      | by parent's end      |
     terminate          | true  | terminated      | by terminate         |
     pause              | true  | held, paused    | by rejection         | unbook
     skip               | true  | undone          | by rejection         |
-    no change (false): start, resume
+    skipping start     | true  | held            | done                 | unbook next
+    waiting start      | true  | held            | done                 | unbook next
+    replacing start    | true  | held            | done                 | unbook next
+    no change (false): start, resume, rerun
     no change (refused): message, fork, delete
-    no change (true): cancel
-    no change: parent's cancel, parent's timeout, timeout, replace, retry`,
+    no change (true): cancel, retry
+    no change: parent's cancel, parent's timeout, timeout, replace`,
   "undoing, paused": `
     nothing            |       | undoing, paused | by rejection         | unbook
     parent's terminate |       | terminated      | by parent's end      |
     terminate          | true  | terminated      | by terminate         |
     resume             | true  | undoing         | by rejection         | unbook
     skip               | true  | undone          | by rejection         |
-    no change (false): start, pause
+    skipping start     | true  | undoing, paused | done                 | unbook next
+    waiting start      | true  | undoing, paused | done                 | unbook next
+    replacing start    | true  | undoing, paused | done                 | unbook next
+    no change (false): start, pause, rerun
     no change (refused): message, fork, delete
-    no change (true): cancel
-    no change: parent's cancel, parent's timeout, timeout, replace, retry`,
+    no change (true): cancel, retry
+    no change: parent's cancel, parent's timeout, timeout, replace`,
   "ended, done": `
     nothing            |       | done            | done                 |
     delete             | true  | none            | done                 | book pay mail
-    no change (false): start, cancel, terminate, pause, resume, skip
+    skipping start     | true  | done            | done                 | next
+    waiting start      | true  | done            | done                 | next
+    replacing start    | true  | done            | done                 | next
+    no change (false): start, cancel, terminate, pause, resume, retry, skip, rerun
     no change (refused): message
-    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace, retry
+    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace
     no change (true): fork`,
   "ended, undone": `
     nothing            |       | undone          | by rejection         |
     delete             | true  | none            | done                 | book pay
-    no change (false): start, terminate, pause, resume, skip
+    rerun              | true  | undone          | by rejection         | book unbook
+    skipping start     | true  | done            | done                 | next
+    waiting start      | true  | done            | done                 | next
+    replacing start    | true  | done            | done                 | next
+    no change (false): start, terminate, pause, resume, retry, skip
     no change (refused): message
     no change (true): cancel, fork
-    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace, retry`,
+    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace`,
   "ended, terminated": `
     nothing            |       | terminated      | by earlier terminate |
     delete             | true  | none            | done                 | book pay
-    no change (false): start, terminate, pause, resume, skip
+    rerun              | true  | running         | done                 | book pay
+    skipping start     | true  | done            | done                 | next
+    waiting start      | true  | done            | done                 | next
+    replacing start    | true  | done            | done                 | next
+    no change (false): start, terminate, pause, resume, retry, skip
     no change (refused): message
     no change (true): cancel, fork
-    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace, retry`,
+    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace`,
   "deleted": `
     nothing            |       | none            | done                 | book pay mail
     start              | true  | done            | done                 | book pay mail
+    skipping start     | true  | done            | done                 | next
+    waiting start      | true  | done            | done                 | next
+    replacing start    | true  | done            | done                 | next
     no change (refused): message, fork
-    no change (false): cancel, terminate, pause, resume, skip, delete
-    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace, retry`,
+    no change (false): cancel, terminate, pause, resume, retry, skip, delete, rerun
+    no change: parent's cancel, parent's timeout, parent's terminate, timeout, replace`,
 };
 
 for (const [name, state] of Object.entries(STATES)) {

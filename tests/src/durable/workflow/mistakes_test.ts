@@ -99,7 +99,7 @@ test("new calls refuse unknown options, and released ones warn once", async () =
   }
   assertEquals(warnings, [
     'host() of a workflow has no option "limit": use { queue: { limit } }. It is ignored.',
-    `start() of a workflow's address has no option "delay": use sleep() at the beginning of the workflow. It is ignored.`,
+    `start() of a workflow's address has no option "delay": use sleep() at the beginning of the workflow, or { delay } in host(). It is ignored.`,
     'step() has no option "retries": use tries, which counts the first too. It is ignored.',
     'step() has no option "abortOncancel": use abortOnCancel. It is ignored.',
   ]);
