@@ -5,6 +5,7 @@ import { ManualClock } from "../../../../src/testing/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
 import { assertContinues, FORMATS } from "./fixtures/continued.ts";
+import { assertRerunsContinue } from "./fixtures/reruns.ts";
 import { assertStrictContinues } from "./fixtures/strict_continued.ts";
 
 needs("read", "write");
@@ -18,6 +19,12 @@ for (const format of FORMATS) {
       }));
   }
 }
+
+Deno.test("stored reruns and delays continue", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertRerunsContinue(store);
+  }));
 
 Deno.test("strict workflows with branches, shields, time and chance continue", () =>
   inFolder(async (folder) => {
