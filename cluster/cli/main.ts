@@ -17,9 +17,9 @@
  *   text, a `Map` a list of pairs, a `Set` a list, a `bigint` a string, bytes a hexadecimal string, and an object of a
  *   registered class its encoded data. Only the reply of an actor can be truncated, which sets `isReplyCut`.
  * - **Input** is plain JSON, up to 16 MiB from stdin. A whole number that JavaScript would round is refused.
- * - **The `outcome`** of a change is `started`, `exists`, `sent`, `cancelled` or `retried`. With PostgreSQL it is
- *   `queued` or `exists`: the change is stored even if no node runs, and a node that hosts the kind applies it exactly
- *   once. If that node refuses the change, it emits `"delivery-failed"`.
+ * - **The `outcome`** of a change is `started`, `exists`, `sent`, `cancelled`, `retried` or `rerun`. With PostgreSQL it
+ *   is `queued` or `exists`: the change is stored even if no node runs, and a node that hosts the kind applies it
+ *   exactly once. If that node refuses the change, it emits `"delivery-failed"`.
  * - **`--wait`** polls up to once a second, and keeps trying for a minute while the service is unreachable. It keeps
  *   waiting for a workflow that is held or paused, and says so.
  * - **Actors with `--db`.** `show` lacks the actor's code, so it prints the state as it was stored, before any

@@ -63,6 +63,45 @@ export const ADMIN_CHECKS: readonly Check[] = [
     },
   },
   {
+    name: "an admin reruns one failed workflow, forks another instead, and reruns the rest",
+    observer: { token: TOKEN, admin: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      const charged: string[] = [];
+      let isUp = false;
+      const Payments = workflow("payment", async (_: void, { key, step }) => {
+        await step("charge", () => charged.push(key));
+        await step("mail", () => assert(isUp, "503"), { tries: 1 });
+      });
+      entities.host(Payments);
+      for (const key of "abcd") await entities.at(Payments, key).start();
+      await Promise.allSettled([..."abcd"].map((key) => entities.at(Payments, key).result()));
+      isUp = true;
+
+      const page = await enter(world, "workflow?kind=payment&key=a");
+      const dialog = page.getByRole("dialog");
+      await page.getByRole("button", { name: "Rerun" }).click();
+      await dialog.getByText("COMPLETED STEPS ARE REPEATED").waitFor();
+      assertEquals(await contrastProblems(page), []);
+      await dialog.getByRole("button", { name: "Rerun" }).click();
+      await page.getByText("Done: rerun payment/a").waitFor();
+
+      await enter(world, "workflow?kind=payment&key=b");
+      await page.getByRole("button", { name: "Rerun" }).click();
+      await dialog.getByRole("button", { name: "Fork instead" }).click();
+      await dialog.getByRole("button", { name: "Fork", exact: true }).click();
+      await page.getByText("Done: fork payment/b").waitFor();
+
+      await enter(world, "workflows?kind=payment&status=undone");
+      await page.getByRole("button", { name: "Rerun all" }).click();
+      await dialog.getByRole("button", { name: "Rerun 3 workflows" }).click();
+      await dialog.getByText("Finished: 2 changed, 1 failed").waitFor();
+      await dialog.getByText('its fork "b-fork" has taken over').waitFor();
+      for (const key of ["a", "b-fork", "c", "d"]) await entities.at(Payments, key).result();
+      assertEquals(charged.sort().join(""), "aabccdd");
+    },
+  },
+  {
     name: "a message that is confirmed again after a lost response arrives once",
     observer: { token: TOKEN, admin: true },
     async run(world) {

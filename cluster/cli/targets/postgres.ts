@@ -12,7 +12,7 @@ import type { AnyMessage } from "../../../src/message.ts";
 import type { Context } from "../command.ts";
 import { nameOf, noWorkflow, UsageError } from "../errors.ts";
 import { StoredReader } from "./stored.ts";
-import type { Address, Changed, Reader, Target, Writer } from "./target.ts";
+import type { Address, Changed, Target, Writer } from "./target.ts";
 
 /** Connects to a database that has a store. It creates and upgrades no tables. */
 export async function openPostgres(url: string, context: Pick<Context, "clock" | "cleanUp">): Promise<Target> {
@@ -31,16 +31,16 @@ export async function openPostgres(url: string, context: Pick<Context, "clock" |
 /** A row in the inbox gets no reply, so this checks the store first, and refuses what a service would refuse. */
 class InboxWriter implements Writer {
   readonly #caller: Caller;
-  readonly #reader: Reader;
+  readonly #reader: StoredReader;
 
-  constructor(caller: Caller, reader: Reader) {
+  constructor(caller: Caller, reader: StoredReader) {
     this.#caller = caller;
     this.#reader = reader;
   }
 
   async start(address: Address, input: unknown): Promise<Changed> {
     if (await this.#typeOf(address) === "actor") throw refusal("start", address, IS_ACTOR);
-    if (await this.#statusOf(address) !== "none") return { outcome: "exists" };
+    if (await this.#statusOf(address) !== "none" && !await this.#reader.mayRerun(address)) return { outcome: "exists" };
     await this.#caller.start(kindFor(address), address.key, input);
     return { outcome: "queued" };
   }
@@ -68,6 +68,10 @@ class InboxWriter implements Writer {
 
   retry(): never {
     throw new UsageError("Only a running service can retry: use --service with the URL of its observer");
+  }
+
+  rerun(): never {
+    throw new UsageError("Only a running service can rerun: use --service with the URL of its observer");
   }
 
   async #typeOf({ kind }: Address): Promise<string | undefined> {

@@ -140,12 +140,13 @@ export class StoredRoutes implements Disposable {
       throw new RouteError(415, "The request must have Content-Type: application/json");
     }
     const body = await bodyOf(request);
-    const needsAdmin = isAdminAction(body["action"]);
+    // A rerun is made like a repair, but starts work.
+    const needsAdmin = isAdminAction(body["action"]) || body["action"] === "rerun";
     if (needsAdmin && !admin) {
       throw new RouteError(403, `The action "${body["action"]}" is not allowed: pass admin: true to observer()`);
     }
     if (!needsAdmin && !control) throw new RouteError(403, "Repairs are not allowed: pass control: true to observer()");
-    const progress = needsAdmin
+    const progress = isAdminAction(body["action"])
       ? [await perform(body, census, disclosure)].values()
       : await repair(body, census, disclosure);
     const lines = new ReadableStream<Uint8Array>({

@@ -151,8 +151,8 @@ export class Caller implements AsyncDisposable {
   }
 
   /**
-   * Starts a workflow, unless its key has been started before. It resolves once the start is stored, which is before
-   * the workflow begins.
+   * Starts a workflow, unless its key has been started before and its kind lacks the option `rerun`. It resolves once
+   * the start is stored, which is before the workflow begins.
    *
    * @example
    * ```ts ignore

@@ -91,6 +91,11 @@ export class StoredWorkflows {
     return await readTimeline((range) => Promise.resolve(timelinePage(history, range)), options);
   }
 
+  /** Whether its kind had the option `rerun` when it was last started. */
+  async mayRerun(stream: string): Promise<boolean> {
+    return (await this.#load(stream)).mayRerun === true;
+  }
+
   async #look(stream: string): Promise<{ readonly history: HistoryView; readonly isPending: boolean }> {
     const history = await this.#load(stream);
     if (!takesStart(history)) return { history, isPending: false };

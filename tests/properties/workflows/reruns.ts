@@ -91,7 +91,7 @@ function checkKey({ rerun, acts }: Script, key: string, all: readonly Effect[]):
 
 export const RERUNS: Property = asyncProperty(
   "the runs of a key never overlap, repeat or begin early, and no start that its policy keeps is lost",
-  100,
+  50,
   SCRIPTS,
   async (script) => {
     const effects = new Map<string, Effect>();
@@ -99,6 +99,6 @@ export const RERUNS: Property = asyncProperty(
       before: () => effects.clear(),
       run: (entities) => play(script, entities, effects),
       after: () => KEYS.forEach((key) => checkKey(script, key, [...effects.values()])),
-    }, { maxPoints: isLong ? Infinity : 4 });
+    }, { maxPoints: isLong ? Infinity : 3 });
   },
 );

@@ -217,6 +217,22 @@ Deno.test("a fork runs a transaction that was pending, also under the key of a d
   });
 });
 
+Deno.test("a key runs again only when the transaction of its terminated run is closed", async () => {
+  const [books, gate] = [ledger(), Promise.withResolvers<void>()];
+  books.beforeCommit = gate.promise;
+  await live((name, { transaction }) => transaction("book", books.db, book(`${name}`)), async (job, clock) => {
+    await job.start("old");
+    await clock.advance(10);
+    await Promise.all([job.terminate(), clock.advance(5_000)]);
+    await assertRejects(() => job.rerun(), Rejection, "still open");
+    assert(await job.start("new"));
+    const result = job.result();
+    gate.resolve();
+    await Promise.all([result, clock.advance(60_000)]);
+    assertEquals(books.rows, ["old", "new"]);
+  }, { store: new MemoryStore({ forgets: false }), options: { rerun: "skip" } });
+});
+
 Deno.test("an undo that commits while its workflow is terminated is in the history", async () => {
   const [books, gate] = [ledger(), Promise.withResolvers<void>()];
   const code: Code = async (_, { transaction }) => {
