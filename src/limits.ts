@@ -27,6 +27,9 @@ export const ASK_TIMEOUT_MS = 5_000;
  */
 export const STOP_TIMEOUT_MS = 5_000;
 
+/** Ms between two ticks of the timer that measures how late timers are. */
+export const LAG_TICK_MS = 100;
+
 /**
  * Milliseconds that a whole shutdown may take: two stop timeouts, so that one hung actor still leaves time for the
  * others.

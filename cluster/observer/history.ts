@@ -4,10 +4,9 @@
  * @module
  */
 
-import { type Clock, type ClockTimer, type Inspection, unixMs } from "../../src/spi.ts";
+import { type Clock, type ClockTimer, type Inspection, LagMeter, unixMs } from "../../src/spi.ts";
 import type { ClusterView } from "./cluster_view.ts";
 import { perSecond, tenths } from "./figures.ts";
-import { LagMeter } from "./lag_meter.ts";
 import { HISTORY_SAMPLES_MAX, INTERVAL_MS } from "./limits.ts";
 import { Recent } from "./recent.ts";
 import type { HistorySample } from "./state.ts";

@@ -72,9 +72,6 @@ export const STUCK_MS = 30_000;
 /** The minimum interval between snapshots. Clients that poll faster get the cached one. */
 export const LOOK_GAP_MS = 250;
 
-/** Ms between two ticks of the timer that measures how late timers are. */
-export const LAG_TICK_MS = 100;
-
 /** An expensive value is cached for this multiple of its computation time, which limits the cost to 2 % of the time. */
 export const PAUSE_FACTOR = 50;
 

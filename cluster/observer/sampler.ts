@@ -4,11 +4,10 @@
  */
 
 import type { AnyAddr } from "../../mod.ts";
-import { ActivitySweep, type ActorView, type Clock, type Inspection, unixMs } from "../../src/spi.ts";
+import { ActivitySweep, type ActorView, type Clock, type Inspection, type LagMeter, unixMs } from "../../src/spi.ts";
 import type { ClusterView } from "./cluster_view.ts";
 import type { DurableStoresView } from "./durable_view.ts";
 import { perSecond, tenths } from "./figures.ts";
-import type { LagMeter } from "./lag_meter.ts";
 import { LOOK_GAP_MS, RECENT_FAILURE_MS } from "./limits.ts";
 import type { ShardsView } from "./shards_view.ts";
 import type { ObserverState } from "./state.ts";

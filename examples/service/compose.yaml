@@ -3,7 +3,6 @@
 x-node: &node
   build: .
   restart: unless-stopped
-  stop_grace_period: 25s # a node hands its wallets over before it ends
   depends_on:
     postgres: { condition: service_healthy }
   environment:

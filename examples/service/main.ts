@@ -16,6 +16,8 @@ const { DATABASE_URL = "data/wallets.db", LISTEN } = Deno.env.toObject();
 
 // At the end of this file, the observer, the server and the entities are closed in that order.
 await using entities = await Entities.open(DATABASE_URL, { listen: LISTEN, surviveUnhandledRejections: true });
+await using closing = new AsyncDisposableStack();
+closing.defer(() => entities.close({ timeout: 5_000 })); // Docker kills the process 10 s after SIGTERM
 const { system, node } = entities;
 if (node) logCluster(node.events);
 hostWallets(entities);

@@ -74,6 +74,10 @@ export interface DurableView<E = unknown> {
   readonly deliveries: number;
   /** How many shards this process has. */
   readonly shardCount: number;
+  /** Those of them that should move, and have waited a minute or more for running steps. */
+  readonly stuckShards: number;
+  /** The longest delay of a timer in the last one to two minutes. Without a node, the first read starts measuring. */
+  readonly eventLoopDelayMs: number;
   readonly kinds: readonly KindView[];
   readonly projections: readonly ProjectionView[];
   /** The queues that run on this node. Each runs on one, so the figures of all nodes can be added up. */

@@ -15,9 +15,9 @@ export class Delay {
   /** Begins to wait `ms` ms. */
   constructor(clock: Clock, ms: number) {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = clock.schedule(ms, resolve);
+    const timer = ms === Infinity ? undefined : clock.schedule(ms, resolve);
     this.over = promise;
-    this.end = () => (timer.cancel(), resolve());
+    this.end = () => (timer?.cancel(), resolve());
   }
 }
 

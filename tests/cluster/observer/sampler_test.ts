@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { LagMeter } from "../../../cluster/observer/lag_meter.ts";
+import { LagMeter } from "../../../src/internal/reporting/lag_meter.ts";
 import { DurableStoresView } from "../../../cluster/observer/durable_view.ts";
 import { Sampler } from "../../../cluster/observer/sampler.ts";
 import type { ObserverState } from "../../../cluster/observer/state.ts";

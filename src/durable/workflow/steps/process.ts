@@ -4,6 +4,7 @@
  */
 
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import type { EventLoop } from "../../host/event_loop.ts";
 
 /** What all workflows of one `Entities` share. */
 export class WorkflowProcess {
@@ -11,4 +12,9 @@ export class WorkflowProcess {
   readonly quarantine: Semaphore = new Semaphore(1);
   /** Whether it is about to close, and only waits for the steps that are running. */
   isDraining = false;
+  readonly eventLoop: EventLoop;
+
+  constructor(eventLoop: EventLoop) {
+    this.eventLoop = eventLoop;
+  }
 }

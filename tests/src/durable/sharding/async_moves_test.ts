@@ -212,6 +212,20 @@ Deno.test("a lost shard fails the turn that is running, does not repeat it, and 
   cluster.link("a").isCut = false;
 });
 
+for (const isOnly of [false, true]) {
+  Deno.test(`a lost lease ${isOnly ? "spares the handler of the only node" : "aborts a running handler"}`, async () => {
+    await using cluster = new Cluster(1);
+    const a = isOnly ? await cluster.host("a") : (await cluster.hostTwo())[0];
+    const reply = a.at(Workers, "ada").send(work(7, 20_000), NO_LIMIT).catch(({ name }) => name);
+    await cluster.clock.advance(100);
+    cluster.link("a").isCut = true;
+    await cluster.clock.advance(14_000);
+    assertEquals(cluster.runs[0]!.signal.aborted, !isOnly);
+    cluster.link("a").isCut = false;
+    assertEquals(await cluster.until(reply), isOnly ? 7 : "NotStoredError");
+  });
+}
+
 Deno.test("a tell runs its async handler once, although its delivery times out and its shards move", async () => {
   await using cluster = new Cluster(4);
   const a = await cluster.host("a");

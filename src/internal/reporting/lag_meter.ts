@@ -3,24 +3,38 @@
  * @module
  */
 
-import type { Clock, ClockTimer } from "../../src/spi.ts";
-import { LAG_TICK_MS } from "./limits.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
+import { LAG_TICK_MS } from "../../limits.ts";
+
+/** Options of a {@linkcode LagMeter}. */
+export interface LagMeterOptions {
+  readonly tickMs?: number | undefined;
+  /** Gets the delay of each tick. */
+  readonly ticked?: (lagMs: number) => void;
+}
 
 /** Runs a repeating timer, and records its longest delay. */
 export class LagMeter {
   readonly #clock: Clock;
+  readonly #options: LagMeterOptions;
   #timer: ClockTimer | undefined;
   #dueAt = Infinity;
   #worstMs = 0;
 
   /** Creates a meter that does not run. */
-  constructor(clock: Clock) {
+  constructor(clock: Clock, options: LagMeterOptions = {}) {
     this.#clock = clock;
+    this.#options = options;
   }
 
   /** Whether it was started, and not stopped since. */
   get isRunning(): boolean {
     return this.#timer !== undefined;
+  }
+
+  /** How late the next tick is already. */
+  get overdueMs(): number {
+    return Math.max(0, this.#clock.now() - this.#dueAt);
   }
 
   /** Starts measuring. */
@@ -38,16 +52,19 @@ export class LagMeter {
 
   /** Returns the longest delay in ms since the last call, including that of a timer that is overdue now. */
   take(): number {
-    const worstMs = Math.max(this.#worstMs, this.#clock.now() - this.#dueAt);
+    const worstMs = Math.max(this.#worstMs, this.overdueMs);
     this.#worstMs = 0;
     return worstMs;
   }
 
   #schedule(): void {
-    this.#dueAt = this.#clock.now() + LAG_TICK_MS;
-    this.#timer = this.#clock.schedule(LAG_TICK_MS, () => {
-      this.#worstMs = Math.max(this.#worstMs, this.#clock.now() - this.#dueAt);
+    const { tickMs = LAG_TICK_MS, ticked } = this.#options;
+    this.#dueAt = this.#clock.now() + tickMs;
+    this.#timer = this.#clock.schedule(tickMs, () => {
+      const lagMs = this.overdueMs;
+      this.#worstMs = Math.max(this.#worstMs, lagMs);
       this.#schedule();
+      ticked?.(lagMs);
     });
   }
 }

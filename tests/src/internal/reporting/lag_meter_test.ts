@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { LagMeter } from "../../../cluster/observer/lag_meter.ts";
-import { LAG_TICK_MS } from "../../../cluster/observer/limits.ts";
-import type { Clock } from "../../../mod.ts";
+import { LagMeter } from "../../../../src/internal/reporting/lag_meter.ts";
+import { LAG_TICK_MS } from "../../../../src/limits.ts";
+import type { Clock } from "../../../../mod.ts";
 
 /** A clock whose timers fire when the test says, however late. */
 class LateClock implements Clock {
