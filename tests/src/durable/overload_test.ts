@@ -130,6 +130,18 @@ Deno.test("an ask does not wait for all the loads of a burst of tells", async ()
   await process.run(worker(process.entities).count({ id: -1 }));
 });
 
+Deno.test("a loop of doSend over many keys waits for the store", async () => {
+  await using process = await start(100);
+  let id = 0;
+  const loop = async () => {
+    for (; id < 5_100; id++) await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
+  };
+  const sent = loop();
+  await process.clock.advance(50);
+  assertEquals(id, 4_999);
+  await process.run(sent);
+});
+
 Deno.test("a burst of starts succeeds, and delays only calls to its own workflows", async () => {
   await using process = await start(500);
   const job = (key: unknown) => process.entities.at(Jobs, `${key}`);
