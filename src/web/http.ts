@@ -80,6 +80,7 @@ export class HttpExchange extends Connection {
     if (method === "GET") {
       const question = query.get("live");
       if (question !== null) return { op: "live", kind, key, value: valueOf(question) };
+      if (query.has("subscribe")) return { op: "subscribe", kind, key };
       const last = query.get("last");
       return {
         ...{ op: this.connections.door.isWorkflow(kind) ? "output" : "follow", kind, key },

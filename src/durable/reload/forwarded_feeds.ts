@@ -68,7 +68,7 @@ export class ForwardedFeeds implements FeedReaders {
 
   watch(kind: Kind, key: string, sink: ChangeSink): Subscription {
     return new Lasting(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
-      return feeds.watch(kind, key, { changed: () => sink.changed(), ended });
+      return feeds.watch(kind, key, { changed: () => sink.changed(), published: sink.published, ended });
     });
   }
 

@@ -115,9 +115,9 @@ export function streamStore<T>(
   open: () => ReadableStream<T> & { readonly ready?: undefined },
 ): StreamStore<T | undefined>;
 /**
- * Makes a store whose value is built from all items of a stream, such as `follow()` or `output()`. `reduce` returns the
- * next value. It never gets a reset: the value then returns to `initial`. If it throws, the store fails with that
- * error.
+ * Makes a store whose value is built from all items of a stream, such as `follow()`, `subscribe()` or `output()`.
+ * `reduce` returns the next value. It never gets a reset: the value then returns to `initial`. If it throws, the store
+ * fails with that error.
  *
  * `reduce` must not change the previous value. The store freezes the arrays, plain objects, maps and sets in `initial`
  * and in each value that it publishes, so a reducer that changes one fails the store with a `TypeError`. Objects of
@@ -224,7 +224,8 @@ function read(
     const hasResets = "ready" in stream;
     if (hasResets && reduce === undefined) {
       throw new TypeError(
-        "Cannot keep only the latest item of follow() or output(): pass a reducer and an initial value",
+        "Cannot keep only the latest item of follow() or output(): pass a reducer and an initial value. " +
+          "The same goes for subscribe()",
       );
     }
     if (!isObserved) report({ status: "connected" });

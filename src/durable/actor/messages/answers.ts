@@ -15,7 +15,7 @@ import type { Origin, TellKey } from "./delivery.ts";
 
 /** What a handler has answered. */
 export type TurnResult =
-  | { readonly kind: "reply"; readonly value: unknown }
+  | { readonly kind: "reply"; readonly value: unknown; readonly published?: readonly string[] }
   | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
 
 /** The reply to a stale timer or a duplicate tell. */

@@ -4,8 +4,12 @@
  * @module
  */
 
+import type { AnyMessage } from "../../../message.ts";
 import type { DurableContext } from "../../actor/durable_actor.ts";
+import { type Ended, readReplyNote, type ReplyReader } from "../../actor/messages/workflow_reply.ts";
+import { decodeValue } from "../../value/values.ts";
 import type { StepResult } from "../history/commands.ts";
+import { rejectionFrom } from "../history/refusal.ts";
 import type { Address, Watcher, WorkflowEnded } from "../history/watcher.ts";
 import type { CancelByTell, StartFields, Watch } from "./requests.ts";
 
@@ -29,4 +33,18 @@ export function cancelByTell(ctx: Teller, workflow: Address, cancel: Omit<Cancel
 export function tellEnd(ctx: Teller, kind: string, watcher: Watcher, outcome: StepResult): void {
   const ended = { kind, key: ctx.key, note: watcher.note, outcome, at: ctx.now };
   ctx.tell<WorkflowEnded>({ name: watcher.kind }, watcher.key, { type: "workflowEnded", ...ended });
+}
+
+/** Turns the end of a workflow into the reply that an actor has asked for in `ctx.start`. */
+export function readReply(told: AnyMessage): ReturnType<ReplyReader> {
+  const reply = told.type === "workflowEnded" ? readReplyNote((told as WorkflowEnded).note) : undefined;
+  if (reply === undefined) return undefined;
+  const { key, outcome: { value, refusal } } = told as WorkflowEnded;
+  const ended: Ended<unknown> = {
+    key,
+    outcome: refusal === undefined
+      ? { ok: true, value: decodeValue(value) }
+      : { ok: false, error: rejectionFrom(refusal) },
+  };
+  return { message: { type: reply.type, ...ended }, version: reply.version };
 }

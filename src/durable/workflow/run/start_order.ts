@@ -12,7 +12,7 @@ import type { TellPacer } from "../../host/features.ts";
 import type { OperationRoutes } from "../../host/routes.ts";
 import type { Shard } from "../../host/shard.ts";
 import { kindOf } from "../../store/turn.ts";
-import type { Call, Start } from "../journal/requests.ts";
+import type { Call, Start, Watch } from "../journal/requests.ts";
 import { workflowsIn } from "./workflows.ts";
 
 /** The starts of one sender for one kind that are on their way. */
@@ -99,5 +99,8 @@ export class StartOrder implements TellPacer {
 
 /** The stream that has sent a start or a call; undefined for any other message. */
 function senderOf(message: AnyMessage): string | undefined {
-  return message.type === "start" || message.type === "call" ? (message as Start | Call)["~from"] : undefined;
+  const { type } = message;
+  return type === "start" || type === "call" || type === "watch"
+    ? (message as Start | Call | Watch)["~from"]
+    : undefined;
 }
