@@ -70,7 +70,7 @@ export function warnedOf(code: LogCode): ReadonlySet<string> | undefined {
 /** Logs a record, which the console shows as `text`. */
 export function writeLog(record: LogRecord, text: string = record.message): void {
   const logger = shared[LOGGER];
-  if (logger === undefined) return console[record.level](text);
+  if (logger === undefined) return console[record.level](...record.fields ? ["%s", text, record.fields] : [text]);
   const deliver = async (): Promise<void> => {
     try {
       await logger(record);

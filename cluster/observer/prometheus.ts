@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { DurableStores } from "../../src/durable/spi.ts";
+import type { DurableStores, KindView } from "../../src/durable/spi.ts";
 import type { Clock, Inspection, MailboxTotals } from "../../src/spi.ts";
 import type { ClusterNode, NodeStatus } from "../mod.ts";
 import type { History } from "./history.ts";
@@ -125,8 +125,21 @@ export class PrometheusText {
     yield metric("durable_troubles_total", "Events of entities that report a fault.", by("event", storeTroubles));
     yield metric("held_workflows", "Workflows that wait for new code or a person.", workflows("held"));
     yield metric("unfinished_workflows", "Workflows that have started and not ended.", workflows("unfinished"));
+    yield metric("ended_workflows_total", "Workflows that have ended.", endsOf(kinds));
     yield metric("projection_lag_seconds", "The age of the oldest event that waits.", by("projection", lags, Math.max));
   }
+}
+
+/** One series per kind and cause. Each exists from the start, so that the first failure shows as an increase. */
+function endsOf(kinds: readonly KindView[]): Series[] {
+  const series = new Map<string, number>();
+  for (const { name, ended = {} } of kinds) {
+    for (const [cause, count] of Object.entries(ended)) {
+      const labels = `{kind=${quoted(name)},cause="${cause}"}`;
+      series.set(labels, (series.get(labels) ?? 0) + count);
+    }
+  }
+  return [...series];
 }
 
 /** One metric: a counter where its name ends with `_total`, otherwise a gauge. */

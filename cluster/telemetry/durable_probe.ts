@@ -58,6 +58,11 @@ export class OpenDurableProbe implements DurableProbe {
     return this.#recorders.spans?.begin(workflow, starter, parent, () => attributesOf(workflow, key));
   }
 
+  ended(workflow: string, cause: string): void {
+    const attributes = { "cinema.workflow.name": nameText(workflow), "cinema.workflow.cause": cause };
+    measure(this.#recorders, (meters) => meters.workflowEnds.add(1, attributes));
+  }
+
   step({ workflow, key, step, isUndo, attempt, trace }: StepTry): Handling {
     const span = this.#recorders.spans?.step(step, isUndo, trace, () => ({
       ...attributesOf(workflow, key),

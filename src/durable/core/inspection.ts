@@ -29,6 +29,8 @@ export interface KindView {
   readonly waiting?: number;
   /** How many workflows have left memory because of a backlog: waiting, held and paused ones. */
   readonly parked?: number;
+  /** How many workflows have ended in this process, by cause; undefined for actors. */
+  readonly ended?: Readonly<Record<string, number>>;
   /** Whether this process hosts it with a queue, which `entities.queue` reads. */
   readonly hasQueue?: true;
 }

@@ -9,6 +9,7 @@ import { textOf } from "../../internal/data/error_text.ts";
 import { lineOf } from "../../internal/data/short_text.ts";
 import type { DurableProbe } from "../../internal/reporting/instrument.ts";
 import { warn } from "../../log.ts";
+import type { LogRecord } from "../../log_record.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
 import { type DurableEvent, mereAdvice } from "../common/events.ts";
 import { KeyedRef } from "../host/entity_ref.ts";
@@ -61,6 +62,7 @@ export class Reporter {
       const id = `/${event.entity}/${event.key}`;
       warn("entities.slow", id, `${lineOf(id, 200)}: ${event.advice}`);
     }
+    if (event.kind === "step-repeated") runtimeOf(this.#system).reports.log(recordOfRepeat(event), event.workflow);
     const failure = failureOf(event);
     if (failure === undefined) return;
     const { stream, text, cause, remedy = "" } = failure;
@@ -79,6 +81,14 @@ export class Reporter {
     const { reports } = runtimeOf(this.#system);
     reports.failed({ addr, reason: "failed", error, isFatal: false }, { code: `entities.${event.kind}` });
   }
+}
+
+function recordOfRepeat({ workflow, key, step }: Extract<DurableEvent, { kind: "step-repeated" }>): LogRecord {
+  const subject = `/${streamOf(workflow, key)}`;
+  const message =
+    `${lineOf(subject, 200)}: The step "${lineOf(step, 200)}" has tries: 1, but may have run both before ` +
+    "and after a restart. The doc comment of tries shows how to run a step at most once";
+  return { level: "warn", code: "entities.step-repeated", subject, message };
 }
 
 const NOT_A_BUG = ". If that is no bug, throw a Rejection to end the workflow, or throw inside a step to retry";
@@ -182,6 +192,8 @@ function failureOf(event: DurableEvent): Failure | undefined {
     case "committed":
     case "slow":
     case "repaired":
+    case "step-repeated":
+    case "undone":
     case "shard-taken":
     case "shard-given-up":
     case "store-answers":

@@ -150,6 +150,8 @@ export interface DurableProbe {
    * with the workflow, for its steps. `parent` is that of the workflow whose child it is.
    */
   began(workflow: string, key: string, starter: string | undefined, parent: string | undefined): string | undefined;
+  /** The end of a workflow is stored. */
+  ended(workflow: string, cause: string): void;
   /** An attempt of a workflow step begins. */
   step(about: StepTry): Handling;
   /** The entities are closed. */

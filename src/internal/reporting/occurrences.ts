@@ -34,9 +34,9 @@ export interface FailureNotes {
   readonly remedy?: string;
 }
 
-/** A record whose message is complete. Without an error, all records of its code form one group. */
-export function occurrenceOf(record: LogRecord): Occurrence {
-  return { record, place: placeOf(chainOf(record.error)), variant: record.message };
+/** A record whose message is complete. Without an error or a place, all records of its code form one group. */
+export function occurrenceOf(record: LogRecord, place: string = placeOf(chainOf(record.error))): Occurrence {
+  return { record, place, variant: record.message };
 }
 
 /** A failure of an actor. The console shows the first of its group with the causes and stacks. */

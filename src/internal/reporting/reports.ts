@@ -63,9 +63,9 @@ export class Reports {
     this.#onFailure = onFailure;
   }
 
-  /** Logs a record, or counts it as a repeat. It does not go to `onFailure`. */
-  log(record: LogRecord): void {
-    this.#openLog().add(occurrenceOf(record));
+  /** Logs a record, or counts it as a repeat from its `place`. It does not go to `onFailure`. */
+  log(record: LogRecord, place?: string): void {
+    this.#openLog().add(occurrenceOf(record, place));
   }
 
   /** The same for the failure of an actor. */

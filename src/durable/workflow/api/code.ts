@@ -443,6 +443,27 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    */
   readonly tag: (tags: Readonly<Record<string, string | undefined>>) => void;
   /**
+   * Writes a line with the kind and the key to the console, or to the logger of `setLogger`. It is quiet while the
+   * code replays its history, and also works inside steps. A line is repeated only if the code's progress was not
+   * stored, as when a crash, a bug or a message came first.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow("order", async (cents: number, { log, step }) => {
+   *   log.info("Charging", { cents }); // /order/1: Charging { cents: 900 }
+   *   await step("charge", () => {});
+   * });
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * await entities.at(Orders, "1").start(900);
+   * await entities.at(Orders, "1").result();
+   * ```
+   */
+  readonly log: Readonly<Record<"info" | "warn" | "error", (message: string, fields?: object) => void>>;
+  /**
    * Starts a child workflow, and waits for its result. The child behaves like a step: its `Rejection` is rethrown here,
    * and it is cancelled if this workflow no longer needs it. The call ends when the child does, including the steps,
    * shields and children that are still running when the child returns. If the child calls `again`, the result is that
@@ -701,6 +722,17 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    * The maximum number of attempts. If all fail, the step's effect is unknown, so `undo` is called with `undefined`.
    * The step then throws a {@linkcode StepGivenUpError}, whose `cause` is the last error. Failed attempts count across
    * restarts; one that a restart interrupts does not count.
+   *
+   * So even with `tries: 1`, a step runs again after a crash, which is reported as `"step-repeated"`. To run it at most
+   * once, also begin it as follows. An interrupted attempt then ends in a `StepGivenUpError`.
+   *
+   * ```ts ignore
+   * await step("publish", async ({ saved, save }) => {
+   *   if (saved) throw new Error("The attempt was interrupted");
+   *   await save(true);
+   *   await publish(post);
+   * }, { tries: 1 });
+   * ```
    *
    * @default {Infinity}
    */

@@ -3,9 +3,13 @@
  * @module
  */
 
+import type { LogRecord } from "../../../log_record.ts";
 import type { Warning } from "../api/warning.ts";
 import type { StepResult, TicketReply } from "../history/commands.ts";
 import { combined, type LabelChanges } from "../history/labels.ts";
+
+/** A call of the context's `log`. */
+export type LogLine = Pick<LogRecord, "level" | "message" | "fields">;
 
 /** The notes of one execution of the code. */
 export class Notes {

@@ -1,0 +1,63 @@
+/**
+ * What a kind of workflow sets once for all of its steps.
+ * @module
+ */
+
+import { checkNumber } from "../../../internal/options/check_number.ts";
+import { refuseUnknown } from "../../../internal/options/check_options.ts";
+import { OPTIONS } from "../../common/known_options.ts";
+import type { StepContext, StepOptions } from "./code.ts";
+
+/**
+ * The option `steps` of `host`. A step's own options come first. Children follow their own kind, so give the same
+ * object to all kinds that should share it. It is not stored: a change also applies to workflows that are under way.
+ */
+export interface StepDefaults {
+  /** The default {@linkcode StepOptions.tries} of steps and transactions. A step's `undo` may then get `undefined`. */
+  readonly tries?: number | undefined;
+  /** The default {@linkcode StepOptions.timeout} of steps. Transactions keep their own. */
+  readonly timeout?: number | undefined;
+  /** The default {@linkcode StepOptions.backoff} of steps and transactions. */
+  readonly backoff?: StepOptions<unknown>["backoff"];
+  /**
+   * Wraps each attempt of a step, a transaction or an undo, within its timeout. Await or return `run()`, which calls
+   * the step's function in the async context of the hook. For a transaction, that includes the commit.
+   *
+   * What the hook throws counts as thrown by the step, so it can turn an error into a `Rejection`. It can neither
+   * swallow an error nor change a result. If it returns without calling `run`, the workflow is held.
+   */
+  readonly around?:
+    | ((
+      ctx: StepContext & {
+        /** The name of the kind. */
+        readonly workflow: string;
+        readonly key: string;
+        /** Its name in the history, such as `send`, `send#2` or `race.0/send`. */
+        readonly step: string;
+        readonly isUndo: boolean;
+      },
+      run: () => Promise<unknown>,
+    ) => unknown)
+    | undefined;
+}
+
+/**
+ * Returns a copy of the option `steps`.
+ *
+ * @throws {TypeError | RangeError} If it is wrong.
+ */
+export function checkStepDefaults(kind: string, steps: StepDefaults = {}): StepDefaults {
+  if (typeof steps !== "object" || steps === null) {
+    throw new TypeError(`Cannot host "${kind}": steps must be an object, such as { tries: 3 }`);
+  }
+  refuseUnknown(OPTIONS.steps, steps);
+  const { tries, timeout, backoff, around } = steps;
+  if (tries !== undefined) checkNumber(`steps.tries of "${kind}"`, tries, { min: 1, isWhole: true, orInfinity: true });
+  if (timeout !== undefined) checkNumber(`steps.timeout of "${kind}"`, timeout, { above: 0, orInfinity: true });
+  for (const [name, value] of Object.entries({ backoff, around })) {
+    if (value !== undefined && typeof value !== "function") {
+      throw new TypeError(`Cannot host "${kind}": steps.${name} must be a function`);
+    }
+  }
+  return { tries, timeout, backoff, around: around?.bind(steps) };
+}

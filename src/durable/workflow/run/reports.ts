@@ -1,0 +1,53 @@
+/**
+ * Reports the ends of workflows, and the lines that their code logs.
+ * @module
+ */
+
+import { Rejection } from "../../../errors.ts";
+import { textOf } from "../../../internal/data/error_text.ts";
+import { lineOf } from "../../../internal/data/short_text.ts";
+import type { Reports } from "../../../internal/reporting/reports.ts";
+import { LOGGED_CHARS_MAX } from "../../../limits.ts";
+import { writeLog } from "../../../log.ts";
+import { streamOf } from "../../store/turn.ts";
+import type { LogLine } from "../code/notes.ts";
+import { type Refusal, rejectionFrom, textOfRefusal } from "../history/refusal.ts";
+import type { End } from "../journal/turn.ts";
+import type { RunHost } from "./run.ts";
+
+/** Counts an end that is stored. One without a result is an event too, and is logged unless somebody knows of it. */
+export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end: End): void {
+  const [{ name: workflow }, { key, cause, refusal, isWatched }] = [plan, end];
+  plan.ended[cause]++;
+  shard.probe?.ended(workflow, cause);
+  if (cause === "done") return;
+  const error = errorOf(refusal!);
+  emit({ kind: "undone", workflow, key, cause, error });
+  if (cause === "cancelled" || isWatched) return;
+  const subject = `/${streamOf(workflow, key)}`;
+  const message = `Workflow ${oneLine(subject)} has failed: ${oneLine(textOfRefusal(refusal!))}`;
+  reports.log({ level: "error", code: "entities.undone", subject, message, error }, `${workflow} ${cause}`);
+}
+
+/** Writes a line of the context's `log`. */
+export function writeLine(workflow: string, key: string, { level, message, fields }: LogLine): void {
+  const subject = `/${streamOf(workflow, key)}`;
+  const text = textOf(message);
+  writeLog(
+    { level, code: "workflow", subject, message: text, ...fields && { fields } },
+    `${oneLine(subject)}: ${text}`,
+  );
+}
+
+function errorOf(refusal: Refusal): Error {
+  try {
+    return rejectionFrom(refusal);
+  } catch {
+    // Its detail may be of a class that this process cannot restore.
+    return new Rejection(textOfRefusal(refusal));
+  }
+}
+
+function oneLine(text: string): string {
+  return lineOf(text, LOGGED_CHARS_MAX);
+}

@@ -1,0 +1,44 @@
+/**
+ * Puts the hook `around` of a kind around an attempt.
+ * @module
+ */
+
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import { HeldError } from "../api/errors.ts";
+import type { Step } from "../code/pending.ts";
+import type { Try, TryHost } from "./try.ts";
+
+/** What is tried. */
+interface Hooked {
+  readonly work: Step;
+  readonly isUndo: boolean;
+  readonly attempt: Try;
+}
+
+/** Returns `run` within the hook, if there is one. */
+export function withHook(
+  { home: { plan }, key }: TryHost,
+  { work, isUndo, attempt }: Hooked,
+  run: Step["run"],
+): Step["run"] {
+  const { around } = plan.steps;
+  if (around === undefined) return run;
+  // The undo of a loser is a step of its own.
+  const { name, undoes } = work.command;
+  const about = { workflow: plan.name, key, step: undoes ?? name, isUndo: isUndo || undoes !== undefined };
+  return async (ctx) => {
+    let running: Promise<unknown> | undefined;
+    const begin = async (): Promise<unknown> => {
+      // The hook may have waited for so long that the step was retried or undone meanwhile.
+      if (attempt.runningStep === undefined) throw new Error(`Cannot run "${name}": this attempt is over`);
+      return await run(ctx);
+    };
+    await around(Object.assign(ctx, about), () => {
+      running = begin();
+      running.catch(ignore("It is awaited below, unless the hook has an error of its own"));
+      return running;
+    });
+    if (running === undefined) throw new HeldError(`steps.around has returned without calling run() for "${name}"`);
+    return await running;
+  };
+}
