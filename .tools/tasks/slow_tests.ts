@@ -32,6 +32,7 @@ export const SLOW_TESTS: Choices = {
       `${POSTGRES} tests/postgres/chaos/old_client.ts`,
       `${POSTGRES} tests/postgres/chaos/old_values.ts`,
       `${POSTGRES} tests/postgres/chaos/old_transactions.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_queues.ts`,
       `${POSTGRES} tests/postgres/chaos/count.ts`,
       `${POSTGRES} tests/postgres/chaos/old_inbox.ts`,
       "run --allow-net --allow-run --allow-read --allow-write tests/rolling/main.ts",

@@ -36,6 +36,27 @@ async function enter(world: World, view: string): Promise<Page> {
 /** The checks. */
 export const ADMIN_CHECKS: readonly Check[] = [
   {
+    name: "an admin pauses a queue, and resumes it",
+    observer: { token: TOKEN, admin: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      const Mails = workflow("mail", (tenant: string) => Promise.resolve(tenant));
+      entities.host(Mails, { queue: { group: String, groupRate: { count: 2, per: 60_000 } } });
+      const page = await enter(world, "queues");
+      await page.getByText("Rate per group").waitFor();
+      await page.getByRole("button", { name: "Pause queue" }).click();
+      await page.getByRole("dialog").getByRole("button", { name: "Pause" }).click();
+      await page.getByRole("button", { name: "Resume queue" }).waitFor();
+      await entities.at(Mails, "1").start("acme");
+      await page.getByText("acme").waitFor();
+      assertEquals(await contrastProblems(page), []);
+      await page.getByRole("button", { name: "Resume queue" }).click();
+      await page.getByRole("dialog").getByRole("button", { name: "Resume" }).click();
+      assertEquals(await entities.at(Mails, "1").result(), "acme");
+      await page.getByRole("button", { name: "Pause queue" }).waitFor();
+    },
+  },
+  {
     name: "an admin starts a workflow, and sends the message that it waits for",
     observer: { token: TOKEN, admin: true },
     async run(world) {

@@ -16,6 +16,7 @@ import { Trial } from "./workflows/branches/trial.ts";
 import { EngineRun, hasEffect } from "./workflows/engine.ts";
 import { type Effect, PlainRun } from "./workflows/plain.ts";
 import { type Scenario, SCENARIOS, textOf } from "./workflows/program.ts";
+import { QUEUES } from "./workflows/queues.ts";
 import { RERUNS } from "./workflows/reruns.ts";
 import { brokenLaws } from "./workflows/scenes/laws.ts";
 import { Play } from "./workflows/scenes/play.ts";
@@ -152,6 +153,7 @@ export const WORKFLOWS: readonly Property[] = [
     },
   ),
   RERUNS,
+  QUEUES,
 ];
 
 /** The same laws, while every workflow that waits is parked as in a backlog. */

@@ -16,6 +16,7 @@ import { testCommandLine } from "./command_line.ts";
 import { testFrameworks } from "./frameworks.ts";
 import { testGateway } from "./gateway.ts";
 import { testHotReload } from "./hot_reload.ts";
+import { assertJobHooks } from "./jobs.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand, TSCONFIG } from "./pages.ts";
 import { BUN, DENO, HOME, NODE, Project } from "./project.ts";
 import { Registry } from "./registries.ts";
@@ -145,6 +146,11 @@ Deno.test("deno: a linked clone runs the quick start, and nothing warns", async 
 
 Deno.test("the bundle is what the sources are", async (t) => {
   await testBundle(t, await installed.get(NODE)!(), `${HOME}/cinema.tgz`);
+});
+
+long("the hooks of the guide to jobs work with pino and Sentry", async () => {
+  await archive();
+  await assertJobHooks(await follow(await Project.create(NODE, FIRST_FILES), "Node.js, from the archive"));
 });
 
 for (const runtime of isShort ? [NODE] : ALL) {

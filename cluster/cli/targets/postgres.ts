@@ -74,6 +74,10 @@ class InboxWriter implements Writer {
     throw new UsageError("Only a running service can rerun: use --service with the URL of its observer");
   }
 
+  changeQueue(change: string): never {
+    throw new UsageError(`Only a running service can ${change} a queue: use --service with the URL of its observer`);
+  }
+
   async #typeOf({ kind }: Address): Promise<string | undefined> {
     return (await this.#reader.kinds()).find(({ name }) => name === kind)?.type;
   }

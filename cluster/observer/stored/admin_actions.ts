@@ -30,6 +30,8 @@ const ADMIN_ACTIONS: ReadonlyMap<unknown, AdminAction> = new Map([
   ["start", start],
   ["send", send],
   ["backfill", backfill],
+  ["pause-queue", changeQueue],
+  ["resume-queue", changeQueue],
 ]);
 
 const TIMED = { timeout: READ_TIMEOUT_MS };
@@ -114,6 +116,16 @@ async function backfill(body: Body, census: Census): Promise<RepairProgress> {
   }
   record.done({ runs: keys.length });
   return { ...ONE_CHANGED, keys };
+}
+
+async function changeQueue(body: Body, census: Census): Promise<RepairProgress> {
+  const query = Query.of(body, ["action", "kind"]);
+  const [action, kind] = [query.required("action"), await census.kind(query.required("kind"), "workflow")];
+  const [{ entities }, pauses] = [kind.view, action === "pause-queue"];
+  const changing = pauses ? entities.pauseQueue(kind, TIMED) : entities.resumeQueue(kind, TIMED);
+  // The library itself reports a change that has succeeded.
+  if (await changing.catch(recorder(kind, action, "", {}).failed)) return ONE_CHANGED;
+  throw new RouteError(409, `The queue of ${quoted(kind.name)} is ${pauses ? "already" : "not"} paused`);
 }
 
 function mayTakeEffect(error: unknown): boolean {

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The buttons that need the option `admin`: start a workflow, send it a message, and backfill a schedule.
+ * The buttons that need the option `admin`: start a workflow, send it a message, backfill, and pause a queue.
  * @module
  */
 
@@ -76,6 +76,27 @@ export function backfillButton(kind, schedule) {
       news: (_, { keys = [] }) => `Backfilling ${schedule}: the range has ${plural(keys.length, "scheduled time")}`,
     });
   return actionButton("Backfill", open);
+}
+
+const QUEUE_CHANGES = {
+  pause: {
+    verb: "Pause",
+    effect: "No further workflows begin, even after a restart. Running ones continue, and new ones wait.",
+  },
+  resume: { verb: "Resume", effect: "The waiting workflows begin, as fast as the limits of the queue allow." },
+};
+
+/**
+ * @param {keyof typeof QUEUE_CHANGES} change
+ * @param {string} kind
+ */
+export function queueButton(change, kind) {
+  const repair = {
+    ...QUEUE_CHANGES[change],
+    subject: `the queue of ${kind}`,
+    body: { action: `${change}-queue`, kind },
+  };
+  return actionButton(`${repair.verb} queue`, () => confirmRepair(repair));
 }
 
 /** @param {string} text */

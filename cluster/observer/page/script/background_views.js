@@ -8,7 +8,7 @@
 /** @import { StoredView } from "./parts.js" */
 
 import { addressOf, addressWith } from "./address.js";
-import { backfillButton } from "./admin_buttons.js";
+import { backfillButton, queueButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, duration } from "./format.js";
 import {
@@ -32,21 +32,22 @@ import { readRoute } from "./requests.js";
 import { valueLine } from "./value_view.js";
 
 /** @type {StoredView} */
-export async function queuesView(query) {
+export async function queuesView(query, known) {
   /** @type {{ queues: QueueRow[] }} */
   const { queues } = await readRoute("queues", query);
   const cards = queues.map(
-    ({ kind, limit, groupLimit, rate, running, waiting, oldestMs, runningKeys, groups = [] }) => {
+    ({ kind, limit, groupLimit, rate, groupRate, isPaused, running, waiting, oldestMs, runningKeys, groups = [] }) => {
       const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
       return card(
         kind,
-        [],
+        [isPaused && badge("paused"), known.admin && queueButton(isPaused ? "resume" : "pause", kind)],
         facts({
           "Running": limit === null ? count(running) : `${count(running)} of ${count(limit)}`,
           "Waiting": count(waiting),
           "Longest wait": waiting > 0 && duration(oldestMs),
           "Limit per group": groupLimit !== null && count(groupLimit),
           "Rate": rate && `${count(rate.count)} in ${duration(rate.per)}`,
+          "Rate per group": groupRate && `${count(groupRate.count)} in ${duration(groupRate.per)}`,
         }),
         links.length > 0 &&
           box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),

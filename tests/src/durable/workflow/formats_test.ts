@@ -5,6 +5,7 @@ import { ManualClock } from "../../../../src/testing/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
 import { assertContinues, FORMATS } from "./fixtures/continued.ts";
+import { assertPausedQueueContinues } from "./fixtures/paused_queue.ts";
 import { assertRerunsContinue } from "./fixtures/reruns.ts";
 import { assertStrictContinues } from "./fixtures/strict_continued.ts";
 
@@ -24,6 +25,12 @@ Deno.test("stored reruns and delays continue", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertRerunsContinue(store);
+  }));
+
+Deno.test("a paused queue keeps its pause and the rates of its groups", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertPausedQueueContinues(store, new ManualClock());
   }));
 
 Deno.test("strict workflows with branches, shields, time and chance continue", () =>

@@ -1,0 +1,33 @@
+// A paused queue, and the hook around a transaction, on a real server.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem, Rejection } from "@cinema/cinema";
+import { Entities, type StepDefaults } from "@cinema/cinema/durable";
+import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
+import { Jobs } from "../src/durable/workflow/jobs.ts";
+import { resultOf, withBooks } from "./books.ts";
+import { inStore } from "./clients.ts";
+
+Deno.test("A stored queue with a pause and group rates continues", () =>
+  inStore(({ store }) => assertPausedQueueContinues(store)));
+
+Deno.test("A transaction has a result if and only if it has committed, whenever its hook throws", () =>
+  withBooks(async ({ store, all: { postgres: { database, run } }, insert, rows }) => {
+    await using system = new ActorSystem();
+    await using entities = await Entities.open(system, { store });
+    const around: StepDefaults["around"] = async ({ key }, run) => {
+      if (key !== "before") await run();
+      if (key !== "fine") throw key === "rejects" ? new Rejection("No") : new Error("A bug");
+    };
+    entities.host(
+      Jobs,
+      (_, { key, transaction }) =>
+        transaction("t", database, async (tx) => (await run(tx, insert(key)), "booked")).catch(({ name }) => name),
+      { strict: true, steps: { tries: 2, backoff: () => 1, around } },
+    );
+    const results = await Promise.all(
+      ["before", "after", "fine", "rejects"].map((key) => resultOf(entities.at(Jobs, key))),
+    );
+    assertEquals(results, ["StepGivenUpError", "booked", "booked", "booked"]);
+    assertEquals(await rows(), ["after", "fine", "rejects"]);
+  }));
