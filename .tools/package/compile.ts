@@ -13,15 +13,18 @@ export const ROOT: URL = new URL("../../", import.meta.url);
 /** Bundlers find this lazily loaded module by its path, to leave it out for a browser. So it remains a file. */
 const SERVER_ONLY = "src/durable/opening/server_only/cluster.js";
 
+/** `tar` gets only this name, because GNU tar takes the "C:" of a Windows path for a host. */
+const ARCHIVE = "packed.tgz";
+
 /** Writes the package into `folder`, which must not exist. The modules in `alsoKept` can still be imported by path. */
 export async function compile(folder: string, alsoKept: readonly string[] = []): Promise<void> {
   await Deno.mkdir(folder);
   const target = await Deno.realPath(folder);
-  const archive = `${target}/packed.tgz`;
+  const archive = `${target}/${ARCHIVE}`;
   // Source maps would hold the paths of this machine.
   const flags = ["--config=deno.json", "--quiet", "--allow-dirty", "--no-source-maps"];
   await run(ROOT, Deno.execPath(), ["pack", ...flags, "--output", archive]);
-  await run(target, "tar", ["-xzf", archive, "--strip-components=1"]);
+  await run(target, "tar", ["-xzf", ARCHIVE, "--strip-components=1"]);
   await Deno.remove(archive);
 
   const manifest = JSON.parse(await Deno.readTextFile(`${target}/package.json`));
@@ -63,7 +66,10 @@ async function commands(): Promise<Record<string, string>> {
 /** `deno pack` compiles only what the entry points import, and copies the source of a command as it is. */
 async function compileCommand(path: string): Promise<void> {
   const source = await Deno.readTextFile(path.replace(/\.js$/, ".ts"));
-  await Deno.writeTextFile(path, stripTypeScriptTypes(source).replaceAll(/(?<=from "\.[^"]*)\.ts"/g, '.js"'));
+  await Deno.writeTextFile(
+    path,
+    stripTypeScriptTypes(source).replaceAll(/(?<=(?:from |import\()"\.[^"]*)\.ts"/g, '.js"'),
+  );
 }
 
 /** Writes the archive of the package to `file`. */
@@ -71,7 +77,8 @@ export async function pack(file: string, alsoKept: readonly string[] = []): Prom
   const folder = await Deno.makeTempDir();
   try {
     await compile(`${folder}/package`, alsoKept);
-    await run(Deno.cwd(), "tar", ["-czf", file, "-C", folder, "package"]);
+    await run(folder, "tar", ["-czf", ARCHIVE, "package"]);
+    await Deno.copyFile(`${folder}/${ARCHIVE}`, file);
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
