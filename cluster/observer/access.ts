@@ -7,7 +7,7 @@ import { toHex } from "../../src/spi.ts";
 import { isLoopbackAddress, isLoopbackName } from "./loopback.ts";
 import { TOKEN_CHARS_MAX, TOKEN_CHARS_MIN } from "./limits.ts";
 import { json, redirect, text } from "./responses.ts";
-import type { Route } from "./routes.ts";
+import { isMountPoint, PAGE, type Route, wantsPage } from "./routes.ts";
 import { refreshed, signInPage } from "./sign_in.ts";
 
 /** The part of `Deno.serve`'s connection info that the observer uses. */
@@ -112,10 +112,6 @@ function isChange({ method }: Request): boolean {
   return method !== "GET" && method !== "HEAD";
 }
 
-function wantsPage({ headers }: Request): boolean {
-  return headers.get("accept")?.includes("text/html") ?? false;
-}
-
 function nonLocalRefusal(
   request: Request,
   { url }: Route,
@@ -143,7 +139,11 @@ function nameOf(host: string): string {
 
 function unauthorized(request: Request, { segment }: Route): Response | Promise<Response> {
   const headers = { "www-authenticate": 'Bearer realm="observer"' };
-  if (segment === "" && wantsPage(request)) return signInPage(headers);
+  if (wantsPage(request)) {
+    if (segment === "" || segment === PAGE) return signInPage(headers);
+    // The form works only below the mount point, and so may the browser's cookie.
+    if (isMountPoint(segment)) return redirect(`${segment}/${PAGE}`);
+  }
   return text(
     401,
     "Refused: open the page with ?token=... once, or send the header Authorization: Bearer ...",

@@ -3,6 +3,9 @@
  * @module
  */
 
+/** Ms that `serveObserver` waits for its connections when it closes: enough to tell the open pages. */
+export const LAST_RESPONSES_MS = 250;
+
 /**
  * Actors per snapshot: as many as a page draws smoothly and a person can read. Keeps a snapshot to a few ms, however
  * many actors exist.

@@ -21,9 +21,20 @@ export function routeOf(request: Request): Route | undefined {
   return { url, directory: url.pathname.slice(0, at), segment: url.pathname.slice(at) };
 }
 
+/** The page's name, for frameworks that remove the slash at the end of a path. */
+export const PAGE = "index.html";
+
+/** The routes whose names have no dot. */
+const PLAIN_ROUTES: readonly string[] = ["state", "history", "events", "metrics"];
+
 /** Whether a segment could be the observer's mount point without its trailing slash, which a redirect then adds. */
 export function isMountPoint(segment: string): boolean {
-  return /^[\w-]+$/.test(segment);
+  return /^[\w-]+$/.test(segment) && !PLAIN_ROUTES.includes(segment);
+}
+
+/** Whether a browser is opening the URL. */
+export function wantsPage({ headers }: Request): boolean {
+  return headers.get("accept")?.includes("text/html") ?? false;
 }
 
 function urlOf(request: Request): string {

@@ -154,14 +154,7 @@ export function nodeHandlers(
         const response = isAtPath(incoming)
           ? await api.fetch(requestOf(incoming, next !== undefined || third === undefined ? incoming.body : third))
           : new Response(null, { status: 404 });
-        // A middleware, such as one for timeouts, has answered meanwhile.
-        if (outgoing.headersSent) return await response.body?.cancel();
-        // After a refusal the rest of the body is not read, so the connection cannot carry another request.
-        if (!response.ok) response.headers.set("connection", "close");
-        outgoing.writeHead(response.status, Object.fromEntries(response.headers));
-        await copy(response.body, outgoing);
-        // Middleware that wraps `end` would take a callback for the last chunk.
-        outgoing.end();
+        await writeResponse(response, outgoing);
       };
       answer().catch(() => outgoing.destroy());
     },
@@ -205,7 +198,7 @@ function refuse(raw: NodeWritable, status: number): void {
 }
 
 /** @throws {TypeError} If the request has a host or a method that `Request` does not take. */
-function requestOf(incoming: NodeRequest, parsed?: unknown): Request {
+export function requestOf(incoming: NodeRequest, parsed?: unknown): Request {
   const { method = "GET", url = "/" } = incoming;
   const headers = new Headers();
   for (const [name, value = []] of Object.entries(incoming.headers)) {
@@ -214,6 +207,21 @@ function requestOf(incoming: NodeRequest, parsed?: unknown): Request {
   const body = method === "POST" || method === "PUT" ? bodyOf(incoming, parsed) : null;
   const init = { method, headers, body, duplex: "half" };
   return new Request(new URL(url, `http://${headers.get("host") ?? "localhost"}`), init);
+}
+
+/** Answers a request of `node:http`. */
+export async function writeResponse(
+  response: Response,
+  outgoing: Parameters<NodeHandlers["request"]>[1],
+): Promise<void> {
+  // A middleware, such as one for timeouts, has answered meanwhile.
+  if (outgoing.headersSent) return await response.body?.cancel();
+  // After a refusal the rest of the body is not read, so the connection cannot carry another request.
+  if (!response.ok) response.headers.set("connection", "close");
+  outgoing.writeHead(response.status, Object.fromEntries(response.headers));
+  await copy(response.body, outgoing);
+  // Middleware that wraps `end` would take a callback for the last chunk.
+  outgoing.end();
 }
 
 /** Writes a body as fast as the client reads it, and cancels it when the client has gone. */

@@ -46,7 +46,7 @@ export class Http {
     if (!/^[!-~]*$/.test(this.#token ?? "")) {
       throw new UsageError("The token must consist of printable ASCII characters without spaces");
     }
-    this.url = new URL(url.origin + url.pathname.replace(/\/?$/, "/"));
+    this.url = new URL(url.origin + url.pathname.replace(/(?:\/|\/index\.html)?$/, "/"));
     this.#context = context;
   }
 

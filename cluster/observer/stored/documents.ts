@@ -187,6 +187,8 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt"> {
 /** `keys.json`. */
 export interface KeysDocument extends Hinted {
   readonly keys: readonly { readonly kind: string; readonly key: string }[];
+  /** Those of a kind's `keys` that cannot be read, or for which a timer, a tell or a projection keeps failing. */
+  readonly troubled?: readonly { readonly key: string; readonly status: "held" | "failing" }[] | undefined;
   readonly next?: string | undefined;
 }
 

@@ -124,7 +124,7 @@ export class StoredRoutes implements Disposable {
       case "workflow.json":
         return await ofKind("workflow", ["key", "from", "limit", ...PART_NAMES], readWorkflow);
       case "keys.json":
-        return await listKeys(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES]));
+        return await listKeys(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES, "troubled"]));
       case "actor.json":
         return await ofKind("actor", ["key", "from", "collection", ...PAGE_NAMES, ...PART_NAMES], readActor);
       default:

@@ -1,9 +1,10 @@
 /**
- * What a gateway needs of `Entities` besides its public methods.
+ * What a gateway and the observer need of `Entities` besides its public methods.
  * @module
  */
 
 import type { Clock } from "../../clock.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
 import type { DurableEvent } from "../common/events.ts";
 import type { Relay } from "../sharding/relay.ts";
 import { type Backend, backendOf } from "../store/store.ts";
@@ -16,6 +17,8 @@ export interface EntitiesInternals {
   now(): number;
   /** Whether they were closed, or have lost their store for good. */
   isClosed(): boolean;
+  /** Calls `closed` once they have closed, or a hot reload has replaced them. */
+  readonly onClose: (closed: () => void) => Disposable;
   /** Whether their node has lost the store and the other nodes, for now. */
   isCutOff(): boolean;
   /** Reaches what gateways keep in memory, on any node. */
@@ -37,6 +40,8 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
     clock: routes.own.system.clock,
     now: () => routes.core.home.now(),
     isClosed: () => !routes.isBetween && routes.core.isClosed,
+    onClose: (closed) =>
+      routes.lasting.reporter.events.listenForTroubles({ heard: ignore("Only the end matters"), closed }),
     isCutOff: () => !routes.isBetween && routes.core.home.isCutOff === true,
     relay: () => routes.core.relay,
     keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,

@@ -41,7 +41,7 @@ export interface ActorView {
   readonly capacity: number;
   /** Senders that wait for room. */
   readonly waiting: number;
-  /** Messages and turns of the runtime that were taken out of its mailbox so far. */
+  /** Messages and turns of the runtime that were taken out of its mailbox so far, apart from polls. */
   readonly taken: number;
   /** How often it has restarted. */
   readonly restarts: number;
@@ -76,9 +76,10 @@ export class Inspection {
     return this.#runtime.living;
   }
 
-  /** How many turns all actors have taken so far. */
+  /** How many turns all actors have taken so far, apart from polls. */
   get turns(): number {
-    return this.#runtime.scheduler.turns;
+    const { turns, polls } = this.#runtime.scheduler;
+    return turns - polls;
   }
 
   /** How many top-level actors are alive. */
@@ -138,7 +139,7 @@ function viewOf(cell: Cell): ActorView {
     used: mailboxIfAny?.used ?? 0,
     capacity: markOf(cell.options),
     waiting: mailboxIfAny?.waiting ?? 0,
-    taken: mailboxIfAny?.taken ?? 0,
+    taken: mailboxIfAny === undefined ? 0 : mailboxIfAny.taken - mailboxIfAny.polls,
     restarts: cell.loop.restarts,
     busyMs,
     childCount: childrenIfAny?.size ?? 0,

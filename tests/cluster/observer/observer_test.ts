@@ -291,3 +291,16 @@ Deno.test("observer refuses another name for this machine over a real connection
   // A host that is none.
   assertMatch((await statusOf(["GET /state HTTP/1.1", "Host: a b"]))!, /^40[03]$/);
 });
+
+Deno.test("a browser reaches the page and the form without a trailing slash, which frameworks remove", async () => {
+  await using stage = new Stage();
+  const token = "0123456789abcdef";
+  using page = observer(stage.system, { clock: stage.clock, token });
+  for (const [authorization, part] of [[`Bearer ${token}`, "observer.js"], ["", "Sign in"]] as const) {
+    const open = (path: string) =>
+      page(new Request(`http://localhost${path}`, { headers: { authorization, accept: "text/html" } }));
+    assertEquals((await open("/ops")).headers.get("location"), "./ops/index.html");
+    assertEquals((await (await open("/ops/index.html")).text()).includes(part), true);
+    assertEquals((await open("/ops/state")).headers.get("location"), null);
+  }
+});
