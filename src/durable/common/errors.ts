@@ -139,7 +139,7 @@ export class ActorHeldError extends MessageError {
  * - `"unreadable"`: it cannot be opened, for another reason, which `cause` tells;
  * - `"exists"`: the target of a backup or an imported actor already exists;
  * - `"invalid"`: the data to import is malformed;
- * - `"unindexed"`: workflows cannot be listed yet, because some of them are still to be indexed;
+ * - `"unindexed"`: workflows or actors cannot be listed yet, because some of them are still to be indexed;
  * - `"closed"`: it was closed.
  */
 export type StoreErrorReason =

@@ -9,6 +9,7 @@ import type { Kind } from "../common/kind.ts";
 import type { FeedReaders } from "../feed/feeds.ts";
 import type { Projection } from "../host/projection.ts";
 import type { OperationRoutes } from "../host/routes.ts";
+import type { IndexRange } from "../index/range.ts";
 import type { ListOptions } from "../workflow/index/list.ts";
 import type { Core, KeysOptions, ProjectionArgs } from "./core.ts";
 
@@ -39,7 +40,7 @@ export interface CoreRoutes {
     call: (on: { readonly core: Core }) => Promise<R>,
   ): Promise<R>;
   /** Reads a list. If the core is replaced meanwhile, the rest is read from the next. */
-  list<O extends KeysOptions | ListOptions, T extends ListItem>(
+  list<O extends KeysOptions | ListOptions | IndexRange, T extends ListItem>(
     kind: Kind,
     options: O,
     read: ReadList<O, T>,

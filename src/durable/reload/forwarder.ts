@@ -20,6 +20,7 @@ import type { CoreRoutes, ListItem, ReadList } from "../core/routes.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../host/routes.ts";
 import { kindOf } from "../store/turn.ts";
+import type { IndexRange } from "../index/range.ts";
 import type { ListOptions } from "../workflow/index/list.ts";
 import type { WorkflowOperation } from "../workflow/run/operations.ts";
 import { throwWithOwnClass, withOwnClasses } from "./crossing.ts";
@@ -116,7 +117,7 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
     return this.#hasOtherClasses(on) ? on.withOwnClasses(message) : message;
   }
 
-  async *list<O extends KeysOptions | ListOptions, T extends ListItem>(
+  async *list<O extends KeysOptions | ListOptions | IndexRange, T extends ListItem>(
     kind: Kind,
     options: O,
     read: ReadList<O, T>,
@@ -216,11 +217,15 @@ function mailboxes({ core: { home, builtIns } }: Generation, stream: string): Ma
 }
 
 /** The options that continue a list after `count` items. */
-function resumed<O extends KeysOptions | ListOptions>(options: O, last: ListItem | undefined, count: number): O {
+function resumed<O extends KeysOptions | ListOptions | IndexRange>(
+  options: O,
+  last: ListItem | undefined,
+  count: number,
+): O {
   if (last === undefined) return options;
   return {
     ...options,
-    after: typeof last === "string" ? last : last.cursor,
+    ["index" in options && options.reverse ? "before" : "after"]: typeof last === "string" ? last : last.cursor,
     limit: (options.limit ?? Infinity) - count,
   };
 }

@@ -34,6 +34,9 @@ import type { AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow } from 
 /** The latest version of exports. This release reads all earlier ones. */
 export const EXPORT_VERSION = 4;
 
+/** The SQL condition for a collection of an actor. It leaves out detached ones, and those of indexes. */
+export const IS_OF_ACTOR = "stream is not null and name not like '~%'";
+
 /** Characters of two, three and four bytes, which no other encoding reads as the same text. */
 export const UNICODE_SAMPLE = "é€😀";
 

@@ -13,3 +13,32 @@ export function itemsIn(path: string): number {
   using database = new DatabaseSync(path);
   return Number(database.prepare("select count(*) as n from item").get()!["n"]);
 }
+
+/** The statements that make a copy of a closed store. */
+export function sqlOf(path: string): string {
+  using database = new DatabaseSync(path);
+  const lines = [
+    "pragma auto_vacuum = incremental;",
+    "pragma journal_mode = wal;",
+    `pragma application_id = ${database.prepare("pragma application_id").get()!["application_id"]};`,
+    `pragma user_version = ${database.prepare("pragma user_version").get()!["user_version"]};`,
+    "begin;",
+  ];
+  const schema = database.prepare("select type, name, sql from sqlite_schema where sql is not null order by rowid")
+    .all();
+  for (const { type, sql } of schema) if (type !== "trigger") lines.push(`${sql};`);
+  for (const { type, name } of schema) {
+    if (type !== "table") continue;
+    for (const row of database.prepare(`select * from ${name}`).all()) {
+      lines.push(`insert into ${name} values(${Object.values(row).map(literal).join(", ")});`);
+    }
+  }
+  // The rows already have what the triggers would add.
+  for (const { type, sql } of schema) if (type === "trigger") lines.push(`${sql};`);
+  return `${lines.join("\n")}\ncommit;\n`;
+}
+
+/** A value as SQL writes it. */
+function literal(value: unknown): string {
+  return typeof value === "string" ? `'${value.replaceAll("'", "''")}'` : `${value}`;
+}

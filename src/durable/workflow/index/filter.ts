@@ -4,6 +4,7 @@
  * @module
  */
 
+import { fromBase64Url, toBase64Url } from "../../common/base64url.ts";
 import { shown } from "../../common/kind.ts";
 import { type RunPlace, type RunRow, STATUSES } from "../../store/runs.ts";
 import { keyOf, streamOf } from "../../store/turn.ts";
@@ -121,8 +122,7 @@ function refusal(why: string): TypeError {
 
 /** The cursor for a place: its time, a dot, and its key in base64url. */
 export function cursorOf({ startedAt, stream }: RunPlace): string {
-  const key = btoa(String.fromCharCode(...new TextEncoder().encode(keyOf(stream))));
-  return `${startedAt}.${key.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}`;
+  return `${startedAt}.${toBase64Url(keyOf(stream))}`;
 }
 
 /**
@@ -131,12 +131,11 @@ export function cursorOf({ startedAt, stream }: RunPlace): string {
  * @throws {TypeError} If it is not a cursor.
  */
 export function placeOf(kind: string, cursor: string): RunPlace {
-  const [, time, key] = /^(-?\d{1,15})\.((?:[\w-]{4})*(?:[\w-]{2,3})?)$/.exec(cursor) ?? [];
+  const [, time, encoded] = /^(-?\d{1,15})\.(.*)$/.exec(cursor) ?? [];
+  const key = encoded && fromBase64Url(encoded);
   if (key !== undefined) {
-    const bytes = Uint8Array.from(atob(key.replaceAll("-", "+").replaceAll("_", "/")), (byte) => byte.charCodeAt(0));
-    const stream = streamOf(kind, new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes));
-    const place = { startedAt: Number(time), stream };
-    if (!bytes.includes(0) && cursorOf(place) === cursor) return place;
+    const place = { startedAt: Number(time), stream: streamOf(kind, key) };
+    if (cursorOf(place) === cursor) return place;
   }
   throw refusal(`after must be the cursor of a listed workflow, but is ${shown(cursor)}`);
 }

@@ -176,6 +176,7 @@ Deno.test("A handler that reads random keys fails quickly, and says why", async 
   await using first = await open(store);
   await first.run(fill(1_000));
   await using box = await open(store);
+  control.reads = 0;
   let drawn = 0;
   const failure = await failureOf(box.run(({ rows }) => rows.get(drawn += 2)));
   assertStringIncludes(failure, 'each run of its handler needs other keys of "rows"');
@@ -232,6 +233,7 @@ Deno.test("While the store does not answer a read of rows, its sender times out 
   await first.run(fill(2));
   await using box = await open(store);
   const answer = Promise.withResolvers<void>();
+  control.reads = 0;
   control.beforeRead = () => control.reads === 1 && answer.promise;
   const move = doing(({ rows }) => (rows.delete(0), rows.set(2, rows.get(1))));
   const timedOut = assertRejects(() => box.entities.at(Boxes, "a").send(move, { timeout: 1_000 }), AskTimeoutError);
@@ -247,6 +249,7 @@ Deno.test("Tells keep their order when the rows for the first cannot be read at 
   await using first = await open(store);
   await first.run(fill(10));
   await using box = await open(store);
+  control.reads = 0;
   control.beforeRead = () => control.reads === 1 && Promise.reject(new Error("The read has failed"));
   await box.run(({ ctx }) => {
     ctx.tell(Boxes, "a", doing(({ rows, state }) => void state.list.push(rows.get(1).n)));
@@ -303,6 +306,7 @@ Deno.test("Appending and counting needs one load, not one for each message", asy
   await using first = await open(store);
   await first.run(fill(100));
   await using box = await open(store);
+  control.reads = 0;
   for (let n = 100; n < 110; n++) assertEquals(await box.run(({ rows }) => (rows.set(n, n), rows.size)), n + 1);
   assertEquals(control.reads, 1);
 });

@@ -1,0 +1,124 @@
+/**
+ * An index as a kind declares it, and the entry that a state has in it. An index is a list of fields, because nobody
+ * could tell when a function has changed.
+ * @module
+ */
+
+import { COLLECTION_NAME_LENGTH_MAX, INDEX_ENTRY_BYTES_MAX } from "../../common/limits.ts";
+import { encodeValues, type IndexValue, NULL, tagOf, TYPE_NAMES, typeNameOf } from "../../store/index_keys.ts";
+import { isCollectionName } from "../../store/row_keys.ts";
+import { type Path, valueAt } from "../../value/paths.ts";
+
+/** The fields of a state that can be indexed. Those of nested objects are written like `"address.city"`. */
+export type IndexField<S, Depth extends readonly unknown[] = []> = object extends Required<S> ? string
+  : Depth["length"] extends 4 ? string
+  : S extends readonly unknown[] ? "length"
+  : S extends ReadonlySet<unknown> | ReadonlyMap<unknown, unknown> | ((...args: never) => unknown) ? never
+  : S extends object ? {
+      [F in keyof S & string]: S[F] extends IndexValue | undefined ? F
+        : `${F}.${IndexField<NonNullable<S[F]>, [...Depth, F]>}`;
+    }[keyof S & string]
+  : never;
+
+/** The option of {@linkcode Entities.host} that depends on the type of the state. */
+export interface IndexOptions<S = object> {
+  /**
+   * The fields by which {@linkcode Entities.list} and {@linkcode Entities.count} find actors, under the name of each
+   * index. Existing actors are indexed in the background.
+   *
+   * @default {{}}
+   */
+  readonly indexes?: Readonly<Record<string, readonly IndexField<S>[]>> | undefined;
+}
+
+/** One index of a kind. */
+export class DeclaredIndex {
+  readonly name: string;
+  readonly fields: readonly string[];
+  /** The tags of the fields' initial values. Except for that of `null`, each fixes the type of its field. */
+  readonly types: readonly string[];
+  readonly #paths: readonly Path[];
+
+  /** @throws {TypeError} Unless the initial state has these fields, and they can be indexed. */
+  constructor(kind: string, [name, fields]: [string, unknown], initial: object) {
+    const refusal = (why: string) => new TypeError(`Cannot host "${kind}" with the index "${name}": ${why}`);
+    if (!isCollectionName(name)) {
+      throw refusal(`its name must have 1 to ${COLLECTION_NAME_LENGTH_MAX} letters, digits or "_.-"`);
+    }
+    if (!Array.isArray(fields) || fields.length === 0 || !fields.every((field) => typeof field === "string")) {
+      throw refusal('it must be a list of one or more fields, such as ["customer", "at"]');
+    }
+    this.name = name;
+    this.fields = [...fields];
+    this.#paths = fields.map((field) => field.split("."));
+    this.types = this.#paths.map((path, at) => {
+      if (!hasField(initial, path)) {
+        throw refusal(`the initial state has no field "${fields[at]}". It may be null, but not absent or a getter`);
+      }
+      const value = valueAt(initial, path) ?? null;
+      const tag = tagOf(value);
+      if (tag === undefined) throw refusal(wrongType(fields[at]!, value, NULL));
+      return tag;
+    });
+  }
+
+  /** Copies the values of its fields. They are not checked yet. */
+  valuesIn(state: object): unknown[] {
+    return this.#paths.map((path) => {
+      const value = valueAt(state, path) ?? null;
+      return value instanceof Date ? new Date(value) : value;
+    });
+  }
+
+  /** Whether its fields still have these values. */
+  isUnchanged(state: object, values: readonly unknown[]): boolean {
+    return this.#paths.every((path, at) => {
+      const now = valueAt(state, path) ?? null;
+      const before = values[at];
+      return now instanceof Date && before instanceof Date ? now.getTime() === before.getTime() : now === before;
+    });
+  }
+
+  /** The entry of an actor with these values, or why it can have none. */
+  entryOf(key: string, values: readonly unknown[]): string | Error {
+    for (let at = 0; at < values.length; at++) {
+      const tag = tagOf(values[at]);
+      const type = this.types[at]!;
+      if (tag === type || tag === NULL || (tag !== undefined && type === NULL)) continue;
+      return new TypeError(`Cannot write the index "${this.name}": ${wrongType(this.fields[at]!, values[at], type)}`);
+    }
+    const parts = [...values as IndexValue[], key];
+    const entry = encodeValues(parts);
+    if (entry.length * 3 <= INDEX_ENTRY_BYTES_MAX || bytesOf(entry) <= INDEX_ENTRY_BYTES_MAX) return entry;
+    const sizes = parts.map((part) => bytesOf(encodeValues([part])));
+    const longest = this.fields[sizes.indexOf(Math.max(...sizes))];
+    return new RangeError(
+      `Cannot write the index "${this.name}": the ${longest === undefined ? "key" : `field "${longest}"`} is too ` +
+        `long. The indexed values and the key take ${bytesOf(entry)} bytes, and the limit is ${INDEX_ENTRY_BYTES_MAX}`,
+    );
+  }
+}
+
+/** Checks the option `indexes`. */
+export function declaredIndexes(kind: string, initial: object, { indexes = {} }: IndexOptions): DeclaredIndex[] {
+  if (typeof indexes !== "object" || indexes === null || Symbol.iterator in indexes) {
+    throw new TypeError(`Cannot host "${kind}": indexes must be an object such as { byCustomer: ["customer"] }`);
+  }
+  return Object.entries(indexes).map((index) => new DeclaredIndex(kind, index, initial));
+}
+
+/** Nothing is known of the fields of an object that begins as `null`. */
+function hasField(parent: unknown, [name, ...rest]: Path): boolean {
+  if (name === undefined || parent === null || parent === undefined) return true;
+  const field = typeof parent === "object" ? Object.getOwnPropertyDescriptor(parent, name) : undefined;
+  return field !== undefined && "value" in field && hasField(field.value, rest);
+}
+
+function wrongType(field: string, value: unknown, type: string): string {
+  const expected = TYPE_NAMES[type] ?? Object.values(TYPE_NAMES).join(", ");
+  return `the field "${field}" must be ${expected} or null, but is ${typeNameOf(value)}`;
+}
+
+function bytesOf(text: string): number {
+  return new TextEncoder().encode(text).length;
+}

@@ -1,0 +1,180 @@
+/**
+ * Lists and counts actors by an index: asks the owner of every shard, and merges their answers.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { checkNumber } from "../../internal/options/check_number.ts";
+import { type KnownOptions, refuseUnknown } from "../../internal/options/check_options.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import { ASK_TIMEOUT_MS } from "../../limits.ts";
+import type { DeclaredIndex } from "../actor/state/declared_index.ts";
+import { codeOf } from "../common/error_codes.ts";
+import { StoreError } from "../common/errors.ts";
+import { INDEX_POLL, INDEX_WAIT_MS, PAGE_ROWS } from "../common/limits.ts";
+import type { EntitiesHome } from "../host/home.ts";
+import { decodeValues, type IndexValue } from "../store/index_keys.ts";
+import { NEXT } from "../store/row_keys.ts";
+import type { Span } from "../store/rows.ts";
+import { streamOf } from "../store/turn.ts";
+import type { IndexAnswer, IndexPart, IndexRead } from "./protocol.ts";
+import { BOUNDS, Bounds, type IndexRange } from "./range.ts";
+
+/** An actor in an index. */
+export interface ListedActor {
+  /** Its key. */
+  readonly key: string;
+  /** The values of the index's fields. */
+  readonly fields: Readonly<Record<string, IndexValue>>;
+  /** Its place in the index, for `after` or `before`. It fits into a URL, and reveals `key` and `fields`. */
+  readonly cursor: string;
+}
+
+/** Where a query runs. */
+export interface QuerySource {
+  readonly clock: Clock;
+  /** Throws if the entities are closed. */
+  readonly home: () => EntitiesHome;
+  /** Undefined unless this process hosts the kind. */
+  readonly declared: readonly DeclaredIndex[] | undefined;
+}
+
+const OPTIONS: KnownOptions = {
+  call: "a query of an index",
+  names: ["index", ...BOUNDS, "reverse", "limit", "timeout", "signal"],
+};
+
+/** Whether the options of `list` or `count` are for actors, and not for workflows. */
+export function isIndexRange(options: object): options is IndexRange {
+  return (options as Partial<IndexRange> | null)?.index !== undefined;
+}
+
+/** One call of `list` or `count`. */
+export class IndexQuery {
+  readonly #source: QuerySource;
+  readonly #index: string;
+  readonly #bounds: Bounds;
+  readonly #span: Span;
+  readonly #timeoutMs: number;
+  readonly #signal: AbortSignal | undefined;
+  /** A stream in each shard. */
+  readonly #streams: string[] = [];
+  /** Every answer must have the same. Without a declaration, the first complete ones decide. */
+  #fields: readonly string[] | undefined;
+
+  constructor(kind: string, range: IndexRange, source: QuerySource) {
+    refuseUnknown(OPTIONS, range);
+    const { index, reverse = false, limit = Infinity, timeout = INDEX_WAIT_MS, signal } = range;
+    const { low, high, action } = this.#bounds = new Bounds(kind, range);
+    if (typeof reverse !== "boolean") throw new TypeError(`${action}: reverse must be true or false`);
+    checkNumber("limit", limit, { isWhole: true, orInfinity: true });
+    this.#source = source;
+    this.#index = index;
+    this.#span = { low, high, isReverse: reverse, limit };
+    this.#timeoutMs = checkNumber("timeout", timeout, { orInfinity: true });
+    this.#signal = signal;
+    this.#fields = source.declared?.find(({ name }) => name === index)?.fields;
+    if (source.declared && !this.#fields) throw this.#undeclared(source.declared.map(({ name }) => name));
+    const home = source.home();
+    for (let stream; (stream = home.streamIn(streamOf(kind, `${this.#streams.length}`)));) this.#streams.push(stream);
+    if (this.#streams.length === 0) this.#streams.push(streamOf(kind, ""));
+  }
+
+  /** See `Entities.list`. */
+  async *list(): AsyncIterableIterator<ListedActor> {
+    for (let span = this.#span; span.limit > 0;) {
+      const { entries, isLast } = await this.#page(span);
+      if (!isLast && span === this.#span) span = await this.#upToLastEntry(span);
+      for (const entry of entries) yield this.#listed(entry);
+      if (isLast) return;
+      const rest = span.isReverse ? { high: entries.at(-1)! } : { low: entries.at(-1) + NEXT };
+      span = { ...span, ...rest, limit: span.limit - entries.length };
+    }
+  }
+
+  /** See `Entities.count`. */
+  async count(): Promise<number> {
+    const parts = await this.#ask("index.count", { ...this.#span, limit: 0 });
+    return parts.reduce((sum, { count }) => sum + count, 0);
+  }
+
+  /** The first entries of a span, as far as one answer of each shard shows them. */
+  async #page(span: Span): Promise<{ readonly entries: readonly string[]; readonly isLast: boolean }> {
+    const wanted = Math.min(span.limit, PAGE_ROWS);
+    // Actors are spread evenly, so a shard rarely has more of a page than this.
+    const limit = Math.min(wanted, Math.ceil(2 * wanted / this.#streams.length) + 4);
+    const parts = await this.#ask("index.read", { ...span, limit });
+    const all = parts.flatMap(({ entries }) => entries).sort();
+    if (span.isReverse) all.reverse();
+    // A shard with a full answer may have more entries right behind it.
+    const ends = new Set(parts.map(({ entries }) => entries[limit - 1]));
+    const end = all.findIndex((entry) => ends.has(entry));
+    const isLast = end === -1 || end + 1 >= span.limit;
+    return { entries: all.slice(0, isLast ? span.limit : end + 1), isLast };
+  }
+
+  /** Ends a span where its entries end now. A loop that moves each actor to the end would otherwise never finish. */
+  async #upToLastEntry(span: Span): Promise<Span> {
+    const { entries: [last] } = await this.#page({ ...span, isReverse: !span.isReverse, limit: 1 });
+    if (last === undefined) return { ...span, limit: 0 };
+    return span.isReverse ? { ...span, low: last } : { ...span, high: last + NEXT };
+  }
+
+  #listed(entry: string): ListedActor {
+    const values = decodeValues(entry);
+    const fields = Object.fromEntries(this.#fields!.map((field, at) => [field, values[at]!]));
+    return { key: values.at(-1) as string, fields, cursor: this.#bounds.cursorOf(entry, this.#fields!) };
+  }
+
+  /** Asks all shards, until the index is complete in each. */
+  async #ask(name: IndexRead["name"], span: Span): Promise<readonly IndexPart[]> {
+    const { clock } = this.#source;
+    const deadline = clock.now() + this.#timeoutMs;
+    const leftMs = (): number => Math.max(0, deadline - clock.now());
+    for (let tries = 1;; tries++) {
+      this.#signal?.throwIfAborted();
+      const read = { name, index: this.#index, span, waitMs: Math.min(leftMs(), INDEX_POLL.maxMs) };
+      const answers = await Promise.all(this.#streams.map((stream) => this.#askShard(stream, read, leftMs())));
+      const parts = answers.filter((answer) => answer.is === "complete");
+      const fields = this.#fields ?? parts[0]?.fields;
+      if (parts.length === answers.length && parts.every((part) => `${part.fields}` === `${fields}`)) {
+        this.#fields = fields;
+        this.#bounds.check(parts);
+        return parts;
+      }
+      if (!fields && answers.every((answer) => answer.is === "undeclared")) throw this.#undeclared(answers[0]!.names);
+      const blocked = answers.filter(({ is }) => is === "blocked");
+      if (blocked.length > 0 || leftMs() === 0) {
+        throw new StoreError("unindexed", `${this.#bounds.action}: ${whyIncomplete([...blocked, ...answers])}`);
+      }
+      await new Delay(clock, Math.min(leftMs(), backoffMs(tries, INDEX_POLL))).over;
+    }
+  }
+
+  async #askShard(stream: string, read: IndexRead, leftMs: number): Promise<IndexAnswer> {
+    const options = { timeout: Math.max(leftMs, ASK_TIMEOUT_MS), signal: this.#signal };
+    try {
+      return await this.#source.home().operate(stream, read, options) as IndexAnswer;
+    } catch (error) {
+      // A release without indexes takes every operation that it does not know for one on a workflow.
+      if (codeOf(error) !== "not-a-workflow") throw error;
+      return { is: "unavailable", why: "a node hosts the kind in memory, or with a release that has no indexes" };
+    }
+  }
+
+  #undeclared(names: readonly string[]): TypeError {
+    const remedy = names.length === 0 ? "declare it in the option indexes of host()" : `use ${names.join(", ")}`;
+    return new TypeError(`${this.#bounds.action}: there is no such index; ${remedy}`);
+  }
+}
+
+function whyIncomplete(answers: readonly IndexAnswer[]): string {
+  const why = answers.find((answer) => "why" in answer)?.why;
+  const building = answers.filter((answer) => answer.is === "building");
+  if (why !== undefined || building.length === 0) {
+    return why ?? "a node hosts the kind without it, or with other fields";
+  }
+  const shards = answers.length === 1 ? "" : ` in ${building.length} of ${answers.length} shards`;
+  return `it is still being built${shards}, with ${building.reduce((sum, { done }) => sum + done, 0)} actors so far`;
+}

@@ -1,0 +1,136 @@
+/**
+ * The options of a query: its bounds and cursors, and the entries that lie between them.
+ * @module
+ */
+
+import { hash } from "../../internal/data/rendezvous.ts";
+import { fromBase64Url, toBase64Url } from "../common/base64url.ts";
+import { shown } from "../common/kind.ts";
+import { encodeValues, type IndexValue, NULL, tagOf, TYPE_NAMES, typeNameOf } from "../store/index_keys.ts";
+import { END, NEXT } from "../store/row_keys.ts";
+import type { IndexPart } from "./protocol.ts";
+
+/**
+ * A part of an index, for {@linkcode Entities.list} and {@linkcode Entities.count}. Each bound has values for the first
+ * fields of the index, including those of `prefix`. As in a collection, `[100]` sorts before all that begins with 100.
+ */
+export interface IndexRange {
+  /** The name of one of the kind's `indexes`. */
+  readonly index: string;
+  /** Only actors whose first fields equal these values. */
+  readonly prefix?: readonly IndexValue[] | undefined;
+  /** Only actors with these values or greater ones, or after this `cursor`. */
+  readonly after?: readonly IndexValue[] | string | undefined;
+  /** Only actors with lesser values, which includes `null`, or before this `cursor`. */
+  readonly before?: readonly IndexValue[] | string | undefined;
+  /**
+   * Whether to begin with the greatest values. The cursor for the next page then goes into `before`.
+   *
+   * @default {false}
+   */
+  readonly reverse?: boolean | undefined;
+  /**
+   * The maximum number of actors that are listed. `count` ignores it.
+   *
+   * @default {Infinity}
+   */
+  readonly limit?: number | undefined;
+  /**
+   * Ms to wait for an index that is not complete, or for the new owner of a shard.
+   *
+   * @default {60_000}
+   */
+  readonly timeout?: number | undefined;
+  /** Aborts the query. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The options that narrow a range. */
+export const BOUNDS = ["prefix", "after", "before"] as const;
+
+type Bound = typeof BOUNDS[number];
+
+/** The entries of a range: from `low` up to but excluding `high`. */
+export class Bounds {
+  readonly low: string;
+  readonly high: string;
+  /** How the errors of its query begin. */
+  readonly action: string;
+  readonly #index: string;
+  readonly #values: Map<Bound, readonly IndexValue[]> = new Map();
+  /** The hash of the index from which each cursor comes. */
+  readonly #origins: Map<Bound, string> = new Map();
+
+  /** @throws {TypeError | RangeError} If a bound would fit no index. */
+  constructor(kind: string, range: IndexRange) {
+    this.action = `Cannot read the index ${shown(range.index)} of "${kind}"`;
+    this.#index = `${kind}/${range.index}`;
+    const texts = BOUNDS.map((name) => range[name] === undefined ? undefined : this.#read(name, range[name]));
+    const [prefix = "", after, before] = texts;
+    const outside = BOUNDS.find((_, at) => texts[at]?.startsWith(prefix) === false);
+    if (outside) throw new RangeError(`${this.action}: ${outside} must begin with the values of prefix`);
+    this.low = after === undefined ? prefix : after + NEXT;
+    this.high = before ?? prefix + END;
+  }
+
+  /** Throws unless the bounds fit the index, as the owners of its shards describe it. */
+  check(parts: readonly IndexPart[]): void {
+    const { fields } = parts[0]!;
+    for (const [name, origin] of this.#origins) {
+      if (origin !== this.#originOf(fields)) throw this.#refusal(`${name} is a cursor of another index`);
+    }
+    for (const [name, values] of this.#values) {
+      if (values.length > fields.length) {
+        throw this.#refusal(`${name} has ${values.length} values, but the fields are only ${fields.join(", ")}`);
+      }
+      for (const [at, value] of values.entries()) {
+        const tags = parts.map(({ types }) => types[at]).join("").replaceAll(NULL, "");
+        if (value === null || tags === "" || tags.includes(tagOf(value)!)) continue;
+        throw this.#refusal(
+          `the field "${fields[at]}" is ${TYPE_NAMES[tags[0]!]}, but ${name} has ${typeNameOf(value)}`,
+        );
+      }
+    }
+  }
+
+  /** The cursor of an entry. */
+  cursorOf(entry: string, fields: readonly string[]): string {
+    return withChecksum(`${toBase64Url(entry)}.${this.#originOf(fields)}`);
+  }
+
+  #originOf(fields: readonly string[]): string {
+    return hash(`${this.#index}/${fields}`).toString(36);
+  }
+
+  #read(name: Bound, bound: unknown): string {
+    if (typeof bound === "string" && (name === "after" || name === "before")) return this.#readCursor(name, bound);
+    if (!Array.isArray(bound) || (bound.length === 0 && name !== "prefix")) {
+      throw this.#refusal(`${name} must be an array with values for the first fields, such as ["ada"]`);
+    }
+    for (const value of bound) {
+      if (tagOf(value) === undefined) throw this.#refusal(`${name} has ${typeNameOf(value)}, which no index holds`);
+    }
+    this.#values.set(name, [...bound]);
+    return encodeValues(bound);
+  }
+
+  #readCursor(name: Bound, cursor: string): string {
+    const [text = "", origin = ""] = cursor.split(".", 2);
+    const entry = fromBase64Url(text);
+    if (!entry?.endsWith(NEXT) || withChecksum(`${text}.${origin}`) !== cursor) {
+      throw this.#refusal(
+        `${name} must be an array of values or the cursor of a listed actor, but is ${shown(cursor)}`,
+      );
+    }
+    this.#origins.set(name, origin);
+    return entry;
+  }
+
+  #refusal(why: string): TypeError {
+    return new TypeError(`${this.action}: ${why}`);
+  }
+}
+
+function withChecksum(text: string): string {
+  return `${text}.${hash(text).toString(36)}`;
+}

@@ -1,0 +1,87 @@
+/**
+ * The indexes of all kinds in one shard, as its actors and queries use them.
+ * @module
+ */
+
+import { waitAtMost } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
+import type { Entries } from "../actor/entity_host.ts";
+import type { HostedKind } from "../actor/hosted_kind.ts";
+import type { Passes } from "../host/passes.ts";
+import type { Indexes } from "../host/features.ts";
+import type { Shard } from "../host/shard.ts";
+import { keyOf, kindOf } from "../store/turn.ts";
+import { ActorEntries } from "./actor_entries.ts";
+import { Build } from "./build.ts";
+import { IndexStore } from "./index_store.ts";
+import { KindIndexes } from "./kind_indexes.ts";
+import type { IndexAnswer, IndexRead } from "./protocol.ts";
+
+/** See {@linkcode Indexes}. */
+export class ShardIndexes implements Indexes {
+  readonly #store: IndexStore;
+  readonly #isWholeStore: boolean;
+  readonly #passes: (kind: string) => Passes;
+  readonly #builds: Map<string, Build> = new Map();
+
+  constructor(shard: Shard, id: string | undefined, passes: (kind: string) => Passes) {
+    this.#store = new IndexStore(shard, id ?? "");
+    this.#isWholeStore = id === undefined;
+    this.#passes = passes;
+  }
+
+  host(kind: HostedKind): void {
+    if (kind.isBuiltIn) return;
+    // A kind without indexes may have had some, whose entries must go.
+    const build = new Build(new KindIndexes(this.#store, kind), () => this.#passes(kind.name));
+    this.#builds.set(kind.name, build);
+    build.run().catch(ignore("It notes its failure, and the next query tries again"));
+  }
+
+  async load(stream: string): Promise<Entries | undefined> {
+    try {
+      return await ActorEntries.load(this.#builds.get(kindOf(stream))!.indexes, keyOf(stream));
+    } catch (error) {
+      if (this.#store.isReplaced) return undefined;
+      throw error;
+    }
+  }
+
+  async answer(kind: string, read: IndexRead, signal: AbortSignal | undefined): Promise<IndexAnswer> {
+    const store = this.#store;
+    const build = this.#builds.get(kind);
+    const all = build?.indexes.all ?? [];
+    const index = all.find(({ declared }) => declared.name === read.index);
+    if (!build || !index) return { is: "undeclared", names: all.map(({ declared }) => declared.name) };
+    try {
+      await build.indexes.open();
+      if (!index.stamped.isComplete) await waitAtMost(store.shard.clock, read.waitMs, build.run());
+      if (!index.stamped.isComplete) return build.statusOf(index);
+      const entries = read.name === "index.read" ? await store.entries(index, read.span) : [];
+      const count = read.name === "index.read" ? entries.length : await store.count(index, read.span, signal);
+      await store.commit();
+      return { is: "complete", fields: index.declared.fields, types: index.stamped.types, entries, count };
+    } catch (error) {
+      const hasMoved = store.isReplaced || (!this.#isWholeStore && !store.shard.isOpen);
+      if (hasMoved) return { is: "unavailable", why: "a shard is moving" };
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    // A stamp that is not stored costs the next owner a build, and nothing else.
+    await Promise.allSettled([...this.#builds.values().map(({ indexes }) => indexes.close()), this.#stampUnhosted()]);
+  }
+
+  /** This process has changed no actor of the kinds that it did not host, so their indexes are as good as before. */
+  async #stampUnhosted(): Promise<void> {
+    if (!this.#isWholeStore) return;
+    const store = this.#store;
+    const { kinds, gate } = store.shard;
+    const writes = store.writes();
+    for (const [kind, stamp] of await store.stamps()) {
+      if (!kinds.has(kind) && store.follows(stamp)) writes.stamp(kind, { ...stamp, epoch: gate.claim.epoch });
+    }
+    if (writes.rows.size > 0) await store.commit(writes);
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * The entries of indexes, as keys of rows: the indexed values of an actor, and then its key. The encoding extends that
+ * of `row_keys.ts`, and is stored too. Each value begins with the tag of its type, so types never mix in the order.
+ * @module
+ */
+
+import { decodeKey, encodeNumber, encodePart, NEXT, NUMBER_LENGTH } from "./row_keys.ts";
+
+/** What an indexed field may hold. `null` sorts first, and also stands for a field that is absent. */
+export type IndexValue = string | number | boolean | Date | null;
+
+/** The tag of `null`, which fits a field of any type. */
+export const NULL = "0";
+
+/** The types of values by their tags. */
+export const TYPE_NAMES: Readonly<Record<string, string>> = {
+  s: "a string",
+  n: "a number",
+  b: "a boolean",
+  d: "a Date",
+};
+
+/** The tag of a value's type; undefined if it has no place in an order. */
+export function tagOf(value: unknown): string | undefined {
+  if (value === null) return NULL;
+  if (typeof value === "string") return "s";
+  if (typeof value === "boolean") return "b";
+  if (typeof value === "number") return Number.isNaN(value) ? undefined : "n";
+  return value instanceof Date && !Number.isNaN(value.getTime()) ? "d" : undefined;
+}
+
+/** The type of a value, for an error. It does not reveal the value. */
+export function typeNameOf(value: unknown): string {
+  if (value === undefined || Number.isNaN(value)) return `${value}`;
+  const other = value instanceof Date ? "an invalid Date" : Array.isArray(value) ? "an array" : "an object";
+  return TYPE_NAMES[tagOf(value) ?? ""] ?? (typeof value === "object" ? other : `a ${typeof value}`);
+}
+
+/** The text with which all entries begin that begin with these values. */
+export function encodeValues(values: readonly IndexValue[]): string {
+  let text = "";
+  for (const value of values) {
+    text += value === null ? NULL : typeof value === "string" ? encodePart(value) : tagOf(value) + encodeNumber(+value);
+  }
+  return text;
+}
+
+/** The inverse of {@linkcode encodeValues}. */
+export function decodeValues(text: string): IndexValue[] {
+  const values: IndexValue[] = [];
+  for (let at = 0; at < text.length;) {
+    const tag = text[at];
+    const end = tag === NULL ? at + 1 : tag === "s" ? text.indexOf(NEXT, at) + 1 : at + NUMBER_LENGTH;
+    if (tag === NULL) values.push(null);
+    else if (tag === "s") values.push(decodeKey(text.slice(at, end)) as string);
+    else {
+      const number = decodeKey(`n${text.slice(at + 1, end)}`) as number;
+      values.push(tag === "d" ? new Date(number) : tag === "b" ? number === 1 : number);
+    }
+    at = end || text.length;
+  }
+  return values;
+}
