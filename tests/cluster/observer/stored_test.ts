@@ -116,6 +116,33 @@ async function shop(options: object = OPEN) {
 
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 
+Deno.test("the list of keys says which actors keep failing", async () => {
+  await using at = await shop();
+  for (const key of ["ada", "bob"]) await at.entities.at(Carts, key).send({ type: "add", item: 1 });
+  await at.entities.at(Carts, "ada").send({ type: "pass", to: "bob" });
+  await at.clock.advance(5_000);
+  assertEquals((await at.read("keys.json?kind=cart&troubled=true")).troubled, [{ key: "bob", status: "failing" }]);
+});
+
+Deno.test("the page's own polls are no throughput", async () => {
+  await using at = await shop();
+  for (const way of ["holds", "sleeps", "ends"]) await at.start(way, way);
+  await at.entities.schedule(Orders, "yearly").set({ cron: "0 0 1 6 *", input: {} });
+  await at.entities.at(Carts, "ada").send({ type: "add", item: 1 });
+  const views = ["holds", "sleeps", "ends"].map((key) => `workflow.json?kind=order&key=${key}`);
+  const poll = async () => {
+    for (const route of [...views, "troubles.json", "queues.json", "schedules.json", "actor.json?kind=cart&key=ada"]) {
+      assertEquals((await at.ask(route)).status, 200);
+    }
+    await at.clock.advance(3_000);
+    return (await at.ask("state")).text.match(/"handledPerSecond":(?!0,)/g)?.length ?? 0;
+  };
+  await poll();
+  assertEquals(await poll(), 0);
+  await at.entities.at(Carts, "ada").send({ type: "add", item: 2 });
+  assertEquals(await poll(), 2);
+});
+
 Deno.test("admin, control and data each need a token, and must be booleans", async () => {
   await using system = new ActorSystem();
   for (const name of ["admin", "control", "data"]) {
