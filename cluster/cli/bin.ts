@@ -3,6 +3,14 @@
  * @module
  */
 
-import { runProcess } from "./process.ts";
+import process from "node:process";
+import { RUNTIMES } from "../../src/internal/platform/requirements.ts";
 
-await runProcess();
+// An older runtime cannot even parse the commands, so they are loaded after this check.
+if (typeof AsyncDisposableStack === "undefined") {
+  process.stderr.write(`cinema: This runtime is too old; it needs ${RUNTIMES}, or later\n`);
+  process.exitCode = 1;
+} else {
+  const { runProcess } = await import("./process.ts");
+  await runProcess();
+}

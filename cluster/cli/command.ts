@@ -39,6 +39,7 @@ export interface Context {
   readonly signal: AbortSignal;
   /** What is closed or removed at the end, however the command ends. */
   readonly cleanUp: AsyncDisposableStack;
+  readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: () => AsyncIterable<Uint8Array>;
   /** Opens what `--db` or `--service` names. With `"change"`, a SQLite file is refused before it is opened. */
   connect(purpose?: "change"): Promise<Target>;

@@ -1,6 +1,5 @@
 /**
- * The command line: `cinema list | show | start | send | cancel | retry | backup`. This entry is a program, and exports
- * nothing.
+ * The command line: `cinema help` lists its commands. This entry is a program, and exports nothing.
  *
  * ```sh
  * deno run --allow-all jsr:@cinema/cinema/cli list order --status held --db data/shop.db
@@ -25,11 +24,13 @@
  * - **Actors with `--db`.** `show` lacks the actor's code, so it prints the state as it was stored, before any
  *   migration, and the actor's timers but not the tells to it. For an actor with events, it prints the last snapshot
  *   (`stateBeforeEvents` in JSON) and the latest events after it.
- * - **The store** is never created or upgraded. A SQLite file is locked while a command runs, so its service cannot
- *   start meanwhile.
+ * - **The store** is created or upgraded only by `restore`. A SQLite file is locked while a command runs, so its
+ *   service cannot start meanwhile.
  * - **A backup** gets its name only once it is complete and on the disk, and only its owner can read it. `-` writes it
  *   to stdout. An existing file is replaced only with `--force`, and only if it is an earlier backup. SIGKILL leaves a
  *   file whose name ends in `.partial`, which you can delete.
+ * - **A restore** gives a new SQLite file its name in the same way; SIGKILL leaves a folder with `.partial` in its
+ *   name. On PostgreSQL, a restore that fails leaves empty tables, and can be repeated.
  *
  * @module
  */

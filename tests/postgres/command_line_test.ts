@@ -103,3 +103,22 @@ Deno.test("An error of the server does not show the password", async () => {
   url.username = url.password = "s3cr3t-of-the-shop";
   await fails(cinema(["list", "--db", url.href]), /^(?!.*s3cr3t).*\*\*\*/s);
 });
+
+Deno.test("The command line restores from SQLite into PostgreSQL and back, all or nothing", async () => {
+  await using folder = await tempFolder();
+  const [first, second, third] = [`${folder.path}/a.db`, urlOf(newSchema()), `${folder.path}/b.db`];
+  {
+    await using entities = await Entities.open(first);
+    hostShop(entities);
+    await fillShop(entities);
+  }
+  for (const [from, to] of [[first, second], [second, third]] as const) {
+    const stdin = await ok(cinema(`backup - --db ${from}`));
+    await fails(cinema(`restore - --db ${to}`, { stdin: stdin.slice(0, -50) }), /cut off/);
+    await ok(cinema(`restore - --db ${to}`, { stdin }));
+    await fails(cinema(`restore - --db ${to}`, { stdin }), /its store has data/);
+    for (const shown of ["order 1", "order 3", "account ada"]) {
+      assertEquals(await ok(cinema(`show ${shown} --db ${to}`)), await ok(cinema(`show ${shown} --db ${first}`)));
+    }
+  }
+});

@@ -38,7 +38,7 @@ export async function testCommandLine(project: Project, postgresUrl: string | un
     const db = `--db '${where}'`;
     {
       await using service = await project.start(`${flags}service.ts '${where}'`);
-      const env = `export CINEMA_SERVICE=${service.line} CINEMA_TOKEN=a-token-for-the-tests`;
+      const env = `export CINEMA_SERVICE='${service.line.replace("Observer: ", "")}'`;
       const to = where === postgresUrl ? db : "";
       await sh(`${env}\nprintf '%s' '"\\u001b[2J"' | cinema start order 1 - ${to}`);
       assertEquals(await sh(`${env}\ncinema send order 1 '{"type":"paid"}' --wait ${to} 2>/dev/null`), RESULT);
@@ -46,6 +46,8 @@ export async function testCommandLine(project: Project, postgresUrl: string | un
       if (where !== postgresUrl) await testProcess(project, env);
     }
     assertEquals((await sh(`cinema show order 1 ${db}`)).includes(RESULT), true);
+    const copy = `--db ${crypto.randomUUID()}.db`;
+    assertEquals((await sh(`cinema restore running.gz ${copy}; cinema show order 1 ${copy}`)).includes(RESULT), true);
     assertMatch(await sh(`cinema backup - ${db} 2>/dev/null | tail -1`), /^\{"end":true/);
   }
 }

@@ -4,9 +4,9 @@
  */
 
 import { textOf } from "../../../src/internal/data/error_text.ts";
-import type { Command, Context } from "../command.ts";
+import type { Command } from "../command.ts";
 import { Interruption } from "../errors.ts";
-import { PROGRESS_MS } from "../limits.ts";
+import { reportProgress } from "../output/progress.ts";
 import { durationText, label, sizeText } from "../output/text.ts";
 import { BackupFile } from "./backup_file.ts";
 
@@ -16,7 +16,7 @@ export const BACKUP: Command = {
   operands: ["<file>"],
   summary: "Write a consistent export of the store",
   details:
-    "It has JSON lines, which store.import() reads into SQLite or PostgreSQL. The file appears only once it is " +
+    "It has JSON lines, which cinema restore reads into SQLite or PostgreSQL. The file appears only once it is " +
     'complete. A name that ends in .gz is compressed, and "-" writes to stdout. With --service, the observer needs ' +
     "its option admin.",
   options: { force: { help: "Replace the file if it is an earlier backup" } },
@@ -38,7 +38,7 @@ export const BACKUP: Command = {
     const tally = new Tally();
     let bytes: number;
     try {
-      using _reports = reportProgress(tally, context);
+      using _reports = reportProgress(context, () => `Backing up: ${tally.lines} lines, ${sizeText(tally.bytes)}`);
       const chunks = checked(target.export(), tally, context.signal);
       if (file) bytes = await cleanUp.use(file).write(chunks, context.signal);
       else {
@@ -91,16 +91,4 @@ async function* checked(
     yield chunk;
   }
   if (!tally.isComplete) throw new Error(`The export was cut off after ${tally.lines} lines`);
-}
-
-function reportProgress(tally: Tally, { clock, terminal, signal }: Context): Disposable {
-  const startedAt = clock.now();
-  const gapMs = terminal.isLive ? PROGRESS_MS.terminal : PROGRESS_MS.log;
-  let timer = clock.schedule(gapMs, function report(): void {
-    if (signal.aborted) return;
-    const elapsed = durationText(clock.now() - startedAt);
-    terminal.progress(`Backing up: ${tally.lines} lines, ${sizeText(tally.bytes)}, ${elapsed}`);
-    timer = clock.schedule(gapMs, report);
-  });
-  return { [Symbol.dispose]: () => timer.cancel() };
 }

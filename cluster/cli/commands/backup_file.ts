@@ -10,7 +10,7 @@ import { constants, createGzip, gunzipSync } from "node:zlib";
 import { pathOf } from "../../../src/durable/store/sqlite/path.ts";
 import { newClaimId } from "../../../src/durable/store/store.ts";
 import { asUsage } from "../arguments.ts";
-import { codeOf } from "../errors.ts";
+import { publishFile, withFile } from "../publish_file.ts";
 
 /** How every export begins. */
 const SIGNATURE = '{"format":"cinema-durable"';
@@ -51,25 +51,10 @@ export class BackupFile implements Disposable {
     return fs.createWriteStream(this.#partial, { fd: fs.openSync(this.#partial, "wx", 0o600) });
   }
 
-  /** It is synchronous, so an interruption cannot leave it half done. */
   #publish(signal: AbortSignal): number {
     signal.throwIfAborted();
-    withFile(this.#partial, "r+", fs.fsyncSync);
     const { size } = fs.statSync(this.#partial);
-    try {
-      // Unlike a rename, this fails if another process has taken the name meanwhile.
-      fs.linkSync(this.#partial, this.#path);
-    } catch {
-      // The name is taken, or the file system has no links.
-      this.#checkName();
-      fs.renameSync(this.#partial, this.#path);
-    }
-    try {
-      withFile(dirname(this.#path), "r", fs.fsyncSync);
-    } catch (error) {
-      // Windows and some network file systems cannot sync a folder.
-      if (codeOf(error) === "EIO") throw error;
-    }
+    publishFile(this.#partial, this.#path, () => this.#checkName());
     return size;
   }
 
@@ -96,14 +81,5 @@ function isBackup(path: string): boolean {
     return isSigned(head) || isSigned(gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH }));
   } catch {
     return false;
-  }
-}
-
-function withFile<T>(path: string, flags: string, use: (fd: number) => T): T {
-  const fd = fs.openSync(path, flags);
-  try {
-    return use(fd);
-  } finally {
-    fs.closeSync(fd);
   }
 }

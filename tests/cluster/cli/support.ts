@@ -27,7 +27,7 @@ export interface Ran {
 }
 
 export interface RunOptions extends Partial<Pick<Host, "env" | "signal" | "clock">> {
-  readonly stdin?: string | Uint8Array;
+  readonly stdin?: string | Uint8Array | ReadableStream<Uint8Array>;
   readonly columns?: number;
   readonly onError?: (text: string) => void;
 }
@@ -49,7 +49,7 @@ export async function cinema(args: string | readonly string[], options: RunOptio
   const argv = typeof args === "string" ? args.split(" ").filter(Boolean) : args;
   const code = await run(argv, {
     ...{ env: {}, signal: new AbortController().signal, clock: systemClock, ...host },
-    stdin: () => new Blob([stdin as string]).stream(),
+    stdin: () => stdin instanceof ReadableStream ? stdin : new Blob([stdin as string]).stream(),
     stdout: outlet("out"),
     stderr: outlet("err"),
   });
