@@ -22,7 +22,7 @@ interface Route {
   handle(id: (name: string) => string, request: Request): Promise<Response>;
 }
 
-/** Makes the handler for `Deno.serve`. */
+/** Makes the handler for the server. */
 export function api(entities: Entities): (request: Request) => Promise<Response> {
   const routes = [
     route("PUT", "/wallets/:wallet", async (id) => {
@@ -78,7 +78,7 @@ function failure(error: unknown): Response {
   if (error instanceof MessageError && error.outcome !== "handled") {
     return problem(503, "There is no answer now: send the same request again", { "retry-after": "1" });
   }
-  throw error; // Deno.serve logs it, and answers 500
+  throw error; // the server logs it, and answers 500
 }
 
 function problem(status: number, error: string, headers: HeadersInit = {}): Response {

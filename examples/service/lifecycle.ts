@@ -4,6 +4,7 @@
  * @module
  */
 
+import process from "node:process";
 import type { Entities } from "@cinema/cinema/durable";
 import { Wallets } from "./wallets.ts";
 
@@ -27,21 +28,13 @@ export async function health(entities: Entities): Promise<Response> {
  * Resolves with the first SIGTERM or SIGINT; a second one ends the process at once. Also resolves, and sets the exit
  * code, when nothing can be stored any more.
  */
-export async function untilStopped(entities: Entities): Promise<Deno.Signal | undefined> {
-  const { promise, resolve } = Promise.withResolvers<Deno.Signal>();
+export async function untilStopped(storeLost: Promise<void>): Promise<string | undefined> {
+  const { promise, resolve } = Promise.withResolvers<string>();
   using listeners = new DisposableStack();
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     const listener = () => resolve(signal);
-    Deno.addSignalListener(signal, listener);
-    listeners.defer(() => Deno.removeSignalListener(signal, listener));
+    process.on(signal, listener);
+    listeners.defer(() => process.off(signal, listener));
   }
-  return await Promise.race([promise, storeLost(entities)]);
-}
-
-async function storeLost(entities: Entities): Promise<undefined> {
-  for await (const { kind } of entities.events) {
-    if (kind !== "closed") continue;
-    Deno.exitCode = 1;
-    return;
-  }
+  return await Promise.race([promise, storeLost.then(() => void (process.exitCode = 1))]);
 }

@@ -9,9 +9,17 @@ import { setLogger } from "@cinema/cinema";
 /** Routine events of a node, which are not logged. */
 const ROUTINE = new Set(["registered", "unregistered"]);
 
+const lost: PromiseWithResolvers<void> = Promise.withResolvers();
+
+/** Resolves when Cinema reports that nothing can be stored any more. */
+export const storeLost: Promise<void> = lost.promise;
+
 // Cinema's failures and warnings, with their repeats grouped. Whoever reads the events of the system or the entities
 // gets their failures instead.
-setLogger(({ code, ...record }) => log({ kind: code, ...record }));
+setLogger(({ code, ...record }) => {
+  log({ kind: code, ...record });
+  if (code === "entities.closed") lost.resolve();
+});
 
 /** Writes a line. */
 export function log(entry: { kind: string; error?: unknown; [field: string]: unknown }): void {

@@ -335,6 +335,18 @@ long("examples/service passes its tests and serves, when it is copied as its REA
   assertEquals(await response.json(), { cents: 0 });
 });
 
+long("examples/service serves on Node.js", async () => {
+  const project = await installed.get(NODE)!();
+  project.env["PORT"] = "0";
+  await using running = await project.start("examples/service/main.ts");
+  const { url } = JSON.parse(running.line);
+  const put = async (path: string, body: string) => await (await fetch(url + path, { method: "PUT", body })).json();
+  await put("/wallets/ada", "");
+  assertMatch((await put("/wallets/ada/deposits/a", "x".repeat(100_000))).error, /at most/);
+  assertEquals(await put("/wallets/ada/deposits/a", '{"cents":5}'), { cents: 5 });
+  assertStringIncludes(await (await fetch(`${url}/ops/metrics`)).text(), "cinema_actors");
+});
+
 long("the package runs under loaders, test runners, bundlers and inherited flags", async (t) => {
   await archive();
   const project = await Project.create(NODE, { ...FIRST_FILES, ...await toolFiles() });
@@ -351,7 +363,7 @@ for (const runtime of [DENO, NODE, BUN]) {
   });
 }
 
-long("the manual's examples for Hono, Express, Next.js, React, Svelte and the ai package run", async (t) => {
+long("the manual's examples for servers, React, Svelte and the ai package run", async (t) => {
   await archive();
   await testFrameworks(t, await follow(await Project.create(NODE, FIRST_FILES), "Node.js, from the archive"));
 });
@@ -386,6 +398,8 @@ long("an older runtime is told which version it needs", async () => {
     const project = await Project.create(old, { "package.json": "{}", "old.mjs": text });
     await project.sh("npm install ../cinema.tgz");
     await assertRejects(() => project.run("old.mjs"), Error, `it needs ${RUNTIMES}`);
+    if (old.name !== "Node.js") continue;
+    await assertRejects(() => project.run("node_modules/.bin/cinema help"), Error, "cinema: This runtime is too old");
   }
 });
 
