@@ -1,6 +1,7 @@
 // The examples of the manual for web frameworks, word for word, with the real packages.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
@@ -8,12 +9,14 @@ import type { Project } from "./project.ts";
 const PACKAGES = [
   "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7 ai@7.1.5",
   "next@16.5.3 react@19 react-dom@19 svelte@5.63.0 happy-dom@21.0.4 esbuild",
+  "@sveltejs/kit@3.7.0 @sveltejs/adapter-node@6.0.6 @sveltejs/vite-plugin-svelte@7.4.0 vite@8.4.6",
+  "@nestjs/common@12.7.2 @nestjs/core@12.7.0 @nestjs/platform-express@12.6.3 reflect-metadata rxjs",
   "compression@1 connect-timeout@1 cors@2 express-session@1 helmet@8 morgan@1",
   "typescript @types/node @types/express @types/react @types/ws",
 ].join(" ");
 
 const TSC = "npx tsc --ignoreConfig --noEmit --strict --skipLibCheck --module preserve --target esnext " +
-  "--allowImportingTsExtensions --allowJs --jsx react-jsx --types node";
+  "--allowImportingTsExtensions --allowJs --jsx react-jsx --types node,@sveltejs/kit --experimentalDecorators";
 
 /** The files that the manual leaves to its reader. */
 const YOURS = {
@@ -21,17 +24,23 @@ const YOURS = {
     import { model as mock } from "./model.js";
     export const model: LanguageModel = mock;`,
   "app/layout.js": "export default ({ children }) => <html><body>{children}</body></html>;",
-  // The step before the build checks the types.
-  "next.config.js": "export default { experimental: { cpus: 1 }, typescript: { ignoreBuildErrors: true } };",
+  "src/app.html": "<html><head>%sveltekit.head%</head><body><div>%sveltekit.body%</div></body></html>",
+  "vite.config.ts": `import adapter from "@sveltejs/adapter-node"; import { sveltekit } from "@sveltejs/kit/vite";
+    export default { plugins: [sveltekit({ adapter: adapter() })] };`,
 };
+
+/** An earlier step checks the types. */
+const QUICK_NEXT = "{ experimental: { cpus: 1 }, typescript: { ignoreBuildErrors: true },";
+
+/** Less than the 30 s after which SvelteKit cuts the streams that are still open. */
+const STOP_MS = 25_000;
 
 /** Replaces the line that makes the application of Express. */
 const MIDDLEWARE =
   `import compression from "compression"; import timeout from "connect-timeout"; import cors from "cors";
   import session from "express-session"; import helmet from "helmet"; import morgan from "morgan";
-  import { ops } from "./ops.ts";
   const app = express().use(morgan("tiny"), timeout("60s"), helmet(), cors(), compression({ threshold: 0 }));
-  app.use(session({ secret: "secret", resave: false, saveUninitialized: true }), ops);`;
+  app.use(session({ secret: "secret", resave: false, saveUninitialized: true }));`;
 
 /** Replaces the beginning of the call of the model. */
 const WITH_TOOL =
@@ -64,6 +73,27 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   const approves = async (...transports: string[]) => {
     for (const transport of transports) assertEquals(await project.run(`approve.js ${transport}`), "Refunded");
   };
+  /** The server has the gateway and the observer, and closes its store on SIGTERM although a page is open. */
+  const serves = async (command: string, transport: string) => {
+    await using server = project.serve(`(${command} & echo $! >pid; wait $!; echo "Exit code $?")`);
+    await approves(transport);
+    assertEquals(await project.run("observe.js"), "observed");
+    const headers = { authorization: `Bearer ${project.env["OPS_TOKEN"]}` };
+    const page = Promise.allSettled([(await fetch(`http://127.0.0.1:${port}/ops/events`, { headers })).text()]);
+    await project.sh("kill $(cat pid)");
+    for (const end = Date.now() + STOP_MS; !server.output().includes("Exit code"); await delay(20)) {
+      assert(Date.now() < end, `It ignores SIGTERM:\n${server.output()}`);
+    }
+    await page;
+    assertMatch(server.output(), /Exit code (0|143)/);
+    await project.sh("test ! -s data/refunds.db-wal");
+  };
+  const builds = (command: string) => project.sh(`rm -rf data; ${command}; test ! -e data`);
+  const addOpsRoute = (route: string) =>
+    project.write({
+      [route.replace("api", "ops")]: files[route]!.replace("{ api }", "{ ops }").replace("api.fetch", "ops"),
+    });
+  await project.sh("mkdir -p src/lib/server; cp api.ts login.ts src/lib/server");
 
   await t.step("types", async () => {
     await project.sh(
@@ -72,7 +102,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   });
   const parser = "app.use(express.json());\n";
   await project.write({
-    "express_parser_last.ts": files["express.ts"]!.replace(parser, "").replace("app.listen", `${parser}app.listen`),
+    "express_parser_last.ts": files["express.ts"]!.replace(parser, "").replace("const server", `${parser}$&`),
     "express_any_type.ts": files["express.ts"]!.replace("json()", 'json({ type: "*/*", strict: false })'),
     "express_text.ts": files["express.ts"]!.replace("express.json()", 'express.text({ type: "*/*" })'),
   });
@@ -86,9 +116,18 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   await t.step("Express with the usual middleware, and the observer", async () => {
     const code = files["express.ts"]!.replace("express.json()", "express.json({ strict: false })");
     await project.write({ "wrapped.ts": code.replace("const app = express();", MIDDLEWARE) });
-    await using _ = project.serve("node wrapped.ts");
-    await approves("none", "httpTransport");
-    assertEquals(await project.run("observe.js"), "observed");
+    for (const transport of ["none", "httpTransport"]) await serves("node wrapped.ts", transport);
+  });
+  await t.step("Hono with the observer", () => serves("node hono.ts", "none"));
+  await t.step("deno serve", () => serves(`deno serve -A --host 127.0.0.1 --port ${port} serve.ts`, "none"));
+  await t.step("NestJS", async () => {
+    await builds(`${TSC.replace("--noEmit", "--outDir dist --rewriteRelativeImportExtensions")} nest.ts`);
+    await serves("node dist/nest.js", "none");
+  });
+  await t.step("SvelteKit", async () => {
+    await addOpsRoute("src/routes/api/[...path]/+server.ts");
+    await builds("npx vite build");
+    await serves("HOST=127.0.0.1 node build", "httpTransport");
   });
   for (const framework of ["react", "svelte"]) {
     await t.step(framework, async () => {
@@ -102,7 +141,10 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     assertEquals(await project.run("answer.js"), "whole");
   });
   await t.step("Next.js", async () => {
-    await project.sh("npx next build");
+    await addOpsRoute("app/api/[[...path]]/route.ts");
+    await project.write({ "next.config.ts": files["next.config.ts"]!.replace("{", QUICK_NEXT) });
+    await builds("npx next build");
+    await serves("NEXT_MANUAL_SIG_HANDLE=true node_modules/.bin/next start --hostname 127.0.0.1", "httpTransport");
     await using _ = project.serve("npx next start --hostname 127.0.0.1");
     await approves("httpTransport", "fallbackTransport");
     assertStringIncludes(await (await fetch(`http://127.0.0.1:${port}`)).text(), "<p>Connecting</p>");

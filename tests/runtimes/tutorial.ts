@@ -29,6 +29,16 @@ async function prints(program: Served, text: string): Promise<void> {
   }
 }
 
+/** Does what the observer's button does. */
+async function skipShipping(program: Served): Promise<void> {
+  await prints(program, "The label printer is jammed");
+  const [, url, token] = /^Observer: (\S+)\?token=(\S+)\nCharged 12 euros/.exec(program.output())!;
+  const headers = { "authorization": `Bearer ${token}`, "content-type": "application/json" };
+  const body = JSON.stringify({ action: "skip", kind: "order", key: "order-4", step: "ship", isVoid: true });
+  assertMatch(await (await fetch(`${url}repair.json`, { method: "POST", headers, body })).text(), /"changed":1/);
+  await prints(program, "Your parcel is on its way");
+}
+
 /** A reader of the tutorial, with the servers that are running. */
 class Reader implements AsyncDisposable {
   readonly servers: Served[] = [];
@@ -58,6 +68,9 @@ class Reader implements AsyncDisposable {
       await using program = this.#project.serve(command);
       await prints(program, shown.slice(0, -"^C".length));
       await delay(500); // A person is slower than the commit of the step.
+    } else if (shown.startsWith("Observer: ")) {
+      await using program = this.#project.serve(command);
+      await skipShipping(program);
     } else if (shown.startsWith("Open ")) {
       this.servers.push(this.#project.serve(command));
       await prints(this.servers.at(-1)!, shown);
@@ -102,14 +115,14 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
 
   await project.sh(blocks(start!, "sh")[0]!.replace(/^mkdir.*\n/, ""));
   await project.write({ "visit.js": VISIT });
-  assertEquals(stages.length, 7);
-  for (const stage of stages.slice(0, 4)) await follow(stage);
-  await follow(stages[4]!, () =>
+  assertEquals(stages.length, 8);
+  for (const stage of stages.slice(0, 5)) await follow(stage);
+  await follow(stages[5]!, () =>
     reader.order(first, async () => {
       await reader.servers.pop()![Symbol.asyncDispose]();
       reader.servers.push(project.serve("deno run -A server.ts"));
     }).finally(() => reader[Symbol.asyncDispose]()));
-  await follow(stages[5]!, async () => {
+  await follow(stages[6]!, async () => {
     if (isChecked) await project.sh("deno check --quiet *.ts");
     await project.sh("cp orders.ts orders.kept");
     await edit("orders.ts", /undo: .*/, "");
@@ -118,5 +131,5 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
   });
   if (database === undefined) return;
   await edit("restock.ts", /"data\/shop.db"/, 'Deno.env.get("DATABASE_URL")!');
-  await follow(stages[6]!, () => reader.order(second, () => reader.servers.shift()![Symbol.asyncDispose]()));
+  await follow(stages[7]!, () => reader.order(second, () => reader.servers.shift()![Symbol.asyncDispose]()));
 }

@@ -1,4 +1,4 @@
-// Requests and approves a refund with the transport that is named, and requests one over plain HTTP.
+// Requests and approves a refund with the transport that is named, and requests one over plain HTTP with a cookie.
 
 import { deepStrictEqual } from "node:assert";
 import process from "node:process";
@@ -24,7 +24,7 @@ for await (const { kind, isWaiting, shown } of refund.live({ type: "status" })) 
 }
 client.close();
 
-const headers = { "authorization": "Bearer secret", "content-type": "application/json" };
+const headers = { "cookie": "theme=dark; session=secret", "content-type": "application/json" };
 const response = await fetch(`${url}/refund/${crypto.randomUUID()}`, { method: "PUT", headers, body: "5" });
 // A strict body parser refuses such a body before the gateway sees it.
 if (process.argv[3] === "strict") deepStrictEqual(response.status, 400);
