@@ -27,6 +27,11 @@ export const BENCHMARKS: Choices = {
     description: "The memory of 10,000 workflows that wait for children, and the cost of a child, in two minutes",
     commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/children.ts"],
   },
+  "backlog": {
+    description:
+      "The heap of 100,000 waiting workflows and how fast they drain, in two minutes; takes their number, and another checkout to compare",
+    commands: ["run --allow-run --allow-read --allow-write bench/backlog.ts"],
+  },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
     commands: ["run --allow-read --allow-write bench/schedules.ts"],

@@ -105,7 +105,7 @@ export const SLOW_TESTS: Choices = {
   },
   "small-heap": {
     description:
-      "Each limit that bounds the memory of an actor or a workflow, just below and beyond it, under a heap of 256 MB; in about an hour",
+      "Each limit that bounds the memory of an actor or a workflow, just below and beyond it, under a heap of 256 MB, and the widest fan-out under the default heap; in ten minutes",
     commands: ["test --no-check --allow-run --allow-read --allow-write tests/src/durable/small_heap/long.ts"],
   },
   "gateway": {
