@@ -16,8 +16,9 @@ Deno.test("A transaction has a result if and only if it has committed, whenever 
     await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store });
     const around: StepDefaults["around"] = async ({ key }, run) => {
+      if (key === "rejects") throw new Rejection("No");
       if (key !== "before") await run();
-      if (key !== "fine") throw key === "rejects" ? new Rejection("No") : new Error("A bug");
+      if (key !== "fine") throw new Error("A bug");
     };
     entities.host(
       Jobs,
@@ -28,6 +29,6 @@ Deno.test("A transaction has a result if and only if it has committed, whenever 
     const results = await Promise.all(
       ["before", "after", "fine", "rejects"].map((key) => resultOf(entities.at(Jobs, key))),
     );
-    assertEquals(results, ["StepGivenUpError", "booked", "booked", "booked"]);
-    assertEquals(await rows(), ["after", "fine", "rejects"]);
+    assertEquals(results, ["StepGivenUpError", "booked", "booked", "Rejection"]);
+    assertEquals(await rows(), ["after", "fine"]);
   }));

@@ -1,5 +1,5 @@
 /**
- * The actions that need the option `admin`, because they give the application new work: start, send and backfill.
+ * The actions that need the option `admin`, because they give the application new work, or stop all work of a kind.
  * They use only the public calls of `Entities`, so they also reach nodes of earlier releases.
  * @module
  */

@@ -229,6 +229,8 @@ export interface QueueRow {
   readonly limit: number | null;
   readonly groupLimit: number | null;
   readonly rate?: { readonly count: number; readonly per: number } | undefined;
+  readonly groupRate?: QueueRow["rate"];
+  readonly isPaused?: true | undefined;
   readonly running: number;
   readonly waiting: number;
   readonly oldestMs: number;

@@ -172,6 +172,7 @@ Deno.test("what a step asks for is below its span, and a workflow that is held i
   while ((await entities.at(Jobs, "b").status()).kind !== "held");
   assertEquals(otel.metric("cinema.workflow.held"), { order: [0], job: [1] });
   assertEquals(otel.metric("cinema.workflow.unfinished"), { order: [0], job: [1] });
+  assertEquals(Object.values(otel.metric("cinema.workflow.ended")).flat(), [2]);
 });
 
 Deno.test("the spans of children stand under their parent's", async () => {

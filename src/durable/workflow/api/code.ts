@@ -136,7 +136,8 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * The step adds two rows to the store's table `answered`. One has the result, and is deleted once the history has it.
    * The other marks the step as done. It is deleted too, unless the step was repeated, given up, skipped or terminated,
-   * or is an undo. Then it stays for ten years, because a frozen process may still wake up.
+   * is an undo, or was rejected in a kind with `steps.around`. Then it stays for ten years, because a frozen process
+   * may still wake up.
    *
    * Queries that the function or its undo returns in an array or an object are awaited before the commit; one that
    * needs `execute()` holds the workflow. So does a result with an array that has named fields, such as the `count` of

@@ -4,7 +4,6 @@
  */
 
 import { Rejection } from "../../../errors.ts";
-import { textOf } from "../../../internal/data/error_text.ts";
 import { lineOf } from "../../../internal/data/short_text.ts";
 import type { Reports } from "../../../internal/reporting/reports.ts";
 import { LOGGED_CHARS_MAX } from "../../../limits.ts";
@@ -32,10 +31,9 @@ export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end:
 /** Writes a line of the context's `log`. */
 export function writeLine(workflow: string, key: string, { level, message, fields }: LogLine): void {
   const subject = `/${streamOf(workflow, key)}`;
-  const text = textOf(message);
   writeLog(
-    { level, code: "workflow", subject, message: text, ...fields && { fields } },
-    `${oneLine(subject)}: ${text}`,
+    { level, code: "workflow", subject, message, ...fields && { fields } },
+    `${oneLine(subject)}: ${message}`,
   );
 }
 

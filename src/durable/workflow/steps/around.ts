@@ -6,6 +6,7 @@
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";
+import { asRejection } from "../history/refusal.ts";
 import type { Try, TryHost } from "./try.ts";
 
 /** What is tried. */
@@ -33,11 +34,20 @@ export function withHook(
       if (attempt.runningStep === undefined) throw new Error(`Cannot run "${name}": this attempt is over`);
       return await run(ctx);
     };
-    await around(Object.assign(ctx, about), () => {
-      running = begin();
-      running.catch(ignore("It is awaited below, unless the hook has an error of its own"));
-      return running;
-    });
+    try {
+      await around(Object.assign(ctx, about), () => {
+        running = begin();
+        running.catch(ignore("It is awaited below, unless the hook has an error of its own"));
+        return running;
+      });
+    } catch (error) {
+      // A rejection says that the step had no effect, so nothing would undo it.
+      if (asRejection(error) === undefined || !await running?.then(() => true, () => false)) throw error;
+      throw new HeldError(
+        `steps.around has rejected "${name}", which has succeeded: reject in the workflow instead`,
+        error,
+      );
+    }
     if (running === undefined) throw new HeldError(`steps.around has returned without calling run() for "${name}"`);
     return await running;
   };

@@ -1,7 +1,8 @@
 // Pausing a queue, and the rates of its groups: through kills, deployments and bad input.
 
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { type Entities, type QueueOptions, workflow } from "../../../../src/durable/mod.ts";
+import { type Entities, entity, type QueueOptions, workflow } from "../../../../src/durable/mod.ts";
+import { QUEUE_KIND, type QueueMessage } from "../../../../src/durable/queue/messages.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
 import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
 import { alarmOf, HOUR, sample } from "../workflow/stories.ts";
@@ -114,6 +115,22 @@ test("a queue whose option was removed can be resumed, but not paused", async ()
     assertEquals([await entities.resumeQueue(Jobs), await job.result()], [true, 0]);
   }, world);
 });
+
+test("a queue keeps only the newest run of a key, in whichever order their tells come", () =>
+  live(tellsHour, async (_job, _clock, entities) => {
+    await entities.pauseQueue(Jobs);
+    const queue = entities.at(entity<QueueMessage>(QUEUE_KIND as never), Jobs.name);
+    const terms = { limits: {}, at: 0 };
+    for (const startedAt of [1, 3, 2]) {
+      const ticket = { key: "a", startedAt, group: "", priority: 0 };
+      await queue.send({ type: "join", ticket, terms, lender: undefined, mayRerun: true });
+    }
+    for (const startedAt of [1, 2, 3]) {
+      assertEquals((await entities.queue(Jobs)).waiting, 1);
+      await queue.send({ type: "leave", key: "a", startedAt, terms });
+    }
+    assertEquals((await entities.queue(Jobs)).groups, []);
+  }, { options: { queue: {} } }));
 
 test("a wrong group rate is refused, and so is resuming a kind without a queue", () =>
   live(tellsHour, async (_job, _clock, entities) => {

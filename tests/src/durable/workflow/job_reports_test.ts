@@ -90,6 +90,18 @@ test("log writes each line once through replays and restarts, and a logger's UUI
   assertEquals(world.failures, []);
 });
 
+test("log loses nothing of an error, a number, or fields that come first", async () => {
+  const error = new Error("down");
+  const code: Code = (_, { log, sleep }) => {
+    for (const args of [["a", error], ["a", 0], [{ n: 1 }, "a"]]) log.info(...args as [string, object]);
+    return sleep(0);
+  };
+  const records = await logOf(() => live(code, (job, clock) => job.start(0).then(() => clock.advance(10))));
+  assertEquals(records.map(({ message, fields }) => [message, fields]), [["a", { error }], ["a", { value: 0 }], ["a", {
+    n: 1,
+  }]]);
+});
+
 test("a step with one try that a crash repeats is reported, unless it saves its progress", async () => {
   for (const [tries, saves, isReported] of [[1, false, true], [1, true, false], [2, false, false]] as const) {
     const world = newWorld();

@@ -44,10 +44,12 @@ test("the hook gives steps and undos their context, and changes neither a result
   assertEquals([result, seen], [6, attempts.map((attempt) => `job/a ${attempt}`)]);
 });
 
-test("a hook that throws fails its attempt, and one that skips the step holds the workflow", async () => {
+test("a hook that throws fails its attempt, and one that skips the step or rejects its success holds the workflow", async () => {
   const code: Code = (_, { step }) => step("a", ({ attempt }) => attempt).catch(({ message }) => message);
   assertEquals(await outcomeWith({ around: ({ attempt }, run) => attempt < 2 ? JSON.parse("") : run() }, code), 2);
   assertEquals(await outcomeWith({ around: () => Promise.reject(new Rejection("no")) }, code), "no");
+  const around: StepDefaults["around"] = (_, run) => run().then(() => Promise.reject(new Rejection("no")));
+  assertStringIncludes(`${await outcomeWith({ around }, code)}`, 'held: steps.around has rejected "a"');
   assertStringIncludes(`${await outcomeWith({ around() {} }, code)}`, "held: steps.around has returned without");
 });
 
