@@ -22,7 +22,10 @@ const DATA_LINE = /^\{"kind":"(?:[^"\\]|\\.)*","key":/;
 export async function openEmpty(where: Database, context: Context): Promise<EmptyStore> {
   const { cleanUp } = context;
   if (where.is === "postgres") {
-    await refuseData(cleanUp.use(await Caller.open(where.url)), "this database");
+    const existing = await Caller.open(where.url, { create: false }).catch((error) => {
+      if (!textOf(error).includes("there is no store")) throw error;
+    });
+    if (existing) await refuseData(cleanUp.use(existing), "this database");
     const { connectTo } = await platform().loadPostgres();
     const { sql, schema } = connectTo(where.url, cleanUp);
     return cleanUp.use(await PostgresStore.open(sql, { schema }));

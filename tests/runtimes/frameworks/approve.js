@@ -5,6 +5,10 @@ import process from "node:process";
 import * as cinema from "@cinema/cinema/client";
 
 const url = `http://127.0.0.1:${process.env.PORT}/api`;
+if (process.argv[3] === "browser") {
+  const { fetch } = globalThis;
+  globalThis.fetch = (to, init) => fetch(to, { ...init, headers: { ...init.headers, origin: new URL(url).origin } });
+}
 const client = cinema.connect(url, "secret", { transport: cinema[process.argv[2]] });
 const refund = client.at("refund", crypto.randomUUID());
 await refund.start(20, { timeout: 120_000 });
