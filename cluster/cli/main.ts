@@ -19,6 +19,7 @@
  * - **The `outcome`** of a change is `started`, `exists`, `sent`, `cancelled`, `retried` or `rerun`. With PostgreSQL it
  *   is `queued` or `exists`: the change is stored even if no node runs, and a node that hosts the kind applies it
  *   exactly once. If that node refuses the change, it emits `"delivery-failed"`.
+ *   For a queue, it is `paused`, `resumed` or `unchanged`.
  * - **`--wait`** polls up to once a second, and keeps trying for a minute while the service is unreachable. It keeps
  *   waiting for a workflow that is held or paused, and says so.
  * - **Actors with `--db`.** `show` lacks the actor's code, so it prints the state as it was stored, before any

@@ -46,6 +46,8 @@ export function isFromCallback(promise: Promise<unknown>): boolean {
 
 /** Passes failures to a callback or to the log, and counts dropped tells. */
 export class Reports {
+  /** Whether {@linkcode Reports.log} drops its records. */
+  isQuiet = false;
   readonly #clock: Clock;
   readonly #onFailure: ((failure: UnobservedFailure) => void) | undefined;
   readonly #tallies: WeakMap<ActorRef<never>, Map<DeadLetterReason, Tally>> = new WeakMap();
@@ -65,7 +67,7 @@ export class Reports {
 
   /** Logs a record, or counts it as a repeat from its `place`. It does not go to `onFailure`. */
   log(record: LogRecord, place?: string): void {
-    this.#openLog().add(occurrenceOf(record, place));
+    if (!this.isQuiet) this.#openLog().add(occurrenceOf(record, place));
   }
 
   /** The same for the failure of an actor. */
