@@ -1,6 +1,6 @@
 // Workflows that leave memory while they wait. The properties check that parking keeps all other laws.
 
-import { assertEquals, assertLess, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../src/durable/common/limits.ts";
 import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
@@ -91,7 +91,8 @@ test("deadlines, messages, cancels and skips reach a parked workflow, whose step
   assertEquals((await app.job("cancel").status()).kind, "running");
   await app.job("message").send({ type: "note", text: "heard" });
   await app.job("cancel").cancel("Not wanted");
-  await app.job("skip").skip("s", "by hand");
+  const { step } = await app.job("skip").status();
+  assert(await app.job("skip").skip(step!, "by hand"));
   await app.clock.advance(500);
   const results = await Promise.all(["deadline", "message", "skip"].map((key) => app.job(key).result()));
   assertEquals(results, ["late", "heard", "by hand"]);
