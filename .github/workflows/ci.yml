@@ -43,6 +43,7 @@ jobs:
       - run: npx -y deno@2.9.6 task test:slow types
       - run: npx -y deno@2.9.6 task test:slow long
       - run: npx -y deno@2.9.6 task test:slow postgres
+      - run: npx -y deno@2.9.6 task test:slow examples
 
   runtimes:
     runs-on: ubuntu-latest

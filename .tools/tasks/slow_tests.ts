@@ -35,6 +35,7 @@ export const SLOW_TESTS: Choices = {
       `${POSTGRES} tests/postgres/chaos/old_queues.ts`,
       `${POSTGRES} tests/postgres/chaos/count.ts`,
       `${POSTGRES} tests/postgres/chaos/old_inbox.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_replies.ts`,
       "run --allow-net --allow-run --allow-read --allow-write tests/rolling/main.ts",
     ],
   },
@@ -124,6 +125,10 @@ export const SLOW_TESTS: Choices = {
     description:
       "The page of the observer and the web demo in Chromium; skipped, and said so, where there is none and it cannot be installed",
     commands: ["run --quiet --config tests/browser/deno.json --allow-all tests/browser/main.ts"],
+  },
+  "examples": {
+    description: "The agent and the editor, with their own packages, through kills and in Chromium; in two minutes",
+    commands: ["task --config examples/agent/deno.json test", "task --config examples/editor/deno.json test"],
   },
   "postgres": {
     description:

@@ -7,7 +7,7 @@ import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
 const PACKAGES = [
-  "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7 ai@7.1.5",
+  "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7",
   "next@16.5.3 react@19 react-dom@19 svelte@5.63.0 happy-dom@21.0.4 esbuild",
   "@sveltejs/kit@3.7.0 @sveltejs/adapter-node@6.0.6 @sveltejs/vite-plugin-svelte@7.4.0 vite@8.4.6",
   "@nestjs/common@12.7.2 @nestjs/core@12.7.0 @nestjs/platform-express@12.6.3 reflect-metadata rxjs",
@@ -20,9 +20,6 @@ const TSC = "npx tsc --ignoreConfig --noEmit --strict --skipLibCheck --module pr
 
 /** The files that the manual leaves to its reader. */
 const YOURS = {
-  "model.ts": `import type { LanguageModel } from "ai";
-    import { model as mock } from "./model.js";
-    export const model: LanguageModel = mock;`,
   "app/layout.js": "export default ({ children }) => <html><body>{children}</body></html>;",
   "src/app.html": "<html><head>%sveltekit.head%</head><body><div>%sveltekit.body%</div></body></html>",
   "vite.config.ts": `import adapter from "@sveltejs/adapter-node"; import { sveltekit } from "@sveltejs/kit/vite";
@@ -42,14 +39,10 @@ const MIDDLEWARE =
   const app = express().use(morgan("tiny"), timeout("60s"), helmet(), cors(), compression({ threshold: 0 }));
   app.use(session({ secret: "secret", resave: false, saveUninitialized: true }));`;
 
-/** Replaces the beginning of the call of the model. */
-const WITH_TOOL =
-  `streamText({ stopWhen: stepCountIs(5), tools: { look: { inputSchema: z.object({}), execute: () => "blue" } },`;
-
 /** The blocks that begin with the name of a file, for a server on this port. */
 async function filesOfManual(port: number): Promise<Record<string, string>> {
   const pages = await Promise.all(
-    ["frameworks", "react_svelte", "ai"].map((page) => read(`examples/guide/${page}.md`)),
+    ["frameworks", "react_svelte"].map((page) => read(`examples/guide/${page}.md`)),
   );
   const files = ["ts ignore", "tsx ignore", "svelte"].flatMap((language) => blocks(pages.join("\n"), language));
   return Object.fromEntries(files.flatMap((code) => {
@@ -65,7 +58,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   const port = freePort();
   const files = await filesOfManual(port);
   await project.write({ ...files, ...YOURS });
-  for (const name of ["approve.js", "components.js", "model.js", "answer.js", "observe.js"]) {
+  for (const name of ["approve.js", "components.js", "observe.js"]) {
     await project.write({ [name]: await read(`tests/runtimes/frameworks/${name}`) });
   }
   Object.assign(project.env, { PORT: `${port}`, OPS_TOKEN: crypto.randomUUID(), NEXT_TELEMETRY_DISABLED: "1" });
@@ -135,11 +128,6 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
       assertEquals(await project.run(`components.js ${framework}`), "approved");
     });
   }
-  await t.step("ai", async () => {
-    const code = files["answers.ts"]!.replace('"answer"', '"tool_answer"').replace("streamText({", WITH_TOOL);
-    await project.write({ "tool_answers.ts": `import { stepCountIs } from "ai"; import { z } from "zod";\n${code}` });
-    assertEquals(await project.run("answer.js"), "whole");
-  });
   await t.step("Next.js", async () => {
     await addOpsRoute("app/api/[[...path]]/route.ts");
     await project.write({ "next.config.ts": files["next.config.ts"]!.replace("{", QUICK_NEXT) });

@@ -1,0 +1,34 @@
+import { Entities } from "@cinema/cinema/durable";
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { simulateReadableStream } from "ai";
+import { Answers } from "./answers.ts";
+import { chunksOf, model } from "./model.ts";
+
+const [half, finish] = [chunksOf("Half").slice(0, -1), chunksOf("").at(-1)];
+const FAULTS = {
+  "an error": [[...half, { type: "error", error: new Error("Overloaded") }], 1],
+  "a broken stream": [half, 1],
+  "the token limit": [[...half, { ...finish, finishReason: { unified: "length" } }], 1],
+  "a call of an unknown tool": [chunksOf("Half", "unknown"), 3],
+} as const;
+
+for (const [fault, [chunks, count]] of Object.entries(FAULTS)) {
+  Deno.test(`after ${fault}, the model is asked again`, async () => {
+    const replies = [chunks, chunksOf("Whole")];
+    Object.assign(model, { doStream: () => ({ stream: simulateReadableStream({ chunks: [...replies.shift()!] }) }) });
+    await using entities = await Entities.open();
+    entities.host(Answers);
+    await entities.at(Answers, "1").start([{ role: "user", content: "Why?" }]);
+    const added = await entities.at(Answers, "1").result();
+    assertEquals(added.length, count);
+    assertStringIncludes(JSON.stringify(added.at(-1)), "Whole");
+  });
+}
+
+Deno.test("the manual quotes this example", async () => {
+  const read = async (path: string) => (await Deno.readTextFile(new URL(path, import.meta.url))).replace(/\s+/g, " ");
+  const sources = await Promise.all(["answers.ts", "ask_model.ts", "page.ts"].map(read));
+  for (const [, code] of (await read("../guide/ai.md")).matchAll(/```ts ignore(.*?)```/g)) {
+    assertStringIncludes(sources.join(), code);
+  }
+});

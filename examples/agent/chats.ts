@@ -1,0 +1,49 @@
+/**
+ * One durable actor for each chat. A workflow writes each answer, so the chat stays responsive meanwhile.
+ *
+ * @module
+ */
+
+import { Rejection } from "@cinema/cinema";
+import { type DurableContextOf, DurableMethodActor, type Ended, entity } from "@cinema/cinema/durable";
+import type { ModelMessage } from "ai";
+import { Answers } from "./answers.ts";
+
+/** `answer` is the key of the running workflow, and `problem` says why the last one gave no answer. */
+type Progress = { answer: string | null; problem: string };
+
+export class Chat extends DurableMethodActor<Progress & { messages: ModelMessage[] }> {
+  say({ text }: { text: string }, ctx: DurableContextOf<Chat>): void {
+    if (this.state.answer !== null) throw new Rejection("Wait for the answer, or stop it");
+    if (this.state.messages.length >= 200) throw new Rejection("This chat is full: clear it");
+    this.state.messages.push({ role: "user", content: text });
+    this.state.answer = ctx.start(Answers, { input: this.state.messages, reply: "answered" });
+    this.state.problem = "";
+  }
+
+  answered({ outcome }: Ended<ModelMessage[]>): void {
+    this.state.answer = null;
+    if (outcome.ok) this.state.messages.push(...outcome.value);
+    else this.state.problem = outcome.error.message;
+  }
+
+  clear(_: object, ctx: DurableContextOf<Chat>): void {
+    if (this.state.answer !== null) throw new Rejection("Stop the answer first");
+    ctx.delete();
+  }
+
+  view(): Progress & { lines: string[] } {
+    const { messages, answer, problem } = this.state;
+    return {
+      answer,
+      problem,
+      lines: messages.flatMap((message) => textsOf(message).map((text) => `${message.role}: ${text}`)),
+    };
+  }
+}
+
+export const Chats = entity<Chat>("chat");
+
+function textsOf({ content }: ModelMessage): string[] {
+  return typeof content === "string" ? [content] : content.flatMap((part) => part.type === "text" ? [part.text] : []);
+}

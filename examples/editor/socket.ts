@@ -1,0 +1,87 @@
+/**
+ * Speaks the protocol of `y-websocket` on one socket. After any failure it closes the socket: the client then connects
+ * again, and each side sends what the other lacks.
+ *
+ * @module
+ */
+
+import { ask } from "@cinema/cinema";
+import type { Entities } from "@cinema/cinema/durable";
+import * as decoding from "lib0/decoding";
+import * as encoding from "lib0/encoding";
+import { Documents, type News } from "./documents.ts";
+
+/** The types of frames, and those of a `SYNC` frame. */
+const [SYNC, AWARENESS, QUERY_AWARENESS] = [0, 1, 3];
+const [VECTOR, MISSING, UPDATE] = [0, 1, 2];
+
+/** WebSockets have no back-pressure, so what waits in each direction needs a limit. */
+const WAITING_BYTES_MAX = 8 * 2 ** 20;
+const WAITING_FRAMES_MAX = 500;
+
+/** Connects a socket to the document with this key. */
+export function serveSocket(entities: Entities, key: string, socket: WebSocket): void {
+  const document = ask(entities.at(Documents, key));
+  const closed = new AbortController();
+  const waiting = { frames: 0, bytes: 0 };
+  let isSubscribed = false;
+
+  function fail(error: unknown): void {
+    if (closed.signal.aborted) return;
+    console.warn(`Closing a socket of "${key}": ${error}`);
+    closed.abort();
+    socket.close();
+  }
+
+  function send(frame: Uint8Array): void {
+    if (socket.bufferedAmount > WAITING_BYTES_MAX) throw new Error("The client reads too slowly");
+    if (socket.readyState === WebSocket.OPEN) socket.send(frame as Uint8Array<ArrayBuffer>);
+  }
+
+  async function catchUp(vector: Uint8Array): Promise<void> {
+    const stored = await document.sync({ vector });
+    send(syncFrame(MISSING, stored.update));
+    send(syncFrame(VECTOR, stored.vector)); // the client answers with the edits that were not stored
+    await document.relay({ frame: Uint8Array.of(QUERY_AWARENESS) }); // all clients answer with their cursors
+  }
+
+  async function subscribe(vector: Uint8Array): Promise<void> {
+    isSubscribed = true;
+    for await (const item of entities.subscribe<News>(Documents, key, { signal: closed.signal })) {
+      if (item.kind === "reset") await catchUp(vector);
+      else send("update" in item.value ? syncFrame(UPDATE, item.value.update) : item.value.frame);
+    }
+    socket.close(); // this replica is shutting down
+  }
+
+  async function receive(frame: Uint8Array): Promise<void> {
+    if (waiting.frames > WAITING_FRAMES_MAX || waiting.bytes > WAITING_BYTES_MAX) throw new Error("It sends too much");
+    const decoder = decoding.createDecoder(frame);
+    const type = decoding.readVarUint(decoder);
+    if (type === AWARENESS) await document.relay({ frame });
+    if (type !== SYNC) return;
+    const [step, bytes] = [decoding.readVarUint(decoder), decoding.readVarUint8Array(decoder)];
+    if (step !== VECTOR) await document.edit({ update: bytes });
+    else if (isSubscribed) await catchUp(bytes);
+    else subscribe(bytes).catch(fail);
+  }
+
+  socket.binaryType = "arraybuffer";
+  socket.onclose = () => closed.abort();
+  socket.onmessage = async ({ data }) => {
+    if (!(data instanceof ArrayBuffer)) return fail("It sends text");
+    waiting.frames++;
+    waiting.bytes += data.byteLength;
+    await receive(new Uint8Array(data)).catch(fail);
+    waiting.frames--;
+    waiting.bytes -= data.byteLength;
+  };
+}
+
+function syncFrame(step: number, bytes: Uint8Array): Uint8Array {
+  return encoding.encode((encoder) => {
+    encoding.writeVarUint(encoder, SYNC);
+    encoding.writeVarUint(encoder, step);
+    encoding.writeVarUint8Array(encoder, bytes);
+  });
+}
