@@ -13,7 +13,7 @@
  * @module
  */
 
-import { ask, MessageError, Rejection } from "@cinema/cinema";
+import { ask, MessageError, Rejection, setLogger } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { interrupted } from "../interrupted.ts";
 import { Accounts, Carts, countBooks, hostShop, type Order, PRICES, Shelves } from "./shop.ts";
@@ -29,6 +29,11 @@ async function ship(order: Order, idempotencyKey: string): Promise<void> {
   if (response.status === 409) throw new Rejection("Nobody can bring it there");
   if (!response.ok) throw new Error(`The parcel service has answered with ${response.status}`);
 }
+
+// A refused order is ordinary business here.
+setLogger(({ level, code, message, error }) => {
+  if (code !== "entities.undone") console[level](message, error ?? "");
+});
 
 await using entities = await Entities.open(path);
 hostShop(entities, ship);
