@@ -7,6 +7,7 @@
 import type { DurableStores, KindView } from "../../src/durable/spi.ts";
 import type { Clock, Inspection, MailboxTotals } from "../../src/spi.ts";
 import type { ClusterNode, NodeStatus } from "../mod.ts";
+import { type StoreCount, sumOver } from "./durable_view.ts";
 import type { History } from "./history.ts";
 import { Paced } from "./paced.ts";
 import type { Troubles } from "./troubles.ts";
@@ -72,7 +73,7 @@ export class PrometheusText {
   }
 
   *#actors(): Iterable<string> {
-    const { inspection, troubles, history } = this.#options;
+    const { inspection, troubles, history, stores } = this.#options;
     const { queued, full, waiting } = this.#mailboxes.value;
     yield metric("actors", "Actors that are alive.", inspection.living);
     yield metric("turns_total", "Messages, ticks, stream items, starts and ends that were handled.", inspection.turns);
@@ -86,9 +87,11 @@ export class PrometheusText {
       "Messages that were not fully handled.",
       troubles.deadLetters.total,
     );
-    const lags = history.samples.slice(-60).map(({ lagMs }) => Math.round(lagMs) / 1_000);
+    const lags = history.samples.slice(-60).map(({ lagMs }) => lagMs);
+    if (lags.length === 0) lags.push(...stores.views.map((view) => view.eventLoopDelayMs));
     if (lags.length === 0) return;
-    yield metric("event_loop_lag_max_seconds", "The longest delay of a timer in the last minute.", Math.max(...lags));
+    const seconds = Math.round(Math.max(...lags)) / 1_000;
+    yield metric("event_loop_lag_max_seconds", "The longest delay of a timer in the last minute.", seconds);
   }
 
   *#cluster(): Iterable<string> {
@@ -108,23 +111,29 @@ export class PrometheusText {
   *#durable(): Iterable<string> {
     const { stores: { views }, storeTroubles } = this.#options;
     if (views.length === 0) return;
-    const sum = (figure: "commits" | "turns" | "waiting" | "shardCount") =>
-      views.reduce((sum, view) => sum + view[figure], 0);
+    const sum = (figure: StoreCount) => sumOver(views, figure);
     const kinds = views.flatMap((view) => view.kinds);
     const loaded = by("kind", kinds.map(({ name, loaded }) => [name, loaded]));
-    const workflows = (figure: "held" | "unfinished") =>
+    const workflows = (figure: "held" | "unfinished" | "waiting" | "parked") =>
       by("kind", kinds.flatMap(({ name, [figure]: count }) => count === undefined ? [] : [[name, count] as const]));
     const lags = views.flatMap((view) => view.projections).map(({ name, behindMs }) =>
       [name, behindMs / 1_000] as const
     );
     yield metric("durable_actors", "Durable actors in memory.", loaded);
     yield metric("durable_shards", "Shards of durable actors and workflows that this node has.", sum("shardCount"));
+    yield metric("durable_stuck_shards", "Shards that cannot move because of running steps.", sum("stuckShards"));
     yield metric("durable_commits_total", "Commits that the store has confirmed.", sum("commits"));
     yield metric("durable_turns_total", "Turns that were stored.", sum("turns"));
     yield metric("durable_waiting_turns", "Turns that wait to be stored.", sum("waiting"));
+    yield metric("durable_recoveries", "Actors that are being loaded, or wait for that.", sum("recoveries"));
+    yield metric("durable_deliveries", "Tells and due timers that are in flight or await a retry.", sum("deliveries"));
+    yield metric("durable_waiting_calls", "Calls to workflows that wait to be sent.", sum("waitingCalls"));
+    yield metric("durable_refused_calls_total", "Calls that were refused because of overload.", sum("refusedCalls"));
     yield metric("durable_troubles_total", "Events of entities that report a fault.", by("event", storeTroubles));
     yield metric("held_workflows", "Workflows that wait for new code or a person.", workflows("held"));
     yield metric("unfinished_workflows", "Workflows that have started and not ended.", workflows("unfinished"));
+    yield metric("backlog_workflows", "Workflows that only wait for a slot or a retry.", workflows("waiting"));
+    yield metric("parked_workflows", "Workflows that have left memory because many wait.", workflows("parked"));
     yield metric("ended_workflows_total", "Workflows that have ended.", endsOf(kinds));
     yield metric("projection_lag_seconds", "The age of the oldest event that waits.", by("projection", lags, Math.max));
   }

@@ -217,6 +217,7 @@ export class MemoryTelemetry implements Disposable {
     };
     const meter = {
       createCounter: make("counter"),
+      createObservableCounter: make("counter"),
       createUpDownCounter: make("up-down counter"),
       createObservableUpDownCounter: make("up-down counter"),
       createHistogram: make("histogram"),

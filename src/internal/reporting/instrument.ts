@@ -101,10 +101,27 @@ export interface MemberView {
 export interface DurableCounts {
   /** Turns that wait to be stored. */
   readonly waiting: number;
+  /** Actors that are being loaded, or wait for that. */
+  readonly recoveries: number;
+  /** Tells and due timers that are in flight or wait for a retry. */
+  readonly deliveries: number;
+  /** Calls to workflows that wait to be sent. */
+  readonly waitingCalls: number;
+  /** Calls that were refused so far because of overload. */
+  readonly refusedCalls: number;
+  /** Shards that cannot move because of running steps. */
+  readonly stuckShards: number;
+  /** The longest recent delay of a timer. */
+  readonly eventLoopDelayMs: number;
   /** The kinds that this process hosts, each with its number of actors in memory and its counts of workflows. */
-  readonly kinds: Iterable<
-    { readonly name: string; readonly loaded: number; readonly held: number | undefined; readonly unfinished?: number }
-  >;
+  readonly kinds: Iterable<{
+    readonly name: string;
+    readonly loaded: number;
+    readonly held: number | undefined;
+    readonly unfinished?: number;
+    readonly waiting?: number;
+    readonly parked?: number;
+  }>;
   /** The queues that run on this node. */
   queues(): Promise<readonly { readonly kind: string; readonly waiting: number; readonly oldestMs: number }[]>;
   /** A limited number of the schedules of each kind that this process hosts. */

@@ -387,6 +387,7 @@ Deno.test("only what cannot be added up is a gauge", () => {
     "cinema.queue.oldest_age",
     "cinema.schedule.last_run",
     "cinema.schedule.next_run",
+    "cinema.event_loop.lag.max",
   ]);
   assertEquals(otel.types.get("cinema.actor.count"), "up-down counter");
 });

@@ -228,6 +228,15 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.delivery.retries": "{delivery}",
     "cinema.durable.failures": "{failure}",
     "cinema.durable.pending_turns": "{turn}",
+    "cinema.durable.pending_recoveries": "{actor}",
+    "cinema.durable.pending_deliveries": "{delivery}",
+    "cinema.durable.pending_calls": "{call}",
+    "cinema.durable.refused_calls": "{call}",
+    "cinema.durable.stuck_shards": "{shard}",
+    "cinema.event_loop.lag.max": "s",
+    "cinema.workflow.backlog": "{workflow}",
+    "cinema.workflow.parked": "{workflow}",
+    "cinema.workflow.ended": "{workflow}",
     "cinema.durable.actor.count": "{actor}",
     "cinema.queue.oldest_age": "s",
     "cinema.queue.waiting": "{workflow}",
@@ -315,7 +324,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 12);
+  assertEquals(otel.callbacks, 20);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

@@ -21,6 +21,15 @@ const WORKFLOW_ICONS = {
   held: "warning",
 };
 
+/** The signs of overload, by their titles. Each is shown while it is above 0. */
+const PRESSURES = /** @type {const} */ ({
+  "Waiting calls": "waitingCalls",
+  "Refused calls": "refusedCalls",
+  "Backlog": "backlog",
+  "Parked": "parked",
+  "Stuck shards": "stuckShards",
+});
+
 /** The panels of durable actors. Each is shown only if it has content. */
 export class Durable {
   #figures = html("dl", { class: "details-figures durable-figures" });
@@ -100,7 +109,9 @@ export class Durable {
       ],
     };
     this.#workflows = new Table(workflows);
-    for (const name of ["Commits", "Stored turns", "Waiting turns", "Recoveries", "Deliveries"]) {
+    for (
+      const name of ["Commits", "Stored turns", "Waiting turns", "Recoveries", "Deliveries", ...Object.keys(PRESSURES)]
+    ) {
       const value = html("dd", {}, "");
       this.#values.set(name, value);
       this.#figures.append(html("div", { title: hintOf(name) }, html("dt", {}, name), value));
@@ -133,6 +144,12 @@ export class Durable {
       "Deliveries": count(durable.deliveries),
     };
     for (const [name, text] of Object.entries(texts)) setText(this.#values.get(name) ?? this.#figures, text);
+    for (const [title, name] of Object.entries(PRESSURES)) {
+      const value = /** @type {HTMLElement} */ (this.#values.get(title));
+      const figure = durable[name] ?? 0;
+      setText(value, count(figure));
+      show(value.parentElement ?? value, figure > 0);
+    }
     const loaded = kinds.reduce((sum, kind) => sum + kind.loaded, 0);
     setText(byId("durable-note"), `${count(loaded)} in memory`);
     setAttribute(byId("durable-note"), "title", durable.stores.join("\n"));
