@@ -32,6 +32,11 @@ export const SOAKS: Choices = {
       "run --quiet --allow-all .tools/postgres/with_server.ts --quiet --allow-all --config tests/postgres/deno.json tests/postgres/trees/soak.ts",
     ],
   },
+  "bad-day": {
+    description:
+      "Three replicas on PostgreSQL with small heaps through an outage, a burst, a bad deployment and its repair; the argument is the number of jobs",
+    commands: [`${POSTGRES} tests/postgres/bad_day/soak.ts`],
+  },
   "entities": {
     description:
       "Clusters of durable actors in virtual time, from one seed to another, with a judge for their histories",
