@@ -120,7 +120,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   await t.step("SvelteKit", async () => {
     await addOpsRoute("src/routes/api/[...path]/+server.ts");
     await builds("npx vite build");
-    await serves("HOST=127.0.0.1 node build", "httpTransport");
+    await serves(`HOST=127.0.0.1 ORIGIN=http://127.0.0.1:${port} node build`, "httpTransport browser");
   });
   for (const framework of ["react", "svelte"]) {
     await t.step(framework, async () => {

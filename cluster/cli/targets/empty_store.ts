@@ -34,7 +34,7 @@ export async function openEmpty(where: Database, context: Context): Promise<Empt
 }
 
 function openFile(path: string, context: Context): EmptyStore | Promise<EmptyStore> {
-  if (!fs.existsSync(path)) return newFile(path, context);
+  if (!fs.statSync(path, { throwIfNoEntry: false })?.size) return newFile(path, context);
   return openExisting(path, "Stop it, or restore into another file").then(async (store) => {
     await refuseData(context.cleanUp.use(store), path);
     return store;
