@@ -8,14 +8,17 @@ import { recordLog } from "../support/recorded_log.ts";
 import { forSeeds } from "../support/seeded.ts";
 import { isLong, newSchema, postgresJs, serverUrl } from "./clients.ts";
 
-Deno.test("a query equals a scan of all actors, on two nodes", async () => {
-  using _log = recordLog();
-  await using server = postgresJs(serverUrl());
-  await forSeeds(isLong ? 10 : 1, async (random) => {
-    await using store = await PostgresStore.open(server.client, { schema: newSchema(), shards: 4 });
-    await playIndexes({ store, clock: systemClock, isShared: true }, random);
+// Its nodes wait for timeouts in real time.
+if (isLong) {
+  Deno.test("a query equals a scan of all actors, on two nodes", async () => {
+    using _log = recordLog();
+    await using server = postgresJs(serverUrl());
+    await forSeeds(3, async (random) => {
+      await using store = await PostgresStore.open(server.client, { schema: newSchema(), shards: 4 });
+      await playIndexes({ store, clock: systemClock, isShared: true }, random);
+    });
   });
-});
+}
 
 Deno.test("an index is neither exported nor imported, and covers imported actors", async () => {
   await using server = postgresJs(serverUrl());
@@ -27,7 +30,7 @@ Deno.test("compact() erases the entries of deleted actors and of removed indexes
   await using server = postgresJs(serverUrl());
   const schema = newSchema();
   await using store = await PostgresStore.open(server.client, { schema, shards: 2 });
-  await checkErasure(store, async () => JSON.stringify(await server.run(`select key, text from ${schema}.item`)));
+  await checkErasure(store, async () => JSON.stringify(await server.run(`select key, text from "${schema}".item`)));
 });
 
 Deno.test("the longest entry fits, even if it cannot be compressed", async () => {

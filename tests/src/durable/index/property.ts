@@ -42,7 +42,9 @@ export async function playIndexes({ store, clock, isShared }: World, random: See
     let isDead = false;
     const mortal = interceptedStore(store, {
       commit: (commit) => isDead ? Promise.resolve({ kind: "fenced" }) : commit(),
-      call: (call) => isDead ? Promise.reject(new Error("The process was killed")) : call(),
+      // `trouble` is synchronous, so nobody would observe its rejection.
+      call: (call, method) =>
+        isDead && method !== "trouble" ? Promise.reject(new Error("The process was killed")) : call(),
     });
     const entities = await Entities.open(system, { store: mortal, node: isShared ? network.node(id) : undefined });
     hostCarts(entities, options);
