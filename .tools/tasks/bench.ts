@@ -48,6 +48,11 @@ export const BENCHMARKS: Choices = {
       "run --quiet --v8-flags=--max-old-space-size=256 --allow-all --config tests/postgres/deno.json tests/postgres/collection_cost.ts",
     ],
   },
+  "indexes": {
+    description:
+      "A page of an index among 10,000 and 100,000 actors, its build under a heap of 256 MB, and what it costs a change; on SQLite, or at a PostgreSQL URL that is given",
+    commands: ["run --v8-flags=--max-old-space-size=256 --allow-all bench/indexes.ts"],
+  },
   "workflow-lists": {
     description:
       "A page of workflows among 1,000 and 1,000,000, and what their index costs, on SQLite and PostgreSQL; arguments can change the number",
