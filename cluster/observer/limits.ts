@@ -168,6 +168,9 @@ export const SURVEY_TIMEOUT_MS = 3_000;
 /** How long any other request waits for one read. */
 export const READ_TIMEOUT_MS = 15_000;
 
+/** How long a list of actors waits for an index, before it says how far the build is. */
+export const INDEX_TIMEOUT_MS = 1_000;
+
 /** Characters of an input, a result or a state that are shown at once: a few hundred lines. */
 export const EXCERPT_CHARS = 20_000;
 

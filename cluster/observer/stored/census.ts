@@ -136,7 +136,7 @@ export class Census {
 }
 
 function kindsOf({ kinds }: DurableView): StoredKind[] {
-  return kinds.filter(({ isInMemory }) => !isInMemory).map(({ name, held, hasQueue = false }) => {
-    return { name, type: held === undefined ? "actor" : "workflow", hasQueue };
+  return kinds.filter(({ isInMemory }) => !isInMemory).map(({ name, held, hasQueue = false, indexes }) => {
+    return { name, type: held === undefined ? "actor" : "workflow", hasQueue, ...indexes && { indexes } };
   });
 }

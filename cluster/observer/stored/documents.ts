@@ -20,6 +20,7 @@ export interface StoredKind {
   readonly name: string;
   readonly type: "workflow" | "actor";
   readonly hasQueue: boolean;
+  readonly indexes?: readonly { readonly name: string; readonly fields: readonly string[] }[] | undefined;
 }
 
 /** `kinds.json`. */
@@ -189,6 +190,15 @@ export interface KeysDocument extends Hinted {
   readonly keys: readonly { readonly kind: string; readonly key: string }[];
   /** Those of a kind's `keys` that cannot be read, or for which a timer, a tell or a projection keeps failing. */
   readonly troubled?: readonly { readonly key: string; readonly status: "held" | "failing" }[] | undefined;
+  readonly next?: string | undefined;
+}
+
+/** `actors.json`. Dates and infinite numbers are given as text. */
+export interface ActorsDocument {
+  readonly actors: readonly {
+    readonly key: string;
+    readonly fields: Readonly<Record<string, string | number | boolean | null>>;
+  }[];
   readonly next?: string | undefined;
 }
 

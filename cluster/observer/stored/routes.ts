@@ -18,6 +18,7 @@ import type { Disclosure } from "./disclosure.ts";
 import type { StoredKind, StoredKinds, TroublesDocument } from "./documents.ts";
 import { EXPORT_ROUTE, Exports } from "./exports.ts";
 import { FILTER_NAMES } from "./filter.ts";
+import { INDEX_NAMES, listActors } from "./indexed_actors.ts";
 import { Query, RouteError } from "./query.ts";
 import { repair } from "./repairs.ts";
 import { SharedRead } from "./shared_read.ts";
@@ -37,7 +38,9 @@ export function isStoredRoute(segment: string): boolean {
  * These routes return stored keys, names, errors and stacks, even of healthy workflows and actors. Any of them can be a
  * secret.
  */
-const STORE_ROUTES = ["workflows", "count", "workflow", "keys", "actor", "schedules"].map((name) => `${name}.json`);
+const STORE_ROUTES = ["workflows", "count", "workflow", "keys", "actors", "actor", "schedules"].map((name) =>
+  `${name}.json`
+);
 
 const READ_ONLY = "This observer is read-only: pass control: true to observer() to allow repairs, or admin: true to " +
   "also allow starting workflows and sending messages";
@@ -106,7 +109,7 @@ export class StoredRoutes implements Disposable {
     }
     switch (segment) {
       case "kinds.json": {
-        const kinds = (await census.kinds()).map(({ name, type, hasQueue }) => ({ name, type, hasQueue }));
+        const kinds = (await census.kinds()).map(({ view: _, ...kind }) => kind);
         return { at: unixMs(), admin, control, data: disclosure.isOn, kinds } satisfies StoredKinds;
       }
       case "troubles.json":
@@ -125,6 +128,8 @@ export class StoredRoutes implements Disposable {
         return await ofKind("workflow", ["key", "from", "limit", ...PART_NAMES], readWorkflow);
       case "keys.json":
         return await listKeys(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES, "troubled"]));
+      case "actors.json":
+        return await ofKind("actor", [...INDEX_NAMES, ...PAGE_NAMES], listActors);
       case "actor.json":
         return await ofKind("actor", ["key", "from", "collection", ...PAGE_NAMES, ...PART_NAMES], readActor);
       default:

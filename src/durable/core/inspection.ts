@@ -33,6 +33,8 @@ export interface KindView {
   readonly ended?: Readonly<Record<string, number>>;
   /** Whether this process hosts it with a queue, which `entities.queue` reads. */
   readonly hasQueue?: true;
+  /** Its indexes, if it has any. */
+  readonly indexes?: readonly { readonly name: string; readonly fields: readonly string[] }[];
 }
 
 /** A projection. */

@@ -10,6 +10,7 @@
 import { addressOf, addressWith, queryOf } from "./address.js";
 import { html } from "./dom.js";
 import { count } from "./format.js";
+import { indexedActors, orderLinks } from "./indexed_actors.js";
 import {
   badge,
   box,
@@ -36,11 +37,15 @@ import { valueLine, valueTree } from "./value_view.js";
 /** The rows that the route gives of each list. */
 const ACTOR_PAGE = 50;
 
-/** The keys of a kind. @type {StoredView} */
+/** The actors of a kind, by key or by an index. @type {StoredView} */
 export async function actorsView(given, known) {
   const kinds = known.kinds.filter(({ type }) => type === "actor");
   const kind = given.get("kind") ?? kinds[0]?.name ?? "";
   const query = queryOf({ kind }, given);
+  const title = `Actors of ${kind}`;
+  const indexes = known.data ? kinds.find(({ name }) => name === kind)?.indexes ?? [] : [];
+  const head = [viewHead(["Durable actors"], [kindLinks("actors", kinds, kind)]), orderLinks(query, indexes)];
+  if (query.has("index")) return { title, parts: [...head, ...await indexedActors(query, indexes)] };
   /** @type {KeysDocument} */
   const { keys, troubled = [], next, hint } = await readRoute("keys", queryOf({ troubled: "true" }, query));
   const marks = new Map(troubled.map(({ key, status }) => [key, badge(status)]));
@@ -48,7 +53,7 @@ export async function actorsView(given, known) {
     keyed(key, box("li", "", linkTo("actor", { kind, key }, key), " ", marks.get(key)))
   );
   const parts = [
-    viewHead(["Durable actors"], [kindLinks("actors", kinds, kind)]),
+    ...head,
     filterForm(field("Key begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
     card(
       kind,
@@ -57,7 +62,7 @@ export async function actorsView(given, known) {
       pager(query, next),
     ),
   ];
-  return { title: `Actors of ${kind}`, parts };
+  return { title, parts };
 }
 
 /** The workflows and actors of all kinds whose keys begin with a text. @type {StoredView} */
