@@ -1,13 +1,19 @@
 // How the store treats a server that is slow, stuck or away, in virtual time.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import type { Clock } from "../../src/clock.ts";
 import type { Client, Parameter, Row } from "../../src/durable/store/postgres/client.ts";
 import { Database } from "../../src/durable/store/postgres/database.ts";
 import { PostgresEngine } from "../../src/durable/store/postgres/engine.ts";
+import { Pool } from "../../src/durable/store/postgres/pool.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 
 type Run = (text: string, parameters: readonly Parameter[]) => Promise<readonly Row[]>;
+
+function clientOf(connect: Client["connect"], size = 10): Client {
+  return { size, cancelsAfterMs: Infinity, isKnown: true, lacks: new Set(), connect, endHungConnects() {}, leave() {} };
+}
 
 /** Runs a test with an engine whose statements `run` answers. */
 async function withServer(
@@ -16,16 +22,7 @@ async function withServer(
   size = 10,
 ): Promise<void> {
   const clock = new ManualClock();
-  const connect = () => Promise.resolve({ run, release() {}, destroy() {} });
-  const client: Client = {
-    size,
-    cancelsAfterMs: Infinity,
-    isKnown: true,
-    lacks: new Set(),
-    connect,
-    endHungConnects() {},
-    leave() {},
-  };
+  const client = clientOf(() => Promise.resolve({ run, release() {}, destroy() {} }), size);
   const database = new Database({ client, clock, timeoutMs: 10_000 });
   const engine = new PostgresEngine({ database, clock, schema: "cinema", shards: 1 });
   await check(engine, clock);
@@ -111,4 +108,27 @@ Deno.test("Only an error that is known to leave no effect counts as not stored",
       assertEquals([fields, kind], [fields, outcome]);
     });
   }
+});
+
+Deno.test("A process that was too busy to hear an answer does not blame the server", async () => {
+  const clock = new ManualClock();
+  let blockedMs = 0;
+  const busy: Clock = {
+    tickMs: 0,
+    now: () => clock.now() + blockedMs,
+    schedule: (ms, callback) => clock.schedule(ms, callback),
+    yield: () => clock.yield(),
+  };
+  const later = <T>(value: T) => new Promise<T>((resolve) => clock.schedule(1_000, () => resolve(value)));
+  const connection = { run: () => later(LEASE), release() {}, destroy() {} };
+  const pool = new Pool(clientOf(() => later(connection)), busy, 10_000);
+  const blocked = async <T>(waiting: Promise<T>): Promise<T> => {
+    await clock.advance(10);
+    blockedMs += 3_000;
+    await clock.advance(1_000);
+    return await waiting;
+  };
+  assertEquals(await blocked(pool.connect()), connection);
+  const attempt = { text: "", parameters: [], isPrepared: false, timeoutMs: pool.silenceMs };
+  assertEquals(await blocked(pool.run(connection, attempt)), { rows: LEASE });
 });

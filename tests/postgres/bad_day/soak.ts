@@ -87,13 +87,19 @@ async function deploy(release: "good" | "bad"): Promise<void> {
   }
 }
 
-/** The counts of workflows in the metrics, summed over the replicas. */
-async function figures(): Promise<Record<"unfinished" | "backlog" | "parked" | "held", number>> {
+/** From the metrics of all replicas: their workflows, and the longest recent delay of an event loop. */
+async function figures(): Promise<Record<"unfinished" | "backlog" | "parked" | "held" | "s of lag", number>> {
   const lines = (await Promise.all(replicas.map((replica) => replica.metrics()))).join("").split("\n");
-  const sum = (name: string): number =>
-    lines.filter((line) => line.startsWith(`cinema_${name}_workflows`))
-      .reduce((sum, line) => sum + Number(line.split(" ")[1]), 0);
-  return { unfinished: sum("unfinished"), backlog: sum("backlog"), parked: sum("parked"), held: sum("held") };
+  const values = (name: string): number[] =>
+    lines.filter((line) => line.startsWith(`cinema_${name}`)).map((line) => Number(line.split(" ")[1]));
+  const sum = (name: string): number => values(`${name}_workflows`).reduce((a, b) => a + b, 0);
+  const workflows = {
+    unfinished: sum("unfinished"),
+    backlog: sum("backlog"),
+    parked: sum("parked"),
+    held: sum("held"),
+  };
+  return { ...workflows, "s of lag": Math.max(...values("event_loop_lag")) };
 }
 
 async function report(what: string): Promise<void> {

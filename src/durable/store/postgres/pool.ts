@@ -43,6 +43,12 @@ const SILENCE = 1 / 4;
 /** The store gives up at this fraction of the client's own time-out, so that the client cancels nothing. */
 const BEFORE_CANCEL = 0.9;
 
+/**
+ * A time limit passes in parts of this many ms, so a busy turn of the event loop uses up only one. Otherwise a process
+ * under load would give up healthy connections, fail to open new ones in time, and lose its lease.
+ */
+const PART_MS = 250;
+
 /** The program's pool, as the store uses it. Nothing here rejects, and nothing is retried. */
 export class Pool {
   /** Ms to wait for a connection, and for the answer to an ordinary statement. */
@@ -106,9 +112,18 @@ export class Pool {
   }
 
   #within<T>(ms: number, promise: Promise<T>, what: string): Promise<T> {
+    // The client's own time-out makes no allowance for a busy process, and must not come first.
+    const partMs = this.#client.cancelsAfterMs === Infinity ? PART_MS : ms;
     return new Promise((resolve, reject) => {
-      const limit = new TimeLimit(ms, () => reject(new Error(`${what} within ${Math.round(ms)} ms`)));
-      this.#deadlines.add(limit);
+      let limit: TimeLimit;
+      const wait = (leftMs: number): void => {
+        limit = new TimeLimit(Math.min(leftMs, partMs), () => {
+          if (leftMs > partMs) wait(leftMs - partMs);
+          else reject(new Error(`${what} within ${Math.round(ms)} ms`));
+        });
+        this.#deadlines.add(limit);
+      };
+      wait(ms);
       promise.then((value) => {
         limit.end();
         resolve(value);
