@@ -32,6 +32,10 @@ export const BENCHMARKS: Choices = {
       "The heap of 100,000 waiting workflows and how fast they drain, in two minutes; takes their number, and another checkout to compare",
     commands: ["run --allow-run --allow-read --allow-write bench/backlog.ts"],
   },
+  "capacity": {
+    description: "What an actor, a waiting workflow and a finished one take on disk, in SQLite and PostgreSQL",
+    commands: [`${POSTGRES} tests/postgres/capacity_bench.ts`],
+  },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
     commands: ["run --allow-read --allow-write bench/schedules.ts"],
