@@ -20,21 +20,21 @@ await using release = await releaseOf("e1e60b14", PROGRAM);
 await Deno.copyFile(CARTS, `${release.folder}/${CARTS}`);
 await using server = await PostgresServer.start();
 await using old = new ReleasedProcess({ cwd: release.folder, program: PROGRAM }, server.url);
-await old.read();
+await old.ask("charges");
 await using front = await Entities.open(server.url);
 const cart = ask(front.at(Carts, "c"));
 const items = front.subscribe<string>(Carts, "c", { signal: AbortSignal.timeout(180_000) }).getReader();
 const next = async () => (await items.read()).value;
 
-await using first = await Entities.open(server.url);
-hostCarts(first);
+await using first = new ReleasedProcess({ cwd: ".", program: PROGRAM }, server.url);
+await first.ask("carts");
 assertEquals(await next(), { kind: "reset" });
 const [quick, slow] = await cart.pay({ delays: [1, 1e7] });
 assertEquals(await next(), { kind: "value", value: quick! });
 console.log("A workflow on the old node replies");
 
-await first.close();
-await old.ask("host the carts");
+first.signal("SIGKILL");
+await old.ask("carts");
 assertEquals(await next(), { kind: "reset" });
 await front.at(Charges, slow!).cancel("Cancelled");
 await delay(3_000);

@@ -1,5 +1,5 @@
 /**
- * The old node of `old_replies.ts`. It hosts the workflows, and after a line of input the carts too.
+ * A node of `old_replies.ts`. Each line of input names a kind to host.
  * @module
  */
 
@@ -8,9 +8,8 @@ import { hostCarts, hostCharges } from "../../src/durable/workflow/fixtures/cart
 import { toLines } from "../../support/to_lines.ts";
 
 await using entities = await Entities.open(Deno.args[0]!);
-hostCharges(entities);
-console.log("ready");
-for await (const _ of toLines(Deno.stdin.readable)) {
-  hostCarts(entities);
+for await (const line of toLines(Deno.stdin.readable)) {
+  if (line === "carts") hostCarts(entities);
+  else hostCharges(entities);
   console.log("hosted");
 }
