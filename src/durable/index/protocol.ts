@@ -19,6 +19,8 @@ export interface IndexRead {
 export interface IndexPart {
   readonly is: "complete";
   readonly fields: readonly string[];
+  /** How many migrations its owner has. */
+  readonly version: number;
   /** See `StampedIndex.types`. */
   readonly types: readonly string[];
   readonly entries: readonly string[];

@@ -9,7 +9,7 @@ import { type KnownOptions, refuseUnknown } from "../../internal/options/check_o
 import { backoffMs } from "../../internal/waiting/backoff.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import { ASK_TIMEOUT_MS } from "../../limits.ts";
-import type { DeclaredIndex } from "../actor/state/declared_index.ts";
+import type { HostedKind } from "../actor/hosted_kind.ts";
 import { codeOf } from "../common/error_codes.ts";
 import { StoreError } from "../common/errors.ts";
 import { INDEX_POLL, INDEX_WAIT_MS, PAGE_ROWS } from "../common/limits.ts";
@@ -37,7 +37,7 @@ export interface QuerySource {
   /** Throws if the entities are closed. */
   readonly home: () => EntitiesHome;
   /** Undefined unless this process hosts the kind. */
-  readonly declared: readonly DeclaredIndex[] | undefined;
+  readonly hosted: Pick<HostedKind, "indexes" | "version"> | undefined;
 }
 
 const OPTIONS: KnownOptions = {
@@ -62,6 +62,8 @@ export class IndexQuery {
   readonly #streams: string[] = [];
   /** Every answer must have the same. Without a declaration, the first complete ones decide. */
   #fields: readonly string[] | undefined;
+  /** Likewise. A migration may change what the values mean, so those of two versions must not be merged. */
+  #version: number | undefined;
 
   constructor(kind: string, range: IndexRange, source: QuerySource) {
     refuseUnknown(OPTIONS, range);
@@ -74,8 +76,9 @@ export class IndexQuery {
     this.#span = { low, high, isReverse: reverse, limit };
     this.#timeoutMs = checkNumber("timeout", timeout, { orInfinity: true });
     this.#signal = signal;
-    this.#fields = source.declared?.find(({ name }) => name === index)?.fields;
-    if (source.declared && !this.#fields) throw this.#undeclared(source.declared.map(({ name }) => name));
+    this.#version = source.hosted?.version;
+    this.#fields = source.hosted?.indexes.find(({ name }) => name === index)?.fields;
+    if (source.hosted && !this.#fields) throw this.#undeclared(source.hosted.indexes.map(({ name }) => name));
     const home = source.home();
     for (let stream; (stream = home.streamIn(streamOf(kind, `${this.#streams.length}`)));) this.#streams.push(stream);
     if (this.#streams.length === 0) this.#streams.push(streamOf(kind, ""));
@@ -138,7 +141,10 @@ export class IndexQuery {
       const answers = await Promise.all(this.#streams.map((stream) => this.#askShard(stream, read, leftMs())));
       const parts = answers.filter((answer) => answer.is === "complete");
       const fields = this.#fields ?? parts[0]?.fields;
-      if (parts.length === answers.length && parts.every((part) => `${part.fields}` === `${fields}`)) {
+      const version = this.#version ?? parts[0]?.version;
+      const areAlike = parts.every((part) => `${part.fields}` === `${fields}` && part.version === version);
+      if (parts.length === answers.length && areAlike) {
+        this.#version = version;
         this.#fields = fields;
         this.#bounds.check(parts);
         return parts;
@@ -173,7 +179,7 @@ function whyIncomplete(answers: readonly IndexAnswer[]): string {
   const why = answers.find((answer) => "why" in answer)?.why;
   const building = answers.filter((answer) => answer.is === "building");
   if (why !== undefined || building.length === 0) {
-    return why ?? "a node hosts the kind without it, or with other fields";
+    return why ?? "a node hosts the kind without it, or with other fields or migrations";
   }
   const shards = answers.length === 1 ? "" : ` in ${building.length} of ${answers.length} shards`;
   return `it is still being built${shards}, with ${building.reduce((sum, { done }) => sum + done, 0)} actors so far`;

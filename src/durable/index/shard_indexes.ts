@@ -60,7 +60,8 @@ export class ShardIndexes implements Indexes {
       const entries = read.name === "index.read" ? await store.entries(index, read.span) : [];
       const count = read.name === "index.read" ? entries.length : await store.count(index, read.span, signal);
       await store.commit();
-      return { is: "complete", fields: index.declared.fields, types: index.stamped.types, entries, count };
+      const { version } = build.indexes.kind;
+      return { is: "complete", version, fields: index.declared.fields, types: index.stamped.types, entries, count };
     } catch (error) {
       const hasMoved = store.isReplaced || (!this.#isWholeStore && !store.shard.isOpen);
       if (hasMoved) return { is: "unavailable", why: "a shard is moving" };

@@ -237,3 +237,17 @@ Deno.test("a node without the kind can query it, unless an owner lacks the index
   await nodes.run(older.close());
   assertEquals(await nodes.run(keysIn(web)), ["x", "y", "z"]);
 });
+
+Deno.test("a query does not merge the entries of nodes with different migrations", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  const older = await nodes.start("a", (entities) => hostCarts(entities));
+  await nodes.run(Promise.all(["x", "y", "z"].map((key) => set(older, key, { customer: "ada" }))));
+  const migrations: Migration[] = [{ state: (old) => ({ ...old, customer: "ADA" }) }];
+  const newer = await nodes.start("b", (entities) => hostCarts(entities, { indexes: INDEXES, migrations }));
+  await nodes.clock.advance(10_000);
+  for (const entities of [older, newer]) {
+    await assertRejects(() => nodes.run(keysIn(entities, { timeout: 100 })), StoreError, "or migrations");
+  }
+  await nodes.run(older.close());
+  assertEquals(await nodes.run(keysIn(newer, { prefix: ["ADA"] })), ["x", "y", "z"]);
+});

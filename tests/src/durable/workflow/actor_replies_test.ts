@@ -138,6 +138,8 @@ Deno.test("each start has a fresh key, its reply is optional, and mistakes are r
       assertThrows(() => ctx.start(Charges, { cents: 1 }), TypeError, "cents");
       // @ts-expect-error A function cannot be stored.
       assertThrows(() => ctx.start(Pings, { reply: () => {} }), TypeError, "the name of a handler");
+      // @ts-expect-error A reply needs a fresh key.
+      assertThrows(() => ctx.start(Pings, "k", undefined, { reply: "pinged" }), TypeError, "a fresh key");
     }
   }
   entity<Starter>("starter");
