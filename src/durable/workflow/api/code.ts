@@ -889,6 +889,8 @@ export interface StepContext {
    *
    * - Each attempt must send the same content, or the workflow is held. So compute a timestamp or a new key before the
    *   step. Sending to another actor instead is reported, because both messages take effect.
+   * - Messages of one type to one actor are matched by their order. If a retry skips what is done, as in a loop over
+   *   pending rows, use `entities.at` with each row's id as its `idempotencyKey`.
    * - A step is reported if it succeeds without repeating a change that a failed attempt made, or if it changes an
    *   actor and then throws a `Rejection`. A rejected step is not undone, so use one step for each effect.
    * - A kind of `hostInMemory` stores no replies, so it handles the message again at each retry. Such a call always
