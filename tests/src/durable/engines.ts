@@ -1,5 +1,6 @@
 // The stores as the engine sees them, and turns to write.
 
+import "../../support/check_built_ins.ts";
 import { type Clock, systemClock } from "../../../src/clock.ts";
 import type { SharedStore } from "../../../src/durable/store/shared_store.ts";
 import { backendOf, type Claim, type ExclusiveStore, type Store } from "../../../src/durable/store/store.ts";

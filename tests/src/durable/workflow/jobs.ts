@@ -1,5 +1,6 @@
 // A kind of workflow that runs any code in virtual time.
 
+import "../../../support/check_built_ins.ts";
 import { ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
 import {
   DurableActor,

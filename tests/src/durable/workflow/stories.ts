@@ -1,5 +1,6 @@
 // What the stories for `killEverywhere` share.
 
+import "../../../support/check_built_ins.ts";
 import { type Entities, workflow } from "../../../../src/durable/mod.ts";
 import { isLong } from "../../../support/long.ts";
 
