@@ -79,7 +79,8 @@ export class KnownRows {
   }
 
   #isCovered(key: string): boolean {
-    return lowerBound(this.#edges, key + NEXT) % 2 === 1;
+    const at = lowerBound(this.#edges, key);
+    return (this.#edges[at] === key ? at + 1 : at) % 2 === 1;
   }
 }
 
