@@ -1,6 +1,8 @@
 // What is asked of many shards at once travels in few statements, and no part of it harms the others.
 
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
+import { systemClock } from "../../src/clock.ts";
+import { Gate } from "../../src/durable/actor/gate.ts";
 import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
 import type { SharedShard, SharedStore } from "../../src/durable/store/shared_store.ts";
 import type { Claim } from "../../src/durable/store/store.ts";
@@ -166,4 +168,17 @@ Deno.test("A claim of another timeline stores nothing, confirms nothing and move
     assertEquals([(await shard.load(stream)).state, await shard.cursor("p")], [undefined, 0]);
     await shard.moveCursor("p", 5, claim);
     assertEquals(await shard.cursor("p"), 5);
+  }));
+
+Deno.test("Turns that arrive while a commit waits for its statement join it, and a refused one fails alone", () =>
+  counting(async ({ engine }, count) => {
+    const { shard, claim } = (await taken(engine, 1))[0]!;
+    const gate = new Gate(shard, systemClock, claim, { committed() {}, failed() {}, closed() {} }, true);
+    const push = (key: string, events = [event(1)]) =>
+      new Promise((resolve) => gate.push(key, turn(`kind0/${key}`, { events }), ({ kind }) => resolve(kind)));
+    const later = (...args: Parameters<typeof push>) => systemClock.yield().then(() => push(...args));
+    assertEquals(await count(() => Promise.all([push("a"), later("b"), later("c")])), 1);
+    assertEquals((await shard.load("kind0/c")).events.length, 1);
+    const outcomes = await Promise.all([push("d"), later("e", [event(1), event(1)]), later("f")]);
+    assertEquals([outcomes, gate.claim.position], [["stored", "refused", "stored"], 5]);
   }));
