@@ -90,7 +90,7 @@ export const BENCHMARKS: Choices = {
   },
   "durable-peers": {
     description:
-      "Durable actors and workflows beside plain SQL, workerd, Restate, Temporal and DBOS, in five minutes; parts and systems can be named",
+      "Durable actors and workflows beside plain SQL, workerd, Restate, Temporal, DBOS and job queues, in ten minutes; parts and systems can be named",
     commands: ["run --quiet --allow-all bench/durable_peers/main.ts"],
   },
   "savina": {

@@ -33,6 +33,7 @@ export const SLOW_TESTS: Choices = {
       `${POSTGRES} tests/postgres/chaos/old_values.ts`,
       `${POSTGRES} tests/postgres/chaos/old_transactions.ts`,
       `${POSTGRES} tests/postgres/chaos/old_queues.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_slots.ts`,
       `${POSTGRES} tests/postgres/chaos/count.ts`,
       `${POSTGRES} tests/postgres/chaos/old_inbox.ts`,
       `${POSTGRES} tests/postgres/chaos/old_replies.ts`,

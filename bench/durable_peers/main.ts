@@ -1,9 +1,10 @@
 /**
- * Durable actors and workflows beside plain SQL, workerd, Restate, Temporal and DBOS, on Linux:
+ * Durable actors and workflows beside plain SQL, workerd, Restate, Temporal, DBOS and job queues, on Linux:
  *
  *     deno task bench durable-peers                                # everything
  *     deno task bench durable-peers rooms cinema workerd           # one part, on some systems
  *     deno task bench durable-peers workflows postgres --rounds=5
+ *     deno task bench durable-peers jobs distance
  *     deno task bench durable-peers --smoke                        # only shows that all of them work
  *
  * This file finds out which systems can run, installs the peers into `npm/`, and starts `rounds.ts` without a network.
@@ -74,6 +75,7 @@ async function whyNot({ id, isPeer, isOnPostgres }: System): Promise<string | un
   if (id === "temporal" && !hasMicromamba && await failureOf(["temporal", "--version"])) {
     return 'it needs "micromamba" on PATH, which installs its server from conda-forge, or "temporal" itself';
   }
+  if (id === "bullmq" && await failureOf(["redis-server", "--version"])) return 'it needs "redis-server" on PATH';
   return isOnPostgres && whyNoServer();
 }
 

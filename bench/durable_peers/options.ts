@@ -6,13 +6,15 @@
 
 import { type System, SYSTEMS } from "./systems.ts";
 
-const PARTS = ["changes", "rooms", "workflows", "restart", "memory"] as const;
+const PARTS = ["changes", "rooms", "workflows", "restart", "memory", "distance", "jobs"] as const;
+/** The parts that have no systems of their own. */
+const COMMON_PARTS = PARTS.filter((part) => !SYSTEMS.some(({ only }) => only === part));
 
 /** What to measure. */
 export interface Options {
   readonly systems: readonly System[];
   readonly parts: readonly typeof PARTS[number][];
-  /** Undefined for three, or as many of them as fit into five minutes. */
+  /** Undefined for three, or as many of them as fit into ten minutes. */
   readonly rounds: number | undefined;
 }
 
@@ -28,7 +30,13 @@ export function optionsOf(args: readonly string[]): Options {
       throw new TypeError(`Cannot run "${arg}": it must be --rounds=N, --smoke or one of ${ids.join(", ")}`);
     }
   }
-  const systems = SYSTEMS.filter(({ id }) => args.some((arg) => names(id, arg)));
-  const parts = PARTS.filter((part) => args.includes(part));
-  return { systems: systems.length > 0 ? systems : SYSTEMS, parts: parts.length > 0 ? parts : PARTS, rounds };
+  const parts = namedOrAll(PARTS, (part) => args.includes(part));
+  const systems = namedOrAll(SYSTEMS, ({ id }) => args.some((arg) => names(id, arg)))
+    .filter(({ only }) => (only === undefined ? COMMON_PARTS : [only]).some((part) => parts.includes(part)));
+  if (systems.length === 0) throw new TypeError(`Cannot run ${parts.join(", ")} on the systems that are named`);
+  return { systems, parts, rounds };
+}
+
+function namedOrAll<T>(all: readonly T[], isNamed: (one: T) => boolean): readonly T[] {
+  return all.some(isNamed) ? all.filter(isNamed) : all;
 }

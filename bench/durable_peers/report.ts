@@ -1,5 +1,5 @@
 /**
- * The figures as tables in Markdown, one for each kind of storage, and a summary with a row for each system.
+ * The figures as tables in Markdown, one for each kind of storage, for distance and for jobs, and a summary.
  *
  * @module
  */
@@ -19,6 +19,11 @@ const ROWS = {
   "workflow in process": "the same in process",
   "workflows": "such workflows: per s",
   "workflows in process": "the same in process",
+  "distant change": "a change of one key: ms",
+  "distant workflow": "a workflow of three steps: ms",
+  "distant workflows": "such workflows: per s",
+  "50 jobs": "jobs, 50 at a time: per s",
+  "5 jobs": "jobs, 5 at a time: per s",
   "restart": "restart to first answer: ms",
   "rest": "memory at rest: MB",
   "peak": "peak memory under load: MB",
@@ -45,7 +50,8 @@ export function report(samples: ReadonlyMap<System, Samples>): string {
     const own = system && samples.get(system);
     return own === "failed" ? own : own?.has(figure) ? median(own.get(figure)!) : undefined;
   };
-  const tables = [...Map.groupBy(samples.keys(), ({ isOnPostgres }) => isOnPostgres).values()].map((systems) => {
+  const groups = Map.groupBy(samples.keys(), ({ only, isOnPostgres }) => only ?? isOnPostgres);
+  const tables = [...groups.values()].map((systems) => {
     const cinema = systems.find(({ id }) => id.startsWith("cinema"));
     const rows = (Object.keys(ROWS) as Figure[]).map((figure) => ({
       name: ROWS[figure],
@@ -58,7 +64,7 @@ export function report(samples: ReadonlyMap<System, Samples>): string {
     }));
     return table(systems.map(({ title }) => title), rows.filter(({ cells }) => cells.some((cell) => cell !== "")));
   });
-  const summary = [...samples.keys()].map((system) => ({
+  const summary = [...samples.keys()].filter(({ only }) => only === undefined).map((system) => ({
     name: system.title,
     cells: SUMMARY.map(([figure]) => {
       const value = figureOf(system, figure);

@@ -10,14 +10,15 @@ import { delay } from "@std/async";
 import { succeed } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { optionsOf } from "./options.ts";
+import { relayTo } from "./relay.ts";
 import { type Figure, report, type Samples } from "./report.ts";
 import { Running } from "./running.ts";
 import type { System } from "./systems.ts";
-import { IS_SMOKE, Rooms, WORKLOADS } from "./workloads.ts";
+import { IS_SMOKE, JOB_LIMITS, Rooms, WORKLOADS } from "./workloads.ts";
 
 const ROUNDS = 3;
 /** Unless `--rounds` is given, no further round begins that would end later. */
-const BUDGET_MS = 290_000;
+const BUDGET_MS = 590_000;
 /** A system that takes longer for one round is taken to hang. */
 const ROUND_MS_MAX = 300_000;
 const STARTS_PER_ROUND = IS_SMOKE ? 1 : 3;
@@ -48,8 +49,9 @@ try {
   }
   const needsPostgres = systems.some(({ isOnPostgres }) => isOnPostgres);
   await using postgres = needsPostgres ? await PostgresServer.start({ settings: DURABLE }) : undefined;
+  using relay = postgres && await relayTo(postgres.port);
   const contenders: Contender[] = [];
-  for (const system of systems) contenders.push(await contenderOf(system, postgres));
+  for (const system of systems) contenders.push(await contenderOf(system, postgres, relay?.port));
 
   await inTurns("set-up", contenders, setUp);
   await inTurns("only round", contenders.filter(({ system }) => system.isSlow), measure);
@@ -66,11 +68,13 @@ try {
   await Deno.remove(root, { recursive: true });
 }
 
-async function contenderOf(system: System, postgres: PostgresServer | undefined): Promise<Contender> {
+async function contenderOf(system: System, postgres?: PostgresServer, relayPort?: number): Promise<Contender> {
   const name = system.id.replaceAll("-", "_");
-  const place = system.isOnPostgres ? new URL(name, postgres!.url).href : `${root}/${name}`;
+  const url = system.isOnPostgres && new URL(name, postgres!.url);
+  if (system.only === "distance") url!.port = `${relayPort}`;
+  const place = url?.href ?? `${root}/${name}`;
   await (system.isOnPostgres ? postgres!.value(`create database ${name}`) : Deno.mkdir(place));
-  const hasRooms = parts.includes("rooms") && !system.lacks?.includes("rooms");
+  const hasRooms = parts.includes("rooms") && system.only === undefined && !system.lacks?.includes("rooms");
   const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, LARGE_ROOM) } : undefined;
   return { system, place, rooms, starts: 0 };
 }
@@ -104,10 +108,14 @@ async function withRunning(contender: Contender, use?: (running: Running) => Pro
   await using running = new Running(system, place, signal);
   try {
     if (contender.starts === 0 && system.register) await running.ready(system.register);
-    let total: unknown;
-    const ms = await running.ready(async () => total = await running.call("counter/add", "starts", 1));
-    strictEqual(total, ++contender.starts);
-    if (contender.starts > 1 && parts.includes("restart")) record(system, "restart", ms);
+    const starts = ++contender.starts;
+    if (system.only === "jobs") await running.ready(() => running.call("job/add", `start-${starts}`, JOB_LIMITS[0]));
+    else {
+      let total: unknown;
+      const ms = await running.ready(async () => total = await running.call("counter/add", "starts", 1));
+      strictEqual(total, starts);
+      if (starts > 1 && parts.includes("restart") && system.only === undefined) record(system, "restart", ms);
+    }
     await use?.(running);
   } catch (error) {
     console.error(running.log);
@@ -124,13 +132,14 @@ function setUp(contender: Contender): Promise<void> {
 async function measure(contender: Contender): Promise<void> {
   const { system, rooms } = contender;
   // The peers take long to start and to stop, and beside that their noise is small.
-  if (parts.includes("restart") && !system.isPeer) {
+  if (parts.includes("restart") && !system.isPeer && system.only === undefined) {
     for (let n = 1; n < STARTS_PER_ROUND; n++) await withRunning(contender);
   }
   await withRunning(contender, async (running) => {
     // Cinema on PostgreSQL takes its shards a second after the start.
     await delay(1_100);
     await running.settle();
+    if (system.only !== undefined) return await measureInProcess(contender, running);
     const hasMemory = parts.includes("memory");
     if (hasMemory) record(system, "rest", running.megabytes().now);
 
@@ -152,6 +161,17 @@ async function measure(contender: Contender): Promise<void> {
     record(system, "cold room", ...coldMs);
     record(system, "warm room", warmMs);
   });
+}
+
+/** Jobs run in their system's process. Beside a distant database, this process must be free to be the relay. */
+async function measureInProcess({ system, starts }: Contender, { call }: Running): Promise<void> {
+  const run = (name: keyof typeof WORKLOADS) =>
+    call("local/run", `${name.replace(" ", "-")}-${starts}`, name) as Promise<number>;
+  if (system.only === "jobs") {
+    for (const name of ["50 jobs", "5 jobs"] as const) record(system, name, await run(name));
+  } else {
+    for (const name of ["change", "workflow", "workflows"] as const) record(system, `distant ${name}`, await run(name));
+  }
 }
 
 function record(system: System, figure: Figure, ...values: number[]): void {

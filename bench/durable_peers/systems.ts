@@ -18,6 +18,8 @@ export interface System {
   /** Its name on the command line. */
   readonly id: string;
   readonly title: string;
+  /** Set if it takes part only in the comparison of jobs, or in that with a distant database. */
+  readonly only?: "jobs" | "distance";
   /** Whether it keeps its data in PostgreSQL, rather than in a folder. */
   readonly isOnPostgres?: true;
   /** Whether it is somebody else's program, which is installed first and must not reach the network. */
@@ -35,7 +37,9 @@ export interface System {
 /** An `async` handler differs only in how a change is stored. */
 const ALL_BUT_CHANGES = ["workflows", "rooms", "in process"] as const;
 
-/** On each kind of storage Cinema comes first, and the others are compared with it. */
+const REDIS_PORT = "25008";
+
+/** In each table Cinema comes first, and the others are compared with it. */
 export const SYSTEMS: readonly System[] = [
   { id: "cinema-sqlite", title: "Cinema on SQLite", commands: onDeno("cinema.ts") },
   {
@@ -102,8 +106,67 @@ export const SYSTEMS: readonly System[] = [
     commands: onDeno("cinema.ts", "--no-node"),
   },
   { id: "plain-postgres", title: "plain PostgreSQL", isOnPostgres: true, commands: onDeno("floor.ts") },
-  { id: "dbos", title: "DBOS", isOnPostgres: true, isPeer: true, commands: (url) => [[NODE, `${NPM}/dbos.ts`, url]] },
+  { id: "dbos", title: "DBOS", isOnPostgres: true, isPeer: true, commands: onNode("dbos.ts") },
+  {
+    id: "cinema-distant",
+    title: "Cinema, 2 ms away",
+    only: "distance",
+    isOnPostgres: true,
+    commands: onDeno("cinema.ts"),
+  },
+  {
+    id: "plain-distant",
+    title: "plain PostgreSQL, 2 ms away",
+    only: "distance",
+    isOnPostgres: true,
+    commands: onDeno("floor.ts"),
+  },
+  {
+    id: "dbos-distant",
+    title: "DBOS, 2 ms away",
+    only: "distance",
+    isOnPostgres: true,
+    isPeer: true,
+    commands: onNode("dbos.ts"),
+  },
+  {
+    id: "cinema-queue",
+    title: "Cinema with a queue",
+    only: "jobs",
+    isOnPostgres: true,
+    commands: onDeno("cinema_jobs.ts"),
+  },
+  {
+    id: "cinema-steps",
+    title: "Cinema with maxSteps",
+    only: "jobs",
+    isOnPostgres: true,
+    commands: onDeno("cinema_jobs.ts", "--no-queue"),
+  },
+  {
+    id: "graphile",
+    title: "Graphile Worker",
+    only: "jobs",
+    isOnPostgres: true,
+    isPeer: true,
+    commands: onNode("graphile.ts"),
+  },
+  { id: "pg-boss", title: "pg-boss", only: "jobs", isOnPostgres: true, isPeer: true, commands: onNode("pg_boss.ts") },
+  {
+    id: "bullmq",
+    title: "BullMQ",
+    only: "jobs",
+    isPeer: true,
+    commands: (folder) => [[
+      ...["redis-server", "--bind", "127.0.0.1", "--port", REDIS_PORT, "--dir", folder],
+      ...["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
+    ], [NODE, `${NPM}/bullmq.ts`, REDIS_PORT]],
+  },
 ];
+
+function onNode(file: string): System["commands"] {
+  return (place) => [[NODE, `${NPM}/${file}`, place]];
+}
 
 function onDeno(file: string, ...flags: string[]): System["commands"] {
   const path = `${import.meta.dirname}/${file}`;

@@ -1,0 +1,18 @@
+/**
+ * Jobs as workflows of one step, on a replica. The argument is the URL of a PostgreSQL. With `--no-queue` after it,
+ * `maxSteps` limits them in this process alone, as the limits of the other systems do.
+ *
+ * @module
+ */
+
+import { Entities, workflow } from "@cinema/cinema/durable";
+import { serve } from "./serve.ts";
+import { JOB_LIMITS, runJob } from "./workloads.ts";
+
+await using entities = await Entities.open(Deno.args[0]!);
+const kinds = new Map(JOB_LIMITS.map((limit) => [limit, workflow<{ key: string }, void>(`jobs-${limit}`)]));
+for (const [limit, kind] of kinds) {
+  const options = Deno.args.includes("--no-queue") ? { maxSteps: limit } : { queue: { limit } };
+  entities.host(kind, (job, { step }) => step("work", () => runJob(job)), options);
+}
+await serve({ "job/add": (key, limit) => entities.at(kinds.get(limit)!, key).start({ key }) });
