@@ -14,7 +14,8 @@ import { CLIENTS } from "../clients.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { Trial, verdict } from "./trial.ts";
 
-const RELEASED = ["cafcb1a", "b955204"];
+/** The released commits, and whether their tables need the script. */
+const RELEASED = { "e1e60b14": false, "b955204": true, "cafcb1a": true };
 const PROGRAM = ["tests/postgres/chaos/node.ts", "tests/support/consistency/workload.ts", "tests/support/to_lines.ts"];
 
 /** Long enough for a new node to get its share of the shards. */
@@ -23,7 +24,7 @@ const READY_MS = 10_000;
 /** How long a machine is without a process. */
 const RESTART_MS = 1_000;
 
-async function replaceAll(trial: Trial, server: PostgresServer): Promise<void> {
+async function replaceAll(trial: Trial, server: PostgresServer, needsScript: boolean): Promise<void> {
   for (const host of trial.hosts) {
     await delay(READY_MS);
     await host.shutDown();
@@ -31,13 +32,13 @@ async function replaceAll(trial: Trial, server: PostgresServer): Promise<void> {
     host.checkout = ".";
     await trial.startAll();
     console.log(`${host.id} is upgraded`);
-    if (host === trial.hosts[0]) await server.value(PostgresStore.script({ from: 3 }));
+    if (needsScript && host === trial.hosts[0]) await server.value(PostgresStore.script({ from: 3 }));
   }
   await delay(READY_MS);
 }
 
 /** Returns the exit code. */
-async function upgradeFrom(commit: string): Promise<number> {
+async function upgradeFrom(commit: string, needsScript: boolean): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.adopt(
     await Deno.makeTempDir({ prefix: "cinema-" }),
@@ -51,7 +52,7 @@ async function upgradeFrom(commit: string): Promise<number> {
     trial.add({ id: `node-${at + 1}`, client, skewMs: 0, database: server.url }).checkout = folder;
   }
   await trial.startAll();
-  const history = await trial.load(1, replaceAll(trial, server));
+  const history = await trial.load(1, replaceAll(trial, server, needsScript));
   const unanswered = history.filter(({ result }) => typeof result === "string");
   const problems = unanswered.map(({ message, startedAt, result }) =>
     `${message.type} at ${Math.round(startedAt)} ms: ${result}`
@@ -59,8 +60,8 @@ async function upgradeFrom(commit: string): Promise<number> {
   return verdict([...await trial.audit(history), ...problems]);
 }
 
-for (const commit of RELEASED) {
-  const code = await upgradeFrom(commit);
+for (const [commit, needsScript] of Object.entries(RELEASED)) {
+  const code = await upgradeFrom(commit, needsScript);
   if (code !== 0) Deno.exit(code);
 }
 Deno.exit(0);
