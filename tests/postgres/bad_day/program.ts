@@ -7,6 +7,7 @@
 import { type MessageError, setLogger } from "@cinema/cinema";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
+import { durableStoresOf } from "../../../src/durable/core/inspection.ts";
 
 const [url = "", service = "", release = ""] = Deno.args;
 const CLOSE_MS = 5_000;
@@ -28,6 +29,10 @@ setLogger(({ code, message }) => console.log(`${code} ${message.split("\n")[0]}`
 const entities = await Entities.open(url, { listen: "127.0.0.1:0" });
 entities.host(Jobs, { maxSteps: 100 });
 const page = observer(entities.system);
+// A lost shard explains aborted steps. Reading `entities.events` would silence the log.
+durableStoresOf(entities.system).listen((event) => {
+  if (event.kind === "shard-lost") console.log(`${event.kind} ${event.error}`);
+});
 
 function start(key: string): Promise<string> {
   return entities.at(Jobs, key).start("x".repeat(200)).then(() => "accepted", ({ outcome }: MessageError) => outcome);
