@@ -72,7 +72,8 @@ export function report(samples: ReadonlyMap<System, Samples>): string {
     }),
   }));
   const legend = "In brackets: the first figure of Cinema in the row, divided by this one.";
-  return [...tables, legend, table(SUMMARY.map(([, title]) => title), summary)].join("\n\n");
+  const summaries = summary.length === 0 ? [] : [table(SUMMARY.map(([, title]) => title), summary)];
+  return [...tables, legend, ...summaries].join("\n\n");
 }
 
 function digits(value: number, count: number): string {

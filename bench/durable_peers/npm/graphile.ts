@@ -14,6 +14,7 @@ for (const limit of JOB_LIMITS) {
   const runner = await run({
     connectionString: process.argv[2]!,
     concurrency: limit,
+    maxPoolSize: Math.max(limit + 1, 10),
     noHandleSignals: true,
     logger: new Logger(() => () => {}),
     preset: { worker: { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } },
