@@ -1,4 +1,4 @@
-// The sentences of the delivery contract, examples/guide/delivery.md, that no other file tests.
+// The sentences of the delivery contract, examples/guide/concepts/guarantees.md, that no other file tests.
 
 import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
 import {

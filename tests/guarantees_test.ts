@@ -1,4 +1,4 @@
-// The delivery guarantees of `examples/guide/delivery.md`, and those of actors.
+// The delivery guarantees of `examples/guide/concepts/guarantees.md`, and those of actors.
 
 import { assert, assertEquals, assertLessOrEqual, assertRejects, assertStrictEquals } from "@std/assert";
 import {

@@ -1,5 +1,4 @@
-// The guarantees of `examples/guide/delivery.md` about clusters, in its words: one test each, and each name is the
-// promise.
+// The guarantees of `examples/guide/concepts/guarantees.md` about clusters: one test each.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ClusterNode, JoinError } from "../../cluster/mod.ts";

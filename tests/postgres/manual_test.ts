@@ -4,7 +4,7 @@ import { assert, assertEquals } from "@std/assert";
 import postgres from "postgres";
 import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
-import { readSources } from "../../.tools/lint/source_tree.ts";
+import { readSources, readText } from "../../.tools/lint/source_tree.ts";
 import { newDatabase } from "./clients.ts";
 
 const PAGES = ["examples/guide/caller.md", "examples/guide/transactions.md"];
@@ -55,6 +55,24 @@ Deno.test("the other examples that need PostgreSQL run", async (t) => {
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
+});
+
+Deno.test("the recipe for a mirror writes the latest state, and replaces no newer row", async () => {
+  await using database = await newDatabase();
+  const [, recipe] = /## A mirror[^]*?```ts ignore\n([^]*?)```/.exec(await readText("examples/guide/recipes.md"))!;
+  const program = `${recipe!.replace(/import \{ sql \}.*/, "")}
+    import postgres from "postgres";
+    import { ask, Entities, entity } from "@cinema/cinema/durable";
+    await using sql = postgres(process.env.DATABASE_URL!);
+    await sql.unsafe("create table carts(key text primary key, cents int, version int)");
+    await sql.unsafe("insert into carts values ('bob', 1, 9)");
+    await using entities = await Entities.open(process.env.DATABASE_URL!);
+    const Carts = entity("cart");
+    entities.host(Carts, () => new Cart({ cents: 0, version: 0 }));
+    // A due timer runs before a later message, so adding nothing waits for the mirror.
+    for (const key of ["ada", "bob"]) for (const cents of [400, 500, 0]) await ask(entities.at(Carts, key)).add({ cents });
+    for (const { cents } of await sql.unsafe("select cents from carts order by key")) console.log(cents);`;
+  assertEquals(await run(program, database.url), [900, 1]);
 });
 
 Deno.test("the SQL of the manual runs, and its trigger starts a workflow for each usual type of id", async (t) => {

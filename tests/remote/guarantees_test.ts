@@ -1,5 +1,4 @@
-// The guarantees of `examples/guide/delivery.md` between processes, in its words: one test each, and each name is the
-// promise.
+// The guarantees of `examples/guide/concepts/guarantees.md` between processes: one test each.
 
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import type { Message } from "../../mod.ts";

@@ -127,6 +127,7 @@ Deno.test("the release passes a dry run of npm, with code and types for each ent
   const report = await project.sh(`npm publish ../release --dry-run --provenance --access public --tag latest`);
   const { exports, repository } = JSON.parse(await Deno.readTextFile(`${RELEASE}/package.json`));
   assertEquals(repository.url, `git+${REPOSITORY}.git`);
+  assertStringIncludes(report, " examples/guide/rules.md\n");
   for (const entry of Object.keys(JSON.parse(await read("deno.json")).exports)) {
     for (const kind of ["types", "import"]) assertStringIncludes(report, ` ${exports[entry][kind].slice(2)}\n`);
   }

@@ -1,0 +1,82 @@
+// The guarantees of `examples/guide/concepts/guarantees.md` about workflows.
+
+import { assertEquals, assertRejects } from "@std/assert";
+import { ActorSystem, ask, type Message, Rejection } from "../../../../mod.ts";
+import {
+  DurableMethodActor,
+  Entities,
+  entity,
+  MemoryStore,
+  type StrictContext,
+  workflow,
+} from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+
+class Counter extends DurableMethodActor<{ total: number }> {
+  add({ n }: { n: number }): number {
+    return this.state.total += n;
+  }
+}
+const Counters = entity<Counter>("counter");
+
+Deno.test("A workflow continues after a restart, its key starts no second one, and no stored step runs again.", async () => {
+  const ran: string[] = [];
+  const Orders = workflow("order", async (_: void, { step, sleep }) => {
+    await step("charge", () => void ran.push("charge"));
+    await sleep(90_000);
+    await step("ship", () => void ran.push("ship"));
+  });
+  const [clock, store] = [new ManualClock(), new MemoryStore()];
+  for (const isFirst of [true, false, false]) {
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store });
+    entities.host(Orders);
+    assertEquals(await entities.at(Orders, "17").start(), isFirst);
+    await clock.advance(60_000);
+  }
+  assertEquals(ran, ["charge", "ship"]);
+});
+
+Deno.test("Through all tries of a step, its own `at` counts once and `entities.at` each time; then it is undone.", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock, onUnobservedFailure() {} });
+  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  const totals: number[][] = [];
+  const Orders = workflow("order", (_: void, { step }) =>
+    step("count", async ({ at }) => {
+      totals.push([
+        await ask(at(Counters, "own")).add({ n: 1 }),
+        await ask(entities.at(Counters, "other")).add({ n: 1 }),
+      ]);
+      throw new Error("Down");
+    }, { tries: 3 }));
+  entities.host(Counters, () => new Counter({ total: 0 }));
+  entities.host(Orders);
+  const order = entities.at(Orders, "17");
+  await order.start();
+  await clock.advance(60_000);
+  assertEquals(totals, [[1, 1], [1, 2], [1, 3]]);
+  assertEquals((await order.status()).kind, "undone");
+  await assertRejects(() => order.result(), Rejection, "failed 3 times");
+});
+
+for (const end of ["return", "rejection", "cancel", "terminate"] as const) {
+  Deno.test(`A message that was accepted and not received is reported when the workflow ends (${end}).`, async () => {
+    const Orders = workflow("order", async (_: void, { sleep }: StrictContext<void, Message & { type: "paid" }>) => {
+      await sleep(1_000);
+      if (end === "rejection") throw new Rejection("No");
+    });
+    const clock = new ManualClock();
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    const events = Array.fromAsync(entities.events);
+    entities.host(Orders);
+    const order = entities.at(Orders, "17");
+    await order.start();
+    await order.send({ type: "paid" });
+    if (end === "cancel" || end === "terminate") await order[end]("Enough");
+    await clock.advance(2_000);
+    await entities.close();
+    assertEquals((await events).filter(({ kind }) => kind === "delivery-failed").length, 1);
+  });
+}
