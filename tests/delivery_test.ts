@@ -162,6 +162,19 @@ Deno.test("An ask whose time is over is unknown once it has left, and not delive
   for (const n of [1, 2]) office.gates.open(`never-${n}`);
 });
 
+Deno.test("An ask that the network has delayed may be handled after it has timed out as unknown.", async () => {
+  const network = new MemoryNetwork();
+  await using office = await Office.open({ transport: network });
+  const desk = await office.desk();
+  await desk.send({ type: "note", n: 1 });
+  network.pause();
+  const error = await assertRejects(() => desk.send({ type: "note", n: 2 }, { timeout: 100 }), AskTimeoutError);
+  assertEquals([error.outcome, office.notes], ["unknown", [1]]);
+  network.resume();
+  await desk.send({ type: "note", n: 3 });
+  assertEquals(office.notes, [1, 2, 3]);
+});
+
 /** Takes each number once, whoever sends it how often: what a receiver does for whom `unknown` is not enough. */
 class Ledger extends Actor<Note> {
   readonly #entries: number[];
