@@ -196,3 +196,6 @@ export class HeldBy extends Error {
     this.what = what;
   }
 }
+
+/** A built-in actor has no room for a tell, and has changed nothing. The tell is retried; a rejection would lose it. */
+export class NoRoom extends Error {}

@@ -255,3 +255,56 @@ test("a call runs an ended key again, unless it fetches the result of its own st
     }
   }, { options: { rerun: "skip" } });
 });
+
+test('rerun() of a kind with "send" gets the messages of the failed run again, while its history lasts', async () => {
+  let failures = 3;
+  await live(async (first, { receive, step }) => {
+    let texts = (first as Note).text;
+    for (let next; (next = await receive("note", { timeout: 0 }));) texts += next.text;
+    return await step("mail", () => failures-- > 0 ? Promise.reject(new Rejection("No")) : texts);
+  }, async (job, clock, entities) => {
+    const [notes, old] = [[..."abc"].map(note), at(entities, "old")];
+    for (const one of notes) await Promise.all([job.start(one), old.start(one)]);
+    await clock.advance(1_000);
+    for (let n = 0; n < 2; n++) await job.rerun().then(() => clock.advance(1_000));
+    assertEquals(await job.result(), "abc");
+    await clock.advance(31 * 86_400_000);
+    await assertRejects(() => old.rerun(), Rejection, "no longer has the messages");
+  }, { options: { rerun: "send", delay: 300, strict: true } });
+});
+
+test("stored starts and messages wait at a full inbox without loading the workflow again", async () => {
+  let reads = 0;
+  const store = interceptedStore(new MemoryStore({ forgets: false }), { call: (call) => (reads++, call()) });
+  await live(echo, async (job, clock, entities) => {
+    const failed = eventsOf(entities, "delivery-failed");
+    const Parents = workflow("parent", async (_: void, { start, tell }) => {
+      for (let n = 0; n < 10; n++) await Promise.all([start(Jobs, "a", note("")), tell(Jobs, "a", note(""))]);
+    });
+    entities.host(Parents);
+    for (let n = 0; n <= 1_000; n++) await job.start(note(""));
+    await entities.at(Parents, "p").start();
+    reads = 0;
+    await clock.advance(3_000);
+    assert(failed.length > 40 && reads < 20, `${failed.length} failures, ${reads} reads`);
+  }, { store, options: { rerun: "send", delay: 60_000 } });
+});
+
+test("a shield marks a job as failed also after its timeout", async () => {
+  for (const strict of [undefined, true]) {
+    let marks = 0;
+    await live(async (_, { step, shield }) => {
+      try {
+        await step("send", () => Promise.reject(new Error("down")));
+      } catch (error) {
+        await shield(() => step("mark as failed", () => ++marks));
+        throw error;
+      }
+    }, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(5_000);
+      assertStringIncludes(JSON.stringify(await job.history()), "down");
+    }, { options: { timeout: 300, strict } });
+    assertEquals(marks, 1);
+  }
+});
