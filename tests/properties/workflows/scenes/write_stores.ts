@@ -34,6 +34,9 @@ async function contentsOf(folder: string): Promise<string[]> {
   for (const suffix of ["-wal", ""]) await Deno.copyFile(`${folder}/store.db${suffix}`, path + suffix);
   const database = new DatabaseSync(path);
   database.exec("pragma synchronous = off");
+  // It does not matter whose obsolete events are swept first.
+  database.exec(`delete from event where seq <= (select seq from obsolete where obsolete.stream = event.stream);
+    delete from obsolete`);
   const tables = database.prepare("select name from sqlite_schema where type = 'table'").all();
   const lines = tables.map(({ name }) => `${name}`).filter((table) => !OF_PROCESSES.includes(table)).flatMap((table) =>
     database.prepare(`select * from "${table}"`).all().map((row) => {
