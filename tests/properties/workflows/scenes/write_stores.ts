@@ -36,6 +36,7 @@ async function contentsOf(folder: string): Promise<string[]> {
   database.exec("pragma synchronous = off");
   // It does not matter whose obsolete events are swept first.
   database.exec(`delete from event where seq <= (select seq from obsolete where obsolete.stream = event.stream);
+    delete from state where text = '' and stream in (select stream from obsolete);
     delete from obsolete`);
   const tables = database.prepare("select name from sqlite_schema where type = 'table'").all();
   const lines = tables.map(({ name }) => `${name}`).filter((table) => !OF_PROCESSES.includes(table)).flatMap((table) =>
@@ -59,6 +60,8 @@ function masked(line: string): string {
 }
 
 function happeningsOf({ at, sent, answer }: Frame): string {
+  // Earlier releases answer a retry with nothing.
+  if (sent?.is === "retry" && typeof answer === "boolean") answer = undefined;
   return `at ${at}: ${sent?.is ?? "request"} ${sent?.key ?? ""} gave ${answer}`;
 }
 
@@ -68,7 +71,8 @@ async function write(scene: Scene): Promise<Pick<Written, "stages" | "failure">>
   try {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     // With a slow store, what a commit has does not depend on how fast the thread of SQLite is.
-    await Play.of({ ...scene, isStoreSlow: true }, store, async (frame) => {
+    // `kills` counts commits, of which two libraries need different numbers. A downtime kills both at the same point.
+    await Play.of({ ...scene, kills: [], isStoreSlow: true }, store, async (frame) => {
       stages.push([happeningsOf(frame), ...await contentsOf(folder)].map(masked).sort());
     });
     return { stages };
