@@ -1,9 +1,11 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
 import { ask, AskTimeoutError, MailboxFullError, type MessageError } from "../../../mod.ts";
-import { type Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
+import { ASKS_MAX } from "../../../remote/limits.ts";
+import { CROWD, CROWDED_IDLE_MS, REMOTE_ASKS_MAX, TOLD_ACTORS_MAX } from "../../../src/durable/common/limits.ts";
+import { DurableMethodActor, type Entities, entity, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { FaultyStore } from "./faulty_store.ts";
-import { Process } from "./scripted.ts";
+import { note, Process, Scripts } from "./scripted.ts";
 import { Nodes } from "./sharding/nodes.ts";
 import { upTo, Worker, Workers } from "./workers.ts";
 
@@ -169,4 +171,71 @@ Deno.test("no further start joins a line whose starts time out, and a status kee
   process.store.pauseMs = 0;
   await process.run(starts);
   assertEquals(await process.run(job("late").start()), true);
+});
+
+Deno.test("an idle actor waits for a commit that outlasts the stop timeout", async () => {
+  const clock = new ManualClock(1_000);
+  const store = new FaultyStore(new MemoryStore({ forgets: false }), clock, new SeededRandom(1));
+  await using process = await Process.start(store, clock, { idleTimeout: 1_000 });
+  await process.notes("a");
+  store.pauseMs = 8_000;
+  await process.entities.at(Scripts, "a").doSend(note("kept"));
+  await clock.advance(20_000);
+  store.pauseMs = 0;
+  assertEquals([process.failures, await process.notes("a")], [[], ["kept"]]);
+});
+
+Deno.test("a status without a timeout waits for a slow store", async () => {
+  await using process = await start(40_000);
+  const status = process.entities.at(Jobs, "a").status();
+  await process.clock.advance(100_000);
+  process.store.pauseMs = 0;
+  assertEquals((await status).kind, "none");
+});
+
+Deno.test("an async handler may tell more actors than doSend starts at a time", async () => {
+  await using process = await start(0);
+  class Sender extends DurableMethodActor<{ sent: number }> {
+    async fan(): Promise<number> {
+      for (const id of upTo(TOLD_ACTORS_MAX + 1)) {
+        await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
+      }
+      return ++this.state.sent;
+    }
+  }
+  const Senders = entity<Sender>("sender");
+  process.entities.host(Senders, () => new Sender({ sent: 0 }));
+  assertEquals(await process.run(ask(process.entities.at(Senders, "a")).fan()), 1);
+});
+
+Deno.test("idle actors leave early when all shards together have too many", async () => {
+  using stack = new DisposableStack();
+  stack.adopt({ ...CROWD }, (usual) => void Object.assign(CROWD, usual));
+  Object.assign(CROWD, { most: 20 });
+  await using nodes = new Nodes(new MemoryStore({ shards: 8, forgets: false }));
+  let loads = 0;
+  const entities = await nodes.start("a", (at) => at.host(Workers, () => (loads++, new Worker(nodes.clock, []))));
+  const loadsOfRound = async (): Promise<number> => {
+    loads = 0;
+    await nodes.run(Promise.all(upTo(40).map((id) => worker(entities, id).count({ id }))));
+    await nodes.clock.advance(3 * CROWDED_IDLE_MS);
+    return loads;
+  };
+  await loadsOfRound();
+  assertEquals(await loadsOfRound(), 20);
+});
+
+Deno.test("a full connection refuses asks once one has timed out, except those with more time", async () => {
+  assertEquals(REMOTE_ASKS_MAX, ASKS_MAX);
+  await using nodes = new Nodes(new MemoryStore({ shards: 1, forgets: false }));
+  await nodes.start("a", (entities) => entities.host(Workers, () => new Worker(nodes.clock, [])));
+  const caller = await nodes.start("b", () => {});
+  const call = (timeout: number) => outcomeOf(worker(caller).count({ id: 0 }, { timeout }));
+  await nodes.run(call(5_000));
+  const slow = worker(caller).work({ id: 0, ms: 1_000 });
+  const burst = upTo(REMOTE_ASKS_MAX + 1).map(() => call(60_000));
+  assertNotEquals(await nodes.run(call(100)), "refused");
+  assertEquals(await nodes.run(Promise.all([call(100), call(60_000)])), ["refused", "ok"]);
+  await slow;
+  assertEquals(new Set(await nodes.run(Promise.all([...burst, call(100)]))), new Set(["ok"]));
 });

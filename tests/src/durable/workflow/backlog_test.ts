@@ -22,6 +22,7 @@ async function open(code: Code, { isForced = true, store = new MemoryStore({ for
     clock,
     store,
     failures,
+    entities,
     job: (key: string) => at(entities, key),
     async start(...keys: string[]) {
       await Promise.all(keys.map((key) => at(entities, key).start(0)));
@@ -152,4 +153,22 @@ test("an endless workflow makes room for those that are parked behind it", async
   await app.start("running", "endless", "short");
   await app.clock.advance(10 * (SEAT_ATTEMPTS_MAX + 5));
   assertEquals((await app.job("short").status()).kind, "done");
+});
+
+test("a step with one try is not reported as repeated because it was parked", async () => {
+  await using app = await open(async (_, { step, sleep }) => {
+    const once = () => step("s", (): Promise<void> => delay(app.clock, 10), { tries: 1 });
+    await once();
+    await sleep(5);
+    await Promise.all([once(), once()]);
+  });
+  const kinds: string[] = [];
+  app.entities.events.pipeTo(new WritableStream({ write: ({ kind }) => void kinds.push(kind) }));
+  await app.start(...keysUpTo(5));
+  assertEquals(app.counts().parked, 3);
+  await app.job("4").pause();
+  await app.job("4").resume();
+  await app.clock.advance(1_000);
+  for (const key of keysUpTo(5)) assertEquals((await app.job(key).status()).kind, "done");
+  assert(!kinds.includes("step-repeated"));
 });
