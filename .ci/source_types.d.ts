@@ -7,6 +7,7 @@
 declare const Deno: any;
 declare namespace Deno {
   type FsFile = any;
+  type PermissionDescriptor = any;
   type TcpConn = any;
   type TcpListener = any;
 }
