@@ -60,6 +60,9 @@ export const Deno = {
   },
 };`;
 
+/** A statement that loads a file of the repository, for its names or only for its effects. */
+const IMPORT = /^(?:import|export) (?!type )(?:[^;]*?from )?"(\.[^"]+\.ts)"/gm;
+
 /** The files of the repository that fit a pattern, by their paths. */
 export async function filesOf(pattern: string): Promise<Record<string, string>> {
   const files: Record<string, string> = {};
@@ -83,9 +86,7 @@ export async function internalModules(): Promise<string[]> {
   const files = new Set([...SUITES, ...SUITES_OF_NODE]);
   const modules = new Set<string>();
   for (const file of files) {
-    for (
-      const [, specifier] of (await read(file)).matchAll(/^(?:import|export) (?!type )[^;]*?from "(\.[^"]+\.ts)"/gm)
-    ) {
+    for (const [, specifier] of (await read(file)).matchAll(IMPORT)) {
       const target = join(dirname(file), specifier!);
       if (isIn(target, LIBRARY)) modules.add(target.replace(/\.ts$/, ".js"));
       else files.add(target);
@@ -102,7 +103,7 @@ export async function addTests(project: Project, archive: string): Promise<void>
   await project.write({ "shim.mjs": SHIM });
   for (const [path, text] of Object.entries(await filesOf("tests/**/*.ts"))) {
     const top = relative(dirname(path), ".");
-    const moved = text.replaceAll(/(?<=from ")\.\.\/[^"]+/g, (specifier) => {
+    const moved = text.replaceAll(/(?<=(?:from|import) ")\.\.\/[^"]+/g, (specifier) => {
       const target = join(dirname(path), specifier);
       return isIn(target, LIBRARY) ? `${top}/node_modules/@cinema/cinema/${target.replace(/\.ts$/, ".js")}` : specifier;
     });
