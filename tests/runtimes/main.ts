@@ -169,7 +169,11 @@ for (const runtime of isShort ? [NODE] : ALL) {
   Deno.test(`${label}: an error in a helper of a workflow ends no process`, async () => {
     const here = await project();
     await here.write({ "helpers.ts": await read("tests/runtimes/helpers_program.ts") });
-    assertEquals(await here.run("helpers.ts"), "undone undone held undone done held held held held done done");
+    assertEquals((await here.run("helpers.ts")).split("\n").sort(), [
+      "Workflow /trip/own refusal has failed: Too dear",
+      "Workflow /trip/passed on has failed: No room",
+      "undone undone held undone done held held held held done done",
+    ]);
   });
 
   long(`${label}: a request that the code of a workflow has left running fails, and holds nothing`, async () => {
