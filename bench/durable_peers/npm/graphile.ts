@@ -7,20 +7,27 @@
 import process from "node:process";
 import { Logger, run, type Runner } from "graphile-worker";
 import { serve } from "../serve.ts";
-import { JOB_LIMITS, runJob } from "../workloads.ts";
+import { runJob } from "../workloads.ts";
 
-const runners = new Map<number, Runner>();
-for (const limit of JOB_LIMITS) {
-  const runner = await run({
+/** Only one runs at a time, because each added job would also make an idle runner search the table. */
+let current: { readonly limit: number; readonly runner: Promise<Runner> } | undefined;
+
+async function replace(earlier: Promise<Runner> | undefined, concurrency: number): Promise<Runner> {
+  await (await earlier)?.stop();
+  return await run({
     connectionString: process.argv[2]!,
-    concurrency: limit,
-    maxPoolSize: Math.max(limit + 1, 10),
+    concurrency,
     noHandleSignals: true,
     logger: new Logger(() => () => {}),
     preset: { worker: { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } },
-    taskList: { [`jobs-${limit}`]: (job) => runJob(job as { key: string }) },
+    taskList: { work: (job) => runJob(job as { key: string }) },
   });
-  runners.set(limit, runner);
 }
-await serve({ "job/add": (key, limit) => runners.get(limit)!.addJob(`jobs-${limit}`, { key }) });
-for (const runner of runners.values()) await runner.stop();
+
+await serve({
+  async "job/add"(key, limit) {
+    if (current?.limit !== limit) current = { limit, runner: replace(current?.runner, limit) };
+    return await (await current.runner).addJob("work", { key });
+  },
+});
+await (await current?.runner)?.stop();
