@@ -97,14 +97,17 @@ async function listen(page: Observer, port: number): Promise<{ readonly url: str
   const server = process.getBuiltinModule("node:http").createServer((incoming, outgoing) => {
     answer(page, incoming).then((response) => writeResponse(response, outgoing)).catch(() => outgoing.destroy());
   });
+  let wasUsed = false;
+  server.on("connection", () => wasUsed = true).on("request", () => wasUsed = true);
   await new Promise<void>((resolve, reject) => server.on("error", reject).listen({ port, host: HOST }, resolve));
   return {
     url: `http://${HOST}:${(server.address() as { readonly port: number }).port}/`,
     async close(): Promise<void> {
       page[Symbol.dispose]();
-      const timer = systemClock.schedule(LAST_RESPONSES_MS, () => server.closeAllConnections());
+      // The entities do not wait for this, so a needless timer would be a leak in the test that closes them.
+      const timer = wasUsed ? systemClock.schedule(LAST_RESPONSES_MS, () => server.closeAllConnections()) : undefined;
       await new Promise((resolve) => server.close(resolve));
-      timer.cancel();
+      timer?.cancel();
     },
   };
 }
