@@ -117,6 +117,8 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
     }
   };
   for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_A_BROWSER, ...TOO_SLOW]) cover(path);
+  // The slow suites `examples` and `runtimes` run these, which need other packages or Node.js.
+  for (const path of texts.keys()) if (/^(agent\/|editor\/|service\/node_server)/.test(path)) covered.add(path);
   assertEquals([...texts.keys()].filter((path) => path.endsWith(".ts") && !covered.has(path)), []);
   assertEquals([...covered].filter((path) => !texts.has(path)), []);
 });

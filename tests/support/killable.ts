@@ -45,5 +45,7 @@ export async function runKillable(
     for (const line of lines) heard(line, kill);
   }
   clearTimeout(watchdog);
-  assertEquals([(await child.status).signal === null ? "" : "killed", await errors], [isLast ? "" : "killed", ""]);
+  // Some orders are meant to fail, which is logged.
+  const unexpected = (await errors).replaceAll(/^Workflow \/order\/\S+ has failed: .*\n/gm, "");
+  assertEquals([(await child.status).signal === null ? "" : "killed", unexpected], [isLast ? "" : "killed", ""]);
 }

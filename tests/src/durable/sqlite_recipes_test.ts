@@ -96,7 +96,8 @@ Deno.test("the SQLite recipes start, tell and book each committed order once thr
     }
     await using program = start("count");
     const { stdout, stderr } = await program.ended();
-    assertEquals(stderr, "");
+    // Some orders are meant to fail, which is logged.
+    assertEquals(stderr.replaceAll(/^Workflow \/order\/\S+ has failed: No\b.*\n/gm, ""), "");
     const { orders, ...found } = JSON.parse(stdout);
     assert(orders >= 3);
     assertEquals(found, { workflows: orders, told: orders, wrong: [] });
