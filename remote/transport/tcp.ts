@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Clock, Delay, systemClock } from "../../src/spi.ts";
+import { type Clock, Delay, ignore, systemClock } from "../../src/spi.ts";
 import { nodeTcpTransport } from "./node_tcp.ts";
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "./transport.ts";
 
@@ -20,13 +20,26 @@ const ACCEPT_RETRY_MS = 20;
 export function tcpTransport(clock: Clock = systemClock): Transport {
   if (typeof Deno === "undefined") return nodeTcpTransport();
   return {
-    async connect({ hostname, port }: Address, { signal }: TransportConnectOptions = {}): Promise<Connection> {
-      return new TcpConnection(await Deno.connect({ hostname, port, ...signal === undefined ? {} : { signal } }));
-    },
+    connect,
     listen({ hostname, port }: Address): Promise<Listener> {
       return Promise.try(() => new TcpListener(Deno.listen({ hostname, port }), clock));
     },
   };
+}
+
+async function connect({ hostname, port }: Address, { signal }: TransportConnectOptions = {}): Promise<Connection> {
+  if (signal === undefined) return new TcpConnection(await Deno.connect({ hostname, port }));
+  signal.throwIfAborted();
+  // Deno calls `throwIfAborted` even when it has just connected, and leaves that connection open for ever. So it gets a
+  // signal that only cancels.
+  const cancel = Object.assign(AbortSignal.any([signal]), { throwIfAborted: ignore("It is thrown below") });
+  try {
+    const connection = new TcpConnection(await Deno.connect({ hostname, port, signal: cancel }));
+    if (signal.aborted) connection.close();
+    return connection;
+  } finally {
+    signal.throwIfAborted();
+  }
 }
 
 /** A connection of Deno. */

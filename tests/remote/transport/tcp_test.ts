@@ -19,6 +19,19 @@ Deno.test("tcp: the error for a closed port is known as one, which is how a dead
   assert(isPortClosed(await assertRejects(() => tcpTransport().connect(listener.address))));
 });
 
+Deno.test("tcp: an abort just as the connection is made leaves nothing open", ON_DENO, async () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  for (let round = 0; round < 10; round++) {
+    const stop = new AbortController();
+    const timer = setTimeout(() => stop.abort("enough"));
+    const connecting = tcpTransport().connect(listener.addr, { signal: stop.signal });
+    // The timer and the connection become due together. The sanitizer finds a leak.
+    for (const end = performance.now() + 3; performance.now() < end;);
+    await connecting.then((connection) => connection.close(), (reason) => assertEquals(reason, "enough"));
+    clearTimeout(timer);
+  }
+});
+
 Deno.test("tcp: a true reset of the peer rejects the read that waits", async () => {
   const server = createServer((socket) => {
     socket.once("data", () => socket.resetAndDestroy());
