@@ -3,7 +3,7 @@
  * @module
  */
 
-/** Ms that `serveObserver` waits for its connections when it closes: enough to tell the open pages. */
+/** Ms that `serveObserver` waits for its responses when it closes: enough to tell the open pages. */
 export const LAST_RESPONSES_MS = 250;
 
 /**

@@ -7,7 +7,7 @@
 
 import { ActorSystem } from "../../mod.ts";
 import { type Entities, internalsOf } from "../../src/durable/spi.ts";
-import { ignore, Inspection, randomUuid, refuseUnknown, systemClock, textOf } from "../../src/spi.ts";
+import { ignore, Inspection, randomUuid, refuseUnknown, systemClock, textOf, waitAtMost } from "../../src/spi.ts";
 import { type NodeRequest, requestOf, writeResponse } from "../../src/web/node.ts";
 import { LAST_RESPONSES_MS } from "./limits.ts";
 import { isLoopbackName } from "./loopback.ts";
@@ -94,20 +94,22 @@ function subjectOf(observed: Entities | ActorSystem): Subject {
 }
 
 async function listen(page: Observer, port: number): Promise<{ readonly url: string; close(): Promise<void> }> {
+  const responses: Set<Promise<void>> = new Set();
   const server = process.getBuiltinModule("node:http").createServer((incoming, outgoing) => {
+    const sent = new Promise<void>((resolve) => outgoing.on("close", resolve));
+    responses.add(sent);
+    sent.then(() => responses.delete(sent));
     answer(page, incoming).then((response) => writeResponse(response, outgoing)).catch(() => outgoing.destroy());
   });
-  let wasUsed = false;
-  server.on("connection", () => wasUsed = true).on("request", () => wasUsed = true);
   await new Promise<void>((resolve, reject) => server.on("error", reject).listen({ port, host: HOST }, resolve));
   return {
     url: `http://${HOST}:${(server.address() as { readonly port: number }).port}/`,
     async close(): Promise<void> {
       page[Symbol.dispose]();
-      // The entities do not wait for this, so a needless timer would be a leak in the test that closes them.
-      const timer = wasUsed ? systemClock.schedule(LAST_RESPONSES_MS, () => server.closeAllConnections()) : undefined;
-      await new Promise((resolve) => server.close(resolve));
-      timer?.cancel();
+      const closed = new Promise((resolve) => server.close(resolve));
+      await waitAtMost(systemClock, LAST_RESPONSES_MS, Promise.all(responses));
+      server.closeAllConnections();
+      await closed;
     },
   };
 }

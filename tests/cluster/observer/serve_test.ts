@@ -36,6 +36,12 @@ Deno.test("it prints a URL with which the command line reads and repairs, and cl
   await assertRejects(() => Deno.connect({ hostname: "127.0.0.1", port: served.port }));
 });
 
+Deno.test("a test that has used it, and closes only the entities, leaks nothing", async () => {
+  await using entities = await Entities.open();
+  const { origin, headers } = await serve(entities);
+  await (await fetch(`${origin}/state`, { headers })).json();
+});
+
 Deno.test("it refuses a request without the token, for another host, or from another origin", async () => {
   await using system = new ActorSystem();
   await using served = await serve(system);
