@@ -34,6 +34,8 @@ class Page {
   #newest;
   /** What is shown. @type {ObserverState | undefined} */
   #shown;
+  /** The count that is shown: actors in this process, and workflows and durable actors anywhere. */
+  #troubled = 0;
   #isPaused = false;
   #needsHistory = true;
   #other = new OtherNode((state) => this.#take(state));
@@ -119,11 +121,6 @@ class Page {
     if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#troubled);
   }
 
-  /** Actors in this process, and workflows and durable actors anywhere. */
-  get #troubled() {
-    return this.#tree.troubled + this.#views.troubled;
-  }
-
   /** @param {ObserverState} state */
   #showCluster(state) {
     this.#status.update(isOtherChosen(state) ? `${CHOSEN_NODE}` : state.system.name, state);
@@ -136,6 +133,8 @@ class Page {
   #show(state) {
     this.#shown = state;
     this.#tree.update(state);
+    // The tree leaves out what the views count at this moment, so a later sum could count an actor twice.
+    this.#troubled = this.#tree.troubled + this.#views.troubled;
     this.#figures.show(state, this.#troubled);
     setText(byId("troubled-count"), count(this.#troubled));
     setAttribute(byId("troubled"), "data-none", this.#troubled === 0 ? "" : null);
