@@ -21,6 +21,7 @@ function counter(version: string): Record<string, string> {
         static centsOf(money) { return money.#cents; }
       }
       registerClass("Money", Money, { encode: Money.centsOf, decode: (cents) => new Money(cents) });
+      export const VERSION = globalThis.latestVersion = "${version}";
       export class TooPoor extends Rejection {}
       registerClass("TooPoor", TooPoor);
       export const Slows = workflow("slow", (_, { step }) =>
@@ -36,7 +37,7 @@ function counter(version: string): Record<string, string> {
 const FILES = {
   "cinema.js": `import { ask } from "@cinema/cinema";
     import { Entities, entity } from "@cinema/cinema/durable";
-    import { Counter, Money, Slows, TooPoor, Waits } from "./counter.js";
+    import { Counter, Money, Slows, TooPoor, VERSION, Waits } from "./counter.js";
     const Counters = entity("counter");
     const entities = await Entities.open(process.env.WHERE);
     entities.host(Counters, () => new Counter({ total: 0 }));
@@ -45,7 +46,8 @@ const FILES = {
     export async function next(key) {
       const error = await ask(entities.at(Counters, key)).pay({ price: new Money(1) }).catch((error) => error);
       if (!(error instanceof TooPoor && error.detail instanceof Money)) throw new Error("Wrong class: " + error);
-      if (process.env.NEXT_RUNTIME) Money.centsOf(error.detail);
+      // Code that an edit has replaced gets objects of the new class.
+      if (process.env.NEXT_RUNTIME && VERSION === globalThis.latestVersion) Money.centsOf(error.detail);
       return await ask(entities.at(Counters, key, { idempotencyKey: crypto.randomUUID() })).next();
     }
     export async function answer(url) {
