@@ -48,8 +48,20 @@ const SCENES: readonly Scene[] = [
 const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
 /** The files that no page starts, and that no example imports. */
 const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
-/** The files that `deno task test:slow browser` runs. */
-const IN_A_BROWSER = ["web/main.ts", "web/page/main.ts"];
+/** The files that a suite of `deno task test:slow` runs. */
+const IN_SLOW_SUITES = Object.values({
+  browser: ["web/main.ts", "web/page/main.ts"],
+  examples: [
+    "agent/answers_test.ts",
+    "agent/kill_test.ts",
+    "agent/main.ts",
+    "agent/page.ts",
+    "editor/kill_test.ts",
+    "editor/main.ts",
+    "editor/page.ts",
+  ],
+  runtimes: ["service/node_server.ts"],
+}).flat();
 /** The demos that take too long for the gate: `deno task drill` and `deno task demo:cluster`. */
 const TOO_SLOW = ["drill/main.ts", "shop/cluster/demo.ts", "shop/cluster/node.ts"];
 
@@ -116,9 +128,7 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
       if (pathname.startsWith(EXAMPLES.pathname)) cover(pathname.slice(EXAMPLES.pathname.length));
     }
   };
-  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_A_BROWSER, ...TOO_SLOW]) cover(path);
-  // The slow suites `examples` and `runtimes` run these, which need other packages or Node.js.
-  for (const path of texts.keys()) if (/^(agent\/|editor\/|service\/node_server)/.test(path)) covered.add(path);
+  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_SLOW_SUITES, ...TOO_SLOW]) cover(path);
   assertEquals([...texts.keys()].filter((path) => path.endsWith(".ts") && !covered.has(path)), []);
   assertEquals([...covered].filter((path) => !texts.has(path)), []);
 });

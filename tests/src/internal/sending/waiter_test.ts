@@ -1,6 +1,7 @@
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { LocalEnvelope } from "../../../../src/internal/sending/envelope.ts";
 import { Waiter, type WaitResult } from "../../../../src/internal/sending/waiter.ts";
+import type { WaitingLine } from "../../../../src/internal/sending/waiting_line.ts";
 import { Mailbox } from "../../../../src/mailbox.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 import { take } from "../../../support/taker.ts";
