@@ -474,9 +474,9 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * depth, and thousands may run at once. The key and the input must be the same in every replay, or the workflow is
    * held. An unknown option is a `TypeError`.
    *
-   * A key runs only once. A call of a key that was started before, with equal input, waits for that workflow or returns
-   * its stored outcome. When a call stops waiting, it cancels the child only if a call has started the child and no
-   * other call waits for it. These uses of a key are taken for mistakes:
+   * Without the option `rerun`, a key runs only once. A call of a key that was started before, with equal input, waits
+   * for that workflow or returns its stored outcome. When a call stops waiting, it cancels the child only if a call has
+   * started the child and no other call waits for it. These uses of a key are taken for mistakes:
    *
    * - This workflow has called the key before: it is held, or gets a `Rejection` if that was before an `again`.
    * - The key was started with other input, or this call and another one both have an `undo`: a `Rejection`.
@@ -513,9 +513,9 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    * Starts another workflow, which is independent of this one, and is not undone with it. Resolves once the start is
    * stored, which may be before it has arrived.
    *
-   * Only the first start of a key has an effect. A later one is reported as `"key-reused"` if this workflow has started
-   * or called the key before, if the input differs, or if the key ran for another workflow and ended before this one
-   * began.
+   * Without the option `rerun`, only the first start of a key has an effect. A later one is reported as `"key-reused"`
+   * if this workflow has started or called the key before, if the input differs, or if the key ran for another workflow
+   * and ended before this one began.
    *
    * @example
    * ```ts
