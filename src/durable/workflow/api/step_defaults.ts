@@ -24,8 +24,8 @@ export interface StepDefaults {
    * the step's function in the async context of the hook. For a transaction, that includes the commit.
    *
    * What the hook throws counts as thrown by the step, so it can turn an error into a `Rejection`. It can neither
-   * swallow an error nor change a result. The workflow is held if the hook returns without calling `run`, or rejects a
-   * step that has succeeded.
+   * swallow an error nor change a result. The workflow is held if the hook returns without calling `run`, calls it
+   * twice, or rejects a step that has succeeded.
    */
   readonly around?:
     | ((

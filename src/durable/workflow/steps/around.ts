@@ -36,6 +36,11 @@ export function withHook(
     };
     try {
       await around(Object.assign(ctx, about), () => {
+        // Only a new attempt sends its messages under the same ids again. A second run would double their effects.
+        if (running !== undefined) {
+          attempt.spoil(new HeldError(`steps.around has called run() twice for "${name}": throw to retry the step`));
+          return running;
+        }
         running = begin();
         running.catch(ignore("It is awaited below, unless the hook has an error of its own"));
         return running;

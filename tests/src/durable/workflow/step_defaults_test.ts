@@ -5,7 +5,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/a
 import { Rejection } from "../../../../mod.ts";
 import { type StepDefaults, StepGivenUpError, workflow } from "../../../../src/durable/mod.ts";
 import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
-import { at, type Code, delay, hang, Jobs, live, test } from "./jobs.ts";
+import { at, type Code, Counters, delay, hang, Jobs, live, test } from "./jobs.ts";
 
 /** The result after an hour, or else the status and its error. */
 function outcomeWith(steps: StepDefaults, code: Code, clock = new ManualClock()): Promise<unknown> {
@@ -51,6 +51,17 @@ test("a hook that throws fails its attempt, and one that skips the step or rejec
   const around: StepDefaults["around"] = (_, run) => run().then(() => Promise.reject(new Rejection("no")));
   assertStringIncludes(`${await outcomeWith({ around }, code)}`, 'held: steps.around has rejected "a"');
   assertStringIncludes(`${await outcomeWith({ around() {} }, code)}`, "held: steps.around has returned without");
+});
+
+test("a hook that retries by itself holds the workflow, because the step's messages would count twice", async () => {
+  const totals: number[] = [];
+  const code: Code = (_, { step }) =>
+    step("a", async ({ at }) => {
+      if (totals.push(await at(Counters, "c").send({ type: "add", n: 1 })) === 1) throw new Error("down");
+    });
+  const outcome = await outcomeWith({ around: (_, run) => run().catch(run).catch(String) }, code);
+  assertEquals(totals, [1]);
+  assertStringIncludes(`${outcome}`, 'held: steps.around has called run() twice for "a"');
 });
 
 test("a hook that outlasts the timeout cannot begin the step", async () => {
