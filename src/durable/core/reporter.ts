@@ -85,9 +85,8 @@ export class Reporter {
 
 function recordOfRepeat({ workflow, key, step }: Extract<DurableEvent, { kind: "step-repeated" }>): LogRecord {
   const subject = `/${streamOf(workflow, key)}`;
-  const message =
-    `${lineOf(subject, 200)}: The step "${lineOf(step, 200)}" has tries: 1, but may have run both before ` +
-    "and after a restart. The doc comment of tries shows how to run a step at most once";
+  const message = `${lineOf(subject, 200)}: The step "${lineOf(step, 200)}" has tries: 1, but may have run twice: it ` +
+    "was running or waiting to begin at a restart. The doc comment of tries shows how to run a step at most once";
   return { level: "warn", code: "entities.step-repeated", subject, message };
 }
 

@@ -111,3 +111,23 @@ test("a step with one try that a crash repeats is reported, unless it saves its 
     assertEquals(records.map(({ code }) => code), isReported ? ["entities.step-repeated"] : []);
   }
 });
+
+test("the report of a repeat says that the step may only have waited for room", async () => {
+  const world = { ...newWorld(), options: { maxSteps: 1, steps: { tries: 1 } } };
+  await liveAndDie((_, { step }) => step("a", hang), async (job, clock, entities) => {
+    await job.start(0);
+    await at(entities, "b").start(0);
+    await clock.settle();
+  }, world);
+  let events: DurableEvent[] = [];
+  const [record] = await logOf(() =>
+    live(
+      (_, { step }) => step("a", () => 1),
+      (_, clock, entities) => (events = eventsOf(entities), clock.advance(1_000)),
+      world,
+    )
+  );
+  // Nothing is stored when a step begins, so the next process cannot tell the two apart.
+  assertEquals(events.filter(({ kind }) => kind === "step-repeated").length, 2);
+  assert(record!.message.includes("was running or waiting to begin"), record!.message);
+});
