@@ -71,7 +71,7 @@ function removeFence(store: SharedStore): void {
     const { commit } = Object.getPrototypeOf(shard) as SharedShard;
     shard.commit = ({ timeline }, batch) => {
       const { owner } = shard as unknown as { readonly owner: Claim };
-      const late = Object.assign(Object.create(Object.getPrototypeOf(batch)), batch, { before: owner.position });
+      const late = Object.create(batch, { before: { value: owner.position }, tells: { get: () => batch.tells } });
       return commit.call(shard, { ...owner, timeline }, late);
     };
     return shard;
