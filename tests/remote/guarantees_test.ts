@@ -97,6 +97,22 @@ Deno.test("Once a tell is in the mailbox, its sender learns nothing more: the ac
   assertEquals(letters, [0, 2]);
 });
 
+Deno.test("A tell that has reached its mailbox may be lost unreported when its process goes away.", async () => {
+  await using office = await Office.open();
+  office.addDesk("slow", { stopTimeout: 0 });
+  const client = await office.connect();
+  const events = Array.fromAsync(client.events);
+  const desk = client.remoteAddr("slow", DeskProtocol);
+  const asked = assertRejects(() => desk.send({ type: "wait", gate: "never" }));
+  // More than the credit, so the first one is acknowledged.
+  for (let n = 0; n < 200; n++) await desk.doSend({ type: "note", n });
+  await office.server.shutdown({ timeout: 0 });
+  await asked;
+  await client.close();
+  assertEquals(office.notes, []);
+  assertLess((await events).filter(({ kind }) => kind === "dead-letter").length, 200);
+});
+
 Deno.test("A reply that the client expects and the server's protocol lacks is warned of once.", async () => {
   interface Note extends Message<number> {
     readonly type: "note";

@@ -96,9 +96,10 @@ guarantee(
       await assertRejects(() => at(entities, "k").send(add(2)), Rejection, "other content");
     }, clock);
     await live(store, async (entities) => {
+      await clock.advance(DAY - 1);
       assertEquals(await at(entities, "k").send(add(1)), 1);
       await assertRejects(() => at(entities, "r").send(add(13)), Rejection, "Bad luck");
-      await clock.advance(DAY + 1);
+      await clock.advance(2);
       assertEquals(await at(entities, "k").send(add(1)), 2);
     }, clock);
   },

@@ -1,6 +1,6 @@
 // Several nodes in one test, which share a store and the virtual time.
 
-import { ActorSystem } from "../../../../mod.ts";
+import { ActorSystem, type Clock } from "../../../../mod.ts";
 import { type DurableEvent, Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { FaultyLink, type Link } from "./faulty_shared_store.ts";
@@ -27,9 +27,13 @@ export class Nodes implements AsyncDisposable {
   }
 
   /** Starts a node that hosts what `host` says. */
-  async start(id: string, host: (entities: Entities, id: string) => void): Promise<Entities> {
+  async start(
+    id: string,
+    host: (entities: Entities, id: string) => void,
+    clock: Clock = this.clock,
+  ): Promise<Entities> {
     const system = new ActorSystem({
-      clock: this.clock,
+      clock,
       onUnobservedFailure: ({ error }) => void this.failures.push(error),
     });
     this.#systems.push(system);

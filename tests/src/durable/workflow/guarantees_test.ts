@@ -3,6 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, ask, type Message, Rejection } from "../../../../mod.ts";
 import {
+  type DurableContextOf,
   DurableMethodActor,
   Entities,
   entity,
@@ -10,7 +11,9 @@ import {
   type StrictContext,
   workflow,
 } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+
+const DAY = 86_400_000;
 
 class Counter extends DurableMethodActor<{ total: number }> {
   add({ n }: { n: number }): number {
@@ -49,12 +52,12 @@ Deno.test("Through all tries of a step, its own `at` counts once and `entities.a
         await ask(entities.at(Counters, "other")).add({ n: 1 }),
       ]);
       throw new Error("Down");
-    }, { tries: 3 }));
+    }, { tries: 3, backoff: () => 2 * DAY }));
   entities.host(Counters, () => new Counter({ total: 0 }));
   entities.host(Orders);
   const order = entities.at(Orders, "17");
   await order.start();
-  await clock.advance(60_000);
+  await clock.advance(5 * DAY);
   assertEquals(totals, [[1, 1], [1, 2], [1, 3]]);
   assertEquals((await order.status()).kind, "undone");
   await assertRejects(() => order.result(), Rejection, "failed 3 times");
@@ -80,3 +83,26 @@ for (const end of ["return", "rejection", "cancel", "terminate"] as const) {
     assertEquals((await events).filter(({ kind }) => kind === "delivery-failed").length, 1);
   });
 }
+
+Deno.test("A start that a handler requests takes effect once, wherever the process is killed.", async () => {
+  const Orders = workflow(
+    "order",
+    (_: void, { step }) => step("count", ({ at }) => ask(at(Counters, "c")).add({ n: 1 })),
+  );
+  class Cart extends DurableMethodActor<object> {
+    buy(_: object, ctx: DurableContextOf<Cart>): void {
+      ctx.start(Orders, "17", undefined);
+    }
+  }
+  const Carts = entity<Cart>("cart");
+  await killEverywhere({
+    run: async (entities) => {
+      entities.host(Counters, () => new Counter({ total: 0 }));
+      entities.host(Carts, () => new Cart({}));
+      // Without `rerun`, a second start would go unnoticed.
+      entities.host(Orders, { rerun: "wait" });
+      await ask(entities.at(Carts, "ada", { idempotencyKey: "k" })).buy({});
+      assertEquals(await entities.at(Orders, "17").result(), 1);
+    },
+  });
+});
