@@ -149,7 +149,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     async run(world) {
       await world.page.goto(`${world.url}some/where/observer`);
       await world.pill("Live");
-      assertEquals(world.page.url(), `${world.url}some/where/observer/`);
+      assertEquals(world.page.url(), `${world.url}some/where/observer/index.html`);
     },
   },
   {

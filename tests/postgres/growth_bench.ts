@@ -66,12 +66,14 @@ async function withNodes(nodes: number): Promise<() => Promise<void>> {
 compare({
   name: "growth: a message among 1,000,000 stored keys (floor: among 1,000)",
   operations: MESSAGES,
+  unit: "messages",
   floor: await withKeys(1_000),
   cinema: await withKeys(1_000_000),
 });
 compare({
   name: "growth: a message among 30 simulated nodes (floor: among 3)",
   operations: MESSAGES,
+  unit: "messages",
   floor: await withNodes(3),
   cinema: await withNodes(30),
 });
