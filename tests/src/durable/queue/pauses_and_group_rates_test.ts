@@ -146,3 +146,18 @@ test("a wrong group rate is refused, and so is resuming a kind without a queue",
     refuses({ count: 1, per: 1 }, "needs queue.group", null);
     await assertRejects(() => entities.resumeQueue(Jobs), TypeError, 'Cannot resume the queue of "job"');
   }));
+
+test("workflows that have missed their time under a rate wait for the end of a pause", async () => {
+  const world = { ...newWorld(), options: { queue: { rate: { count: 1, per: HOUR } } } };
+  await live(() => Promise.reject(new Error("bug")), async (_, clock, entities) => {
+    await start(entities, "a1 a2 a3");
+    await clock.advance(5 * HOUR);
+    await entities.pauseQueue(Jobs);
+  }, world);
+  await live(tellsHour, async (_, clock, entities) => {
+    await clock.advance(5 * HOUR);
+    await entities.resumeQueue(Jobs);
+    await clock.advance(5 * HOUR);
+    assertEquals(await results(entities, "a1 a2 a3"), [10, 11, 12]);
+  }, world);
+});
