@@ -28,7 +28,7 @@ for await (const line of linesOf(Deno.stdin.readable)) {
 // Some files leave connections open.
 Deno.exit();
 
-function savina(name: Name): Omit<Comparison, "floor"> {
+function savina(name: Name): Omit<Comparison, "floor" | "unit"> {
   const expected = EXPECTED[name](SIZES[name] as never);
   return {
     name: `savina: ${name.replaceAll("_", " ")}`,
