@@ -9,6 +9,7 @@ import type { TellRow } from "../../../../src/durable/store/turn.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
 import { at, type Code, delay, Jobs, live, newWorld, type Note, test } from "./jobs.ts";
+import { alarmOf, sample } from "./stories.ts";
 
 const echo: Code = (input, { step }) => step("echo", () => input);
 const slow: Code = (input, { sleep }) => sleep(100).then(() => input);
@@ -307,4 +308,63 @@ test("a shield marks a job as failed also after its timeout", async () => {
     }, { options: { timeout: 300, strict } });
     assertEquals(marks, 1);
   }
+});
+
+/** Code that passes batches of at most `size` notes to `mail`. */
+function digest(size: number, mail: (texts: string) => unknown): Code {
+  return async (first, { receive, step }) => {
+    let texts = (first as Note).text;
+    for (let next; texts.length < size && (next = await receive("note", { timeout: 0 }));) texts += next.text;
+    await step("mail", () => void mail(texts));
+  };
+}
+
+test("the delay of inputs that a full batch leaves behind counts from their own starts", async () => {
+  for (const strict of [undefined, true]) {
+    const world = newWorld();
+    const mails: string[] = [];
+    await live(digest(2, (texts) => mails.push(`${texts} at ${world.clock.now()}`)), async (job, clock) => {
+      for (const text of "abcde") await job.start(note(text)).then(() => clock.advance(10));
+      await clock.advance(5_000);
+      assertEquals(mails, ["ab at 1000", "cd at 1020", "e at 1040"]);
+    }, { ...world, options: { rerun: "send", delay: 1_000, strict } });
+  }
+});
+
+test('a batch that "send" has collected runs whole after a deployment with another policy', async () => {
+  for (const rerun of ["wait", "replace"] as const) {
+    const world = newWorld();
+    const mails: string[] = [];
+    const code = digest(10, (texts) => mails.push(texts));
+    await live(code, async (job) => {
+      for (const text of "abc") await job.start(note(text));
+    }, { ...world, options: { rerun: "send", delay: 1_000 } });
+    await live(code, async (job, clock) => {
+      await job.start(note("d"));
+      await clock.advance(5_000);
+      assertEquals(mails, ["abc", "d"]);
+    }, { ...world, options: { rerun, delay: 1_000 } });
+  }
+});
+
+test("a batch that is handed to a job of its own outlasts its failure and the next input, through kills", async () => {
+  const Mails = workflow<string, void>("mail");
+  await killEverywhere({
+    async run(entities) {
+      entities.host(Mails, () => Promise.reject(new Rejection("No")));
+      entities.host(Jobs, async (first, { receive, start }) => {
+        let texts = (first as Note).text;
+        for (let next; (next = await receive("note", { timeout: 0 }));) texts += next.text;
+        await start(Mails, crypto.randomUUID(), texts);
+      }, { rerun: "send", delay: 60_000, strict: true });
+      for (const batch of ["ab", "c"]) {
+        for (const text of batch) await entities.at(Jobs, "a", { idempotencyKey: text }).start(note(text));
+        await at(entities, "a").result();
+      }
+      await alarmOf(entities)(1);
+      const failed = entities.list(Mails, { status: "undone" });
+      const inputs = await Array.fromAsync(failed, async ({ key }) => (await entities.at(Mails, key).history())!.input);
+      assertEquals([...inputs.join("")].sort().join(""), "abc");
+    },
+  }, sample());
 });
