@@ -9,14 +9,19 @@ import { encodeValues, type IndexValue, NULL, tagOf, TYPE_NAMES, typeNameOf } fr
 import { isCollectionName } from "../../store/row_keys.ts";
 import { type Path, valueAt } from "../../value/paths.ts";
 
-/** The fields of a state that can be indexed. Those of nested objects are written like `"address.city"`. */
-export type IndexField<S, Depth extends readonly unknown[] = []> = object extends Required<S> ? string
-  : Depth["length"] extends 4 ? string
+/**
+ * The fields of a state that can be indexed. Those of nested objects are written like `"address.city"`.
+ *
+ * @typeParam S The type of the state.
+ * @typeParam P The path so far, which limits the recursion. Leave it out.
+ */
+export type IndexField<S, P extends readonly unknown[] = []> = object extends Required<S> ? string
+  : P["length"] extends 4 ? string
   : S extends readonly unknown[] ? "length"
   : S extends ReadonlySet<unknown> | ReadonlyMap<unknown, unknown> | ((...args: never) => unknown) ? never
   : S extends object ? {
       [F in keyof S & string]: S[F] extends IndexValue | undefined ? F
-        : `${F}.${IndexField<NonNullable<S[F]>, [...Depth, F]>}`;
+        : `${F}.${IndexField<NonNullable<S[F]>, [...P, F]>}`;
     }[keyof S & string]
   : never;
 
