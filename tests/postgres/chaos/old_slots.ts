@@ -16,7 +16,7 @@ import { postgresJs } from "../clients.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
 const PROGRAM = "tests/postgres/chaos/old_slots.ts";
-const [LIMIT, JOBS, JOB_MS] = [5, 500, 250];
+const [LIMIT, JOBS, IN_ORDER, JOB_MS] = [5, 500, 100, 250];
 const Jobs = workflow<void, void>("job");
 
 /** Its jobs append to the file `log` when they begin and end. */
@@ -52,7 +52,9 @@ async function check(): Promise<void> {
   await using closed = new ReleasedProcess(place, "old-2", url, log, await killed.read());
   await using first = await open("new-1", { url, log }, [await closed.read()]);
   const jobs = Array.from({ length: JOBS }, (_, n) => first.entities.at(Jobs, `${n}`));
-  await Promise.all(jobs.map((job) => job.start()));
+  // Of jobs that start together, this node's own reach the queue first, and the old nodes would end before their turn.
+  for (const job of jobs.slice(0, IN_ORDER)) await job.start();
+  await Promise.all(jobs.slice(IN_ORDER).map((job) => job.start()));
   await delay(8_000);
   killed.signal("SIGKILL");
   await using _second = await open("new-2", { url, log }, [first.node.addr]);
