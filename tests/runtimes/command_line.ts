@@ -47,6 +47,10 @@ export async function testCommandLine(project: Project, postgresUrl: string | un
     }
     assertEquals((await sh(`cinema show order 1 ${db}`)).includes(RESULT), true);
     const copy = `--db ${crypto.randomUUID()}.db`;
+    assertMatch(
+      await sh(`head -c 200 running.gz >cut.gz; cinema restore cut.gz ${copy} || echo $?`),
+      /cut off, in this line or after it: \w.*\n1$/,
+    );
     assertEquals((await sh(`cinema restore running.gz ${copy}; cinema show order 1 ${copy}`)).includes(RESULT), true);
     assertMatch(await sh(`cinema backup - ${db} 2>/dev/null | tail -1`), /^\{"end":true/);
   }

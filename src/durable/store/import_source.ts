@@ -128,6 +128,8 @@ async function* decoded(source: Chunks, form: string, decoder: ReadableWritableP
     }
   } catch (error) {
     if (failure !== undefined) throw failure.error;
-    throw lineError(line, `the ${form} data is damaged or was cut off, in this line or after it: ${textOf(error)}`);
+    // Node.js wraps the error of zlib in one without a message.
+    const why = textOf(error) || textOf((error as Error).cause ?? "");
+    throw lineError(line, `the ${form} data is damaged or was cut off, in this line or after it: ${why}`);
   }
 }
