@@ -11,6 +11,9 @@ import { readSources, ROOT } from "../lint/source_tree.ts";
 /** The test files of each folder in these share an isolate. The other tests mostly wait for processes. */
 const SHARED = ["tests/src/", "tests/remote/", "tests/cluster/", "tests/sim/"];
 
+/** The folder of a file. Those below `tests/src/durable/actor/` and the like are small, and count as their parent. */
+const FOLDER = /^(?:[^/]+\/){1,4}/;
+
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";
 
@@ -27,7 +30,7 @@ interface ModuleOptions {
 export async function testModules(directory: string, excluded: readonly string[]): Promise<string[]> {
   const groups = Map.groupBy(
     await testFiles(excluded),
-    ({ path, text }) => isIn(path, SHARED) && !text.startsWith(OWN_ISOLATE) ? path.replace(/[^/]+$/, "") : path,
+    ({ path, text }) => isIn(path, SHARED) && !text.startsWith(OWN_ISOLATE) ? FOLDER.exec(path)![0] : path,
   );
   return (await Promise.all(groups.entries().map(([name, group]) => byPermissions(directory, name, group)))).flat();
 }
@@ -40,9 +43,9 @@ export async function modulesOf(folder: string, options: ModuleOptions): Promise
   return await Promise.all(groups.entries().map(([at, group]) => combine(`${directory}/part_${at}.ts`, group)));
 }
 
-/** Writes modules with all benchmarks to `directory`, and returns their paths. */
+/** Writes modules with the benchmarks of plain `deno bench` to `directory`, and returns their paths. */
 export async function benchModules(directory: string): Promise<string[]> {
-  const files = (await readSources("_bench.ts")).filter(({ path }) => isIn(path, ["bench/"]));
+  const files = (await readSources("_bench.ts")).filter(({ path }) => /^bench\/[^/]+$/.test(path));
   return await byPermissions(directory, "bench/", files);
 }
 

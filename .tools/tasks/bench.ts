@@ -34,7 +34,7 @@ export const BENCHMARKS: Choices = {
   },
   "capacity": {
     description: "What an actor, a waiting workflow and a finished one take on disk, in SQLite and PostgreSQL",
-    commands: [`${POSTGRES} tests/postgres/capacity_bench.ts`],
+    commands: [`${POSTGRES} bench/postgres/capacity_bench.ts`],
   },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
@@ -49,7 +49,7 @@ export const BENCHMARKS: Choices = {
     description:
       "A collection of 1,000 rows beside one of 1,000,000 and 1 GB, on both databases and under a heap of 256 MB; in three minutes",
     commands: [
-      "run --quiet --v8-flags=--max-old-space-size=256 --allow-all --config tests/postgres/deno.json tests/postgres/collection_cost.ts",
+      "run --quiet --v8-flags=--max-old-space-size=256 --allow-all --config tests/postgres/deno.json bench/postgres/collection_cost.ts",
     ],
   },
   "indexes": {
@@ -60,7 +60,7 @@ export const BENCHMARKS: Choices = {
   "workflow-lists": {
     description:
       "A page of workflows among 1,000 and 1,000,000, and what their index costs, on SQLite and PostgreSQL; arguments can change the number",
-    commands: [`${POSTGRES} tests/postgres/list_cost.ts`],
+    commands: [`${POSTGRES} bench/postgres/list_cost.ts`],
   },
   "overload": {
     description:
@@ -70,11 +70,11 @@ export const BENCHMARKS: Choices = {
   "hand-over": {
     description:
       "How long callers wait while actors on PostgreSQL move between processes, and how long 3,200 distant shards take; in a minute",
-    commands: [`${POSTGRES} tests/postgres/hand_over.ts`, `${POSTGRES} tests/postgres/many_shards.ts`],
+    commands: [`${POSTGRES} bench/postgres/hand_over.ts`, `${POSTGRES} bench/postgres/many_shards.ts`],
   },
   "following": {
     description: "What 10,000 idle followed actors cost, in one process and across two nodes on PostgreSQL; in 90 s",
-    commands: [`${POSTGRES} tests/postgres/idle_followers.ts`],
+    commands: [`${POSTGRES} bench/postgres/idle_followers.ts`],
   },
   "threads": {
     description: "Threads beside two processes and bare wires, and what a thread costs to start, in a minute",
@@ -101,7 +101,7 @@ export const BENCHMARKS: Choices = {
     description:
       "Durable actors on PostgreSQL beside the same statement without actors, with many keys and nodes, and 25 ms away; a million rows in the inbox; in about five minutes",
     commands: [
-      "bench --quiet --allow-all --config tests/postgres/deno.json tests/postgres/store_bench.ts tests/postgres/growth_bench.ts tests/postgres/distance_bench.ts tests/postgres/inbox_bench.ts",
+      "bench --quiet --allow-all --config tests/postgres/deno.json bench/postgres/store_bench.ts bench/postgres/growth_bench.ts bench/postgres/distance_bench.ts bench/postgres/inbox_bench.ts",
     ],
   },
 };

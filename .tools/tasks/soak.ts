@@ -9,16 +9,16 @@ export const SOAKS: Choices = {
   "processes": {
     description:
       "Real processes that are killed, stopped and cut off, and every message accounted for; the argument is the minutes",
-    commands: ["run --allow-net --allow-run --allow-read bench/soak/processes.ts"],
+    commands: ["run --allow-net --allow-run --allow-read tests/soak/processes.ts"],
   },
   "durable": {
     description:
       "Processes that use a store are killed while they do, and everything is accounted for; the argument is the minutes",
-    commands: ["run --allow-run --allow-read --allow-write bench/soak/durable.ts"],
+    commands: ["run --allow-run --allow-read --allow-write tests/soak/durable.ts"],
   },
   "orders": {
     description: "300 orders through 80 kills, against a service outside; arguments can change the numbers",
-    commands: ["run --allow-net --allow-run --allow-read --allow-write bench/soak/orders.ts"],
+    commands: ["run --allow-net --allow-run --allow-read --allow-write tests/soak/orders.ts"],
   },
   "cluster": {
     description:
@@ -40,7 +40,7 @@ export const SOAKS: Choices = {
   "entities": {
     description:
       "Clusters of durable actors in virtual time, from one seed to another, with a judge for their histories",
-    commands: ["run --quiet bench/soak/entities.ts"],
+    commands: ["run --quiet tests/soak/entities.ts"],
   },
   "following": {
     description:
@@ -50,7 +50,7 @@ export const SOAKS: Choices = {
   "durable-sim": {
     description:
       "Durable actors on a store that fails in every way, in virtual time; the arguments are the number of seeds and the first one",
-    commands: ["run bench/soak/durable_sim.ts"],
+    commands: ["run tests/soak/durable_sim.ts"],
   },
   "service": {
     description:
@@ -64,6 +64,6 @@ export const SOAKS: Choices = {
   },
   "sim": {
     description: "The long simulations of the cluster, a thousand hours and more of virtual time; parts can be named",
-    commands: ["run --allow-read bench/soak/simulate.ts"],
+    commands: ["run --allow-read tests/soak/simulate.ts"],
   },
 };

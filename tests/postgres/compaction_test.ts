@@ -1,6 +1,6 @@
 // The options of compact() on PostgreSQL.
 
-import { COMPACTION_RULES } from "../src/durable/compaction_rules.ts";
+import { COMPACTION_RULES } from "../src/durable/store/compaction_rules.ts";
 import { inStore } from "./clients.ts";
 
 for (const [name, rule] of Object.entries(COMPACTION_RULES)) {

@@ -1,5 +1,5 @@
 import { PostgresStore } from "@cinema/cinema/durable";
-import { playDeployments } from "../src/durable/deployments.ts";
+import { playDeployments } from "../src/durable/actor/upgrade/deployments.ts";
 import { forSeeds } from "../support/seeded.ts";
 import { isLong, newSchema, postgresJs, serverUrl } from "./clients.ts";
 

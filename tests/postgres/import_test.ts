@@ -7,7 +7,7 @@ import type { PostgresJsClient } from "../../src/durable/store/postgres/client.t
 import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { inFolder } from "../src/durable/engines.ts";
-import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/durable/exports.ts";
+import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/durable/store/exports.ts";
 import { inStore } from "./clients.ts";
 
 const clock = systemClock as ManualClock;

@@ -13,7 +13,7 @@ import { PAGE_LENGTH, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX } from "../../src/durab
 import { encodeKey, END } from "../../src/durable/store/row_keys.ts";
 import type { ExclusiveStore } from "../../src/durable/store/store.ts";
 import { engineOf, inFolder, sharedStoreOf, turn, Writer } from "../src/durable/engines.ts";
-import { rowsTurn } from "../src/durable/row_rules.ts";
+import { rowsTurn } from "../src/durable/store/row_rules.ts";
 import { postgresJs } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";

@@ -6,7 +6,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { checkHistories } from "../../src/testing/mod.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
-import { Cart, Carts, repairStory } from "../src/durable/repairs.ts";
+import { Cart, Carts, repairStory } from "../src/durable/repair/repairs.ts";
 import { inStore } from "./clients.ts";
 
 Deno.test("An operator finds and repairs troubles, and a check of new code takes no shard and adds no release", () =>

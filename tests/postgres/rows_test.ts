@@ -4,8 +4,8 @@ import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { LEASE_MS, PAGE_LENGTH, PAGE_ROWS } from "../../src/durable/common/limits.ts";
 import { encodeKey, END } from "../../src/durable/store/row_keys.ts";
 import { batch, state, turn, Writer } from "../src/durable/engines.ts";
-import { assertKeepsRows } from "../src/durable/exports.ts";
-import { rowsTurn } from "../src/durable/row_rules.ts";
+import { assertKeepsRows } from "../src/durable/store/exports.ts";
+import { rowsTurn } from "../src/durable/store/row_rules.ts";
 import { inStore } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
 

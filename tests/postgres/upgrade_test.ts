@@ -4,7 +4,7 @@ import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from 
 import { PostgresStore, StoreError } from "@cinema/cinema/durable";
 import { FORMAT_NEEDED, inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf, state, turn, Writer } from "../src/durable/engines.ts";
-import { rowsTurn } from "../src/durable/row_rules.ts";
+import { rowsTurn } from "../src/durable/store/row_rules.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
 

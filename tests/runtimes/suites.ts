@@ -21,17 +21,17 @@ export const SUITES: readonly string[] = [
   "tests/src/async_context_test.ts",
   "tests/src/deadlock_test.ts",
   "tests/src/durable/guarantees_test.ts",
-  "tests/src/durable/stores_test.ts",
-  "tests/src/durable/sqlite_locks_test.ts",
-  "tests/src/durable/sqlite_reads_test.ts",
-  "tests/src/durable/sqlite_transfer_test.ts",
-  "tests/src/durable/workflow/globals_test.ts",
-  "tests/src/durable/workflow/moments_test.ts",
-  "tests/src/durable/workflow/bare_races_test.ts",
+  "tests/src/durable/store/store_test.ts",
+  "tests/src/durable/store/sqlite/locks_test.ts",
+  "tests/src/durable/store/sqlite/reads_test.ts",
+  "tests/src/durable/store/sqlite/transfer_test.ts",
+  "tests/src/durable/workflow/code/globals_test.ts",
+  "tests/src/durable/workflow/code/moments_test.ts",
+  "tests/src/durable/workflow/code/bare_races_test.ts",
 ];
 
 /** They leave rejections for Cinema to handle, which `bun test` takes for failures. Bun has `helpers_program.ts`. */
-export const SUITES_OF_NODE: readonly string[] = ["tests/src/durable/workflow/branches_test.ts"];
+export const SUITES_OF_NODE: readonly string[] = ["tests/src/durable/workflow/code/branches_test.ts"];
 
 /**
  * `Deno` for those tests. It is no global, so the library does not see it. The few that start processes of Deno or its

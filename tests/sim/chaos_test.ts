@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { chaos } from "../../bench/soak/experiments.ts";
+import { chaos } from "../soak/experiments.ts";
 import { seeds, simulation } from "./scenes.ts";
 
 simulation("whatever has happened, a cluster that is left alone has one view and one directory within 30 s", () => {

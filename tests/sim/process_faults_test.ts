@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { SeededRandom } from "../../cluster/testing/mod.ts";
-import { upTo } from "../../bench/soak/experiments.ts";
+import { upTo } from "../soak/experiments.ts";
 import { hosts, settled, simulation } from "./scenes.ts";
 
 simulation("a process that is stopped for 1 to 60 s accuses nobody when it wakes, and is back within seconds", () => {

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ClusterSimulator } from "../../cluster/testing/mod.ts";
 import { configOf, PRESETS } from "../../cluster/membership/config.ts";
-import { upTo } from "../../bench/soak/experiments.ts";
+import { upTo } from "../soak/experiments.ts";
 import { hosts, settled, simulation } from "./scenes.ts";
 
 const SECOND_MS = 1_000;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { healed, settled, upTo } from "../../bench/soak/experiments.ts";
+import { healed, settled, upTo } from "../soak/experiments.ts";
 import { sampleOf } from "../support/long.ts";
 
 export { healed, settled };

@@ -19,7 +19,7 @@ import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { freePort, PostgresServer } from "../../../.tools/postgres/server.ts";
 import { hostTallies, Orders, Tallies } from "./count_node.ts";
 import { Database } from "./database.ts";
-import { ReleasedProcess, releaseOf } from "./released_process.ts";
+import { ReleasedProcess, releaseOf } from "../../rolling/released_process.ts";
 
 const PROGRAM = "tests/postgres/chaos/count_node.ts";
 

@@ -15,7 +15,7 @@ import { itemsIn } from "../../src/durable/sqlite_file.ts";
 import { toLines } from "../../support/to_lines.ts";
 import { postgresJs } from "../clients.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
-import { openStore } from "./released.ts";
+import { openStore } from "../../rolling/released.ts";
 
 const OLD_ROWS = 300_000;
 const NEW_ROWS = 2_000;

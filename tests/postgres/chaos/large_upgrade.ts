@@ -12,8 +12,8 @@ import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
-import { openStore, order, Orders, statusOf } from "./released.ts";
-import { ReleasedProcess, releaseOf } from "./released_process.ts";
+import { openStore, order, Orders, statusOf } from "../../rolling/released.ts";
+import { ReleasedProcess, releaseOf } from "../../rolling/released_process.ts";
 
 const COUNT = Number(Deno.args[0] ?? 100_000);
 

@@ -4,7 +4,7 @@ import { assertEquals, assertLess } from "@std/assert";
 import { STATUSES } from "../../../src/durable/store/runs.ts";
 import type { Turn } from "../../../src/durable/store/turn.ts";
 import { event, state, turn, Writer } from "../../src/durable/engines.ts";
-import { rowsTurn } from "../../src/durable/row_rules.ts";
+import { rowsTurn } from "../../src/durable/store/row_rules.ts";
 import { inStore, postgresJs, type Trial } from "../clients.ts";
 import { engineIn } from "../engine_in.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";

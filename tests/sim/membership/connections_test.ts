@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
-import { upTo } from "../../../bench/soak/experiments.ts";
+import { upTo } from "../../soak/experiments.ts";
 import { hosts, seeds, settled, simulation } from "../scenes.ts";
 
 const MINUTE_MS = 60_000;

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { configOf, PRESETS } from "../../../cluster/membership/config.ts";
-import { detection, quantile, upTo } from "../../../bench/soak/experiments.ts";
+import { detection, quantile, upTo } from "../../soak/experiments.ts";
 import { hosts, settled, simulation } from "../scenes.ts";
 
 /** After how many ms the nodes of many clusters say so of a victim. */

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
 import type { SimulatedEvent } from "../../../cluster/testing/mod.ts";
-import { dissemination, idleLoad, quantile, upTo } from "../../../bench/soak/experiments.ts";
+import { dissemination, idleLoad, quantile, upTo } from "../../soak/experiments.ts";
 import { hosts, seeds, settled, simulation } from "../scenes.ts";
 
 simulation("news reach all: p99 within 1.4 s among 100, in lan", () => {

@@ -1,5 +1,5 @@
 import { assertEquals, assertGreater } from "@std/assert";
-import { degraded, FAST, healthy, NO_LIFEGUARD, upTo } from "../../../bench/soak/experiments.ts";
+import { degraded, FAST, healthy, NO_LIFEGUARD, upTo } from "../../soak/experiments.ts";
 import { simulation } from "../scenes.ts";
 
 const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0);

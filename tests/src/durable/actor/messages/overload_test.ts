@@ -1,0 +1,241 @@
+import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
+import { ask, AskTimeoutError, MailboxFullError, type MessageError } from "../../../../../mod.ts";
+import { ASKS_MAX } from "../../../../../remote/limits.ts";
+import { CROWD, CROWDED_IDLE_MS, REMOTE_ASKS_MAX, TOLD_ACTORS_MAX } from "../../../../../src/durable/common/limits.ts";
+import { DurableMethodActor, type Entities, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../../src/testing/mod.ts";
+import { FaultyStore } from "../../faulty_store.ts";
+import { note, Process, Scripts } from "../../scripted.ts";
+import { Nodes } from "../../sharding/nodes.ts";
+import { upTo, Worker, Workers } from "../../workers.ts";
+
+const Jobs = workflow<void, void>("job");
+
+/** A process whose store takes `pauseMs` for each read and commit. */
+async function start(pauseMs: number, begun: number[] = []): Promise<Process & { store: FaultyStore }> {
+  const clock = new ManualClock(1_000);
+  const store = new FaultyStore(new MemoryStore(), pauseMs > 0 ? clock : undefined, new SeededRandom(1));
+  const process = await Process.start(store, clock);
+  process.entities.host(Workers, () => new Worker(clock, begun));
+  process.entities.host(Jobs, (_, ctx) => ctx.sleep(3_600_000));
+  await clock.advance(100);
+  store.pauseMs = pauseMs;
+  return Object.assign(process, { store });
+}
+
+const worker = (entities: Entities, key: unknown = "one") => ask(entities.at(Workers, `${key}`));
+
+function outcomeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(() => "ok", (error: MessageError) => error instanceof MailboxFullError ? "refused" : error.outcome);
+}
+
+/** Makes `rate` calls a second, whatever becomes of them. Returns their outcomes, which fill in as time passes. */
+async function offer(
+  clock: ManualClock,
+  { rate, seconds }: { rate: number; seconds: number },
+  call: (id: number) => Promise<unknown>,
+): Promise<string[]> {
+  const outcomes: string[] = [];
+  for (let tenth = 1; tenth <= 10 * seconds; tenth++) {
+    while (outcomes.length < rate * tenth / 10) {
+      const id = outcomes.push("open") - 1;
+      outcomeOf(call(id)).then((outcome) => outcomes[id] = outcome);
+    }
+    await clock.advance(100);
+  }
+  return outcomes;
+}
+
+const countOf = (outcomes: string[], wanted: string) => outcomes.filter((outcome) => outcome === wanted).length;
+
+function assertShed(outcomes: string[], begun: number[], last: { calls: number; capacity: number }): void {
+  const answered = countOf(outcomes.slice(-last.calls), "ok");
+  assert(answered >= 0.8 * last.capacity, `${answered} of a possible ${last.capacity}`);
+  assert(outcomes.includes("refused"));
+  assertEquals(begun.filter((id) => ["refused", "not-delivered"].includes(outcomes[id]!)), []);
+}
+
+Deno.test("an ask that is given up while its actor loads is not delivered", async () => {
+  const begun: number[] = [];
+  await using process = await start(1_000, begun);
+  const { entities, clock } = process;
+  const leaving = new AbortController();
+  const calls = [
+    worker(entities, "a").count({ id: 0 }, { timeout: 500 }),
+    worker(entities, "b").work({ id: 1, ms: 1 }, { timeout: 500 }),
+    worker(entities, "c").count({ id: 2 }, { signal: leaving.signal }),
+    worker(entities, "d").count({ id: 3 }, { timeout: 1_500 }),
+    worker(entities, "d").work({ id: 4, ms: 1 }, { timeout: 1_500 }),
+    worker(entities, "e").work({ id: 5, ms: 1_000 }, { timeout: 1_500 }),
+  ].map(outcomeOf);
+  clock.schedule(500, () => leaving.abort({ outcome: "aborted" }));
+  await clock.advance(5_000);
+  const outcomes = ["not-delivered", "not-delivered", "aborted", "unknown", "not-delivered", "unknown"];
+  assertEquals([await Promise.all(calls), begun.toSorted()], [outcomes, [3, 5]]);
+});
+
+Deno.test("an overloaded async handler answers as many as it can, and takes a burst again afterwards", async () => {
+  for (const rate of [12, 20, 50]) {
+    const begun: number[] = [];
+    await using process = await start(0, begun);
+    const call = (id: number) => worker(process.entities).work({ id, ms: 101 });
+    const outcomes = await offer(process.clock, { rate, seconds: 40 }, call);
+    await process.clock.advance(2_000);
+    assertShed(outcomes, begun, { calls: 10 * rate, capacity: 100 });
+    assertEquals(process.view.refusedCalls, countOf(outcomes, "refused"));
+    await process.run(Promise.all(upTo(48).map(call)));
+  }
+});
+
+Deno.test("callers on another node hear of the refusal", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  const begun: number[] = [];
+  await nodes.start("a", (entities) => entities.host(Workers, () => new Worker(nodes.clock, begun)));
+  const caller = await nodes.start("b", () => {});
+  const outcomes = await offer(nodes.clock, { rate: 20, seconds: 20 }, (id) => worker(caller).work({ id, ms: 100 }));
+  await nodes.clock.advance(2_000);
+  assertShed(outcomes, begun, { calls: 200, capacity: 100 });
+});
+
+Deno.test("a short timeout starts no refusals for callers with more time", async () => {
+  await using process = await start(0);
+  const call = (id: number) => worker(process.entities).work({ id, ms: 100 }, id === 10 ? { timeout: 1_050 } : {});
+  const outcomes = await process.run(Promise.all(upTo(48).map(call).map(outcomeOf)));
+  assertEquals([outcomes[10], countOf(outcomes, "ok")], ["unknown", 47]);
+});
+
+Deno.test("more loads than the store can serve are refused, and leave no actors behind", async () => {
+  const begun: number[] = [];
+  await using process = await start(1_000, begun);
+  const call = (id: number) => worker(process.entities, id).count({ id });
+  const outcomes = await offer(process.clock, { rate: 1_000, seconds: 12 }, call);
+  await process.clock.advance(5_000);
+  assertShed(outcomes, begun, { calls: 3_000, capacity: 1_500 });
+  const { loaded } = process.view.kinds.find(({ name }) => name === "worker")!;
+  assert(loaded <= outcomes.length - countOf(outcomes, "refused"));
+});
+
+Deno.test("asks leave the line when they time out, unless a tell needs their actor", async () => {
+  const begun: number[] = [];
+  await using process = await start(10_000, begun);
+  for (const id of upTo(600)) outcomeOf(worker(process.entities, id).count({ id }));
+  await process.entities.at(Workers, "599").doSend({ type: "count", id: -1 });
+  await process.clock.advance(5_001);
+  assertEquals(process.view.recoveries, 501);
+  await process.clock.advance(40_000);
+  assertEquals(begun, [-1]);
+});
+
+Deno.test("an ask does not wait for all the loads of a burst of tells", async () => {
+  await using process = await start(1_000);
+  for (const id of upTo(3_000)) await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
+  await process.run(worker(process.entities).count({ id: -1 }));
+});
+
+Deno.test("a loop of doSend over many keys waits for the store", async () => {
+  await using process = await start(100);
+  let id = 0;
+  const loop = async () => {
+    for (; id < 5_100; id++) await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
+  };
+  const sent = loop();
+  await process.clock.advance(50);
+  assertEquals(id, 4_999);
+  await process.run(sent);
+});
+
+Deno.test("a burst of starts succeeds, and delays only calls to its own workflows", async () => {
+  await using process = await start(500);
+  const job = (key: unknown) => process.entities.at(Jobs, `${key}`);
+  await process.run(job("old").start());
+  const starts = Promise.all(upTo(2_100).map((key) => job(key).start()));
+  const cancelled = job(2_099).cancel();
+  const leaving = new AbortController();
+  const left = job("left").start(undefined, { signal: leaving.signal });
+  leaving.abort(new RangeError());
+  await assertRejects(() => left, RangeError);
+  assertEquals(process.view.waitingCalls, 1_101);
+  assertEquals((await process.run(job("old").status())).kind, "running");
+  assert(process.view.waitingCalls > 0);
+  await process.run(starts);
+  assertEquals([await process.run(cancelled), await process.run(job("left").start())], [true, true]);
+});
+
+Deno.test("no further start joins a line whose starts time out, and a status keeps its timeout", async () => {
+  await using process = await start(8_000);
+  const job = (key: unknown) => process.entities.at(Jobs, `${key}`);
+  const starts = Promise.all(upTo(2_010).map((key) => outcomeOf(job(key).start())));
+  await assertRejects(() => process.run(job("other").status({ timeout: 100 })), AskTimeoutError);
+  await process.clock.advance(5_000);
+  await assertRejects(() => job("late").start(), MailboxFullError, "too many calls wait");
+  process.store.pauseMs = 0;
+  await process.run(starts);
+  assertEquals(await process.run(job("late").start()), true);
+});
+
+Deno.test("an idle actor waits for a commit that outlasts the stop timeout", async () => {
+  const clock = new ManualClock(1_000);
+  const store = new FaultyStore(new MemoryStore({ forgets: false }), clock, new SeededRandom(1));
+  await using process = await Process.start(store, clock, { idleTimeout: 1_000 });
+  await process.notes("a");
+  store.pauseMs = 8_000;
+  await process.entities.at(Scripts, "a").doSend(note("kept"));
+  await clock.advance(20_000);
+  store.pauseMs = 0;
+  assertEquals([process.failures, await process.notes("a")], [[], ["kept"]]);
+});
+
+Deno.test("a status without a timeout waits for a slow store", async () => {
+  await using process = await start(40_000);
+  const status = process.entities.at(Jobs, "a").status();
+  await process.clock.advance(100_000);
+  process.store.pauseMs = 0;
+  assertEquals((await status).kind, "none");
+});
+
+Deno.test("an async handler may tell more actors than doSend starts at a time", async () => {
+  await using process = await start(0);
+  class Sender extends DurableMethodActor<{ sent: number }> {
+    async fan(): Promise<number> {
+      for (const id of upTo(TOLD_ACTORS_MAX + 1)) {
+        await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
+      }
+      return ++this.state.sent;
+    }
+  }
+  const Senders = entity<Sender>("sender");
+  process.entities.host(Senders, () => new Sender({ sent: 0 }));
+  assertEquals(await process.run(ask(process.entities.at(Senders, "a")).fan()), 1);
+});
+
+Deno.test("idle actors leave early when all shards together have too many", async () => {
+  using stack = new DisposableStack();
+  stack.adopt({ ...CROWD }, (usual) => void Object.assign(CROWD, usual));
+  Object.assign(CROWD, { most: 20 });
+  await using nodes = new Nodes(new MemoryStore({ shards: 8, forgets: false }));
+  let loads = 0;
+  const entities = await nodes.start("a", (at) => at.host(Workers, () => (loads++, new Worker(nodes.clock, []))));
+  const loadsOfRound = async (): Promise<number> => {
+    loads = 0;
+    await nodes.run(Promise.all(upTo(40).map((id) => worker(entities, id).count({ id }))));
+    await nodes.clock.advance(3 * CROWDED_IDLE_MS);
+    return loads;
+  };
+  await loadsOfRound();
+  assertEquals(await loadsOfRound(), 20);
+});
+
+Deno.test("a full connection refuses asks once one has timed out, except those with more time", async () => {
+  assertEquals(REMOTE_ASKS_MAX, ASKS_MAX);
+  await using nodes = new Nodes(new MemoryStore({ shards: 1, forgets: false }));
+  await nodes.start("a", (entities) => entities.host(Workers, () => new Worker(nodes.clock, [])));
+  const caller = await nodes.start("b", () => {});
+  const call = (timeout: number) => outcomeOf(worker(caller).count({ id: 0 }, { timeout }));
+  await nodes.run(call(5_000));
+  const slow = worker(caller).work({ id: 0, ms: 1_000 });
+  const burst = upTo(REMOTE_ASKS_MAX + 1).map(() => call(60_000));
+  assertNotEquals(await nodes.run(call(100)), "refused");
+  assertEquals(await nodes.run(Promise.all([call(100), call(60_000)])), ["refused", "ok"]);
+  await slow;
+  assertEquals(new Set(await nodes.run(Promise.all([...burst, call(100)]))), new Set(["ok"]));
+});

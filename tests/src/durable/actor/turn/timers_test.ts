@@ -1,0 +1,220 @@
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { ActorFailedError } from "../../../../../mod.ts";
+import { DueTimers } from "../../../../../src/durable/host/due_timers.ts";
+import { RETRIES_LENGTH_MAX, TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/common/limits.ts";
+import { ActorHeldError, MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { engineOf, turn, Writer } from "../../engines.ts";
+import { act, note, Process, Scripts } from "../../scripted.ts";
+
+const HOUR = 3_600_000;
+
+Deno.test("timers of one type are told apart by their names, also after a restart", async () => {
+  const store = new MemoryStore();
+  {
+    await using process = await Process.start(store);
+    await process.act("a", (ctx) => {
+      ctx.runLater(300, note("unnamed"));
+      for (const name of ["x", "y", "z", ""]) ctx.runLater(100, note(name), { name });
+      ctx.runLater(200, note("x again"), { name: "x" });
+    });
+  }
+  await using process = await Process.start(store);
+  await process.act("a", (ctx) => ["y", "", "unknown"].forEach((name) => ctx.cancelLater("note", name)));
+  await process.clock.advance(1_000);
+  assertEquals(await process.notes("a"), ["z", "x again", "unnamed"]);
+});
+
+Deno.test("a time in the past is due at once", async () => {
+  await using process = await Process.start(new MemoryStore());
+  await process.act("a", (ctx) => ctx.runLater(-HOUR, note("late")));
+  await process.clock.advance(0);
+  assertEquals(process.tried, ["late"]);
+});
+
+Deno.test("wrong names, wrong limits and too many timers are refused", async () => {
+  await using process = await Process.start(new MemoryStore());
+  const causeOf = async (run: Parameters<typeof act>[0]) =>
+    `${(await assertRejects(() => process.act("a", run), ActorFailedError)).cause}`;
+  for (const name of [7 as never, "\0", "x".repeat(201)]) {
+    assert((await causeOf((ctx) => ctx.runLater(1, note(""), { name }))).startsWith("TypeError: Cannot name a timer"));
+  }
+  for (const tries of [0, 1.5, NaN]) {
+    assert((await causeOf((ctx) => ctx.tell(Scripts, "b", note(""), { tries }))).includes("whole number >= 1"));
+  }
+  await process.act("a", (ctx) => {
+    for (let n = 0; n < TIMERS_PER_ACTOR_MAX; n++) ctx.runLater(HOUR, note(""), { name: `${n}` });
+  });
+  assertEquals(
+    await causeOf((ctx) => ctx.runLater(1, note(""))),
+    "RangeError: Cannot have 10001 timers in one actor: the limit is 10000. " +
+      "Keep the deadlines in a Collection, and set one timer for the earliest",
+  );
+});
+
+Deno.test("a failing timer is reported on each try, and dropped after its last", async () => {
+  const store = new MemoryStore();
+  await using process = await Process.start(store);
+  await process.act("a", (ctx) => ctx.runLater(10, note("bug"), { tries: 3 }));
+  await process.clock.advance(HOUR);
+  assertEquals(process.failures, [
+    '/script/a: The timer "note" failed on attempt 1, and will be retried: A bug',
+    '/script/a: The timer "note" failed on attempt 2, and will be retried: A bug',
+    '/script/a: The timer "note" failed, and will not be retried: A bug',
+  ]);
+  assertEquals([process.tried.length, (await engineOf(store).load("script/a")).timers], [3, []]);
+});
+
+Deno.test("failed commits do not use up the tries of a timer", async () => {
+  const store = new MemoryStore();
+  await using process = await Process.start(store);
+  await process.act("a", (ctx) => ctx.runLater(10, note("once"), { tries: 1 }));
+  store.failCommits(3);
+  await process.clock.advance(HOUR);
+  assertEquals([await process.notes("a"), process.failures.length], [["once"], 3]);
+});
+
+Deno.test("a rejected timer is reported once, also when it runs ahead of a message", async () => {
+  const store = new MemoryStore();
+  {
+    await using process = await Process.start(store);
+    for (const key of ["a", "b"]) await process.act(key, (ctx) => ctx.runLater(HOUR, note("no")));
+  }
+  await using process = await Process.start(store, new ManualClock(2 * HOUR));
+  await process.notes("a");
+  await process.clock.advance(HOUR);
+  assertEquals(
+    process.failures.toSorted(),
+    ["a", "b"].map((key) => `/script/${key}: The timer "note" failed, and will not be retried: no`),
+  );
+});
+
+Deno.test("a reader of the events gets the failures instead of onUnobservedFailure", async () => {
+  await using process = await Process.start(new MemoryStore());
+  const events = process.record();
+  await process.act("a", (ctx) => ctx.runLater(10, note("bug")));
+  await process.clock.advance(10);
+  const about = { entity: "script", key: "a", source: "timer", messageType: "note", tries: 1, isRetried: true };
+  const { error } = events[0] as { error: Error };
+  assertEquals(events, [{ kind: "delivery-failed", ...about, error }] as never);
+  assertEquals([error.constructor, error.message, error.cause, { ...error }], [Error, "A bug", undefined, {}]);
+  assertEquals(process.failures, []);
+});
+
+Deno.test("a failed scan is reported, and loses no timer or tell", async () => {
+  for (const broken of ["dueTimers", "nextTimerAt", "tells"]) {
+    const store = new MemoryStore();
+    const [first, second] = ["first", "second"].map((text) => JSON.stringify(note(text)));
+    const timers = new Map([["note", { name: "note", dueAt: 9_000, text: second! }]]);
+    await (await Writer.of(engineOf(store))).write(
+      turn("script/a", { timers, tells: [{ target: "script/a", text: first! }] }),
+    );
+    let left = 2;
+    await using process = await Process.start(interceptedStore(store, {
+      call: (call, method) => method === broken && left-- > 0 ? Promise.reject(new Error("No disk")) : call(),
+    }));
+    await process.clock.advance(10_000);
+    const what = broken === "tells" ? "tells" : "timers";
+    assertEquals(process.failures, Array(2).fill(`/~store/${what}: The scan for ${what} failed: No disk`));
+    assertEquals(process.tried, ["first", "second"]);
+  }
+});
+
+Deno.test("timers that fail or have no kind keep their back-off and are not read again, at any number", async () => {
+  const store = engineOf(new MemoryStore());
+  // Few of these fill the room for retries.
+  const text = JSON.stringify(note("x".repeat(RETRIES_LENGTH_MAX / 128)));
+  const timer = (dueAt: number, text = "{}") => ({ name: "note", dueAt, text });
+  const writer = await Writer.of(store);
+  const streams = ["gone", "bad"].flatMap((kind) => Array.from({ length: 140 }, (_, n) => `${kind}/${n}`));
+  await writer.write(...streams.map((stream) => turn(stream, { timers: new Map([["note", timer(1, text)]]) })));
+  const clock = new ManualClock(1_000);
+  const tries = new Map<string, number>();
+  let rowsRead = 0;
+  const timers = new DueTimers({
+    ...{ clock, timers: clock, now: () => clock.now(), emit: () => {}, probe: undefined, isWaitedFor: () => true },
+    store: {
+      nextTimerAt: (now) => store.nextTimerAt(now),
+      dueTimers: (now, after) => store.dueTimers(now, after).then((rows) => (rowsRead += rows.length, rows)),
+    },
+    isHosted: ({ stream }) => !stream.startsWith("gone"),
+    deliver: async ({ stream }) => {
+      tries.set(stream, (tries.get(stream) ?? 0) + 1);
+      if (stream !== "good/a") throw new Error("A bug");
+      const next = timer(clock.now() + 100);
+      await writer.write(turn(stream, { timers: new Map([["note", next]]) }));
+      timers.add(stream, next);
+    },
+  });
+  await writer.write(turn("good/a", { timers: new Map([["note", timer(1_100)]]) }));
+  timers.restart();
+  await clock.advance(10_000);
+  assertEquals([tries.get("good/a"), rowsRead], [100, streams.length + 100]);
+  tries.delete("good/a");
+  assertEquals([tries.size, new Set(tries.values())], [140, new Set([1, 4])]);
+  await clock.advance(51_000);
+  assertEquals(Math.min(...tries.values()), 2);
+  timers.close();
+});
+
+/** Stores a timer and a tell with the text `old`, which are due in an hour. */
+async function storeWithPending(migrations: Migration[] = [], type = "note"): Promise<MemoryStore> {
+  const store = new MemoryStore();
+  await using process = await Process.start(store, undefined, { migrations });
+  const message = { ...note("old"), type } as never;
+  await process.act("timer", (ctx) => ctx.runLater(HOUR, message, { name: "n" }));
+  process.entities.at(Scripts, "sender").trySend(act((ctx) => ctx.tell(Scripts, "tell", message)));
+  await process.run(process.entities.close());
+  return store;
+}
+
+const append = (suffix: string): Migration => ({ messages: { note: ({ text }) => note(text + suffix) } });
+
+Deno.test("pending timers and tells pass each later migration once, in order", async () => {
+  const store = await storeWithPending([append(" 1")]);
+  const migrations = [append(" 1"), append(" 2"), {}, append(" 3")];
+  for (const now of [2_000, 3_000, 2 * HOUR]) {
+    await using process = await Process.start(store, new ManualClock(now), { migrations });
+    await process.clock.advance(1);
+    assertEquals([await process.notes("tell"), await process.notes("timer")], [
+      ["old 2 3"],
+      now > HOUR ? ["old 2 3"] : [],
+    ]);
+  }
+});
+
+Deno.test("a timer whose type a migration renames fires, and can be cancelled by its new type", async () => {
+  const migrations: Migration[] = [{ messages: { memo: ({ text }) => note(text) } }];
+  for (const isCancelled of [false, true]) {
+    await using process = await Process.start(await storeWithPending([], "memo"), undefined, { migrations });
+    if (isCancelled) await process.act("timer", (ctx) => ctx.cancelLater("note", "n"));
+    await process.clock.advance(2 * HOUR);
+    assertEquals([process.tried, process.failures], [isCancelled ? ["old"] : ["old", "old"], []]);
+  }
+});
+
+Deno.test("a migration can drop pending messages", async () => {
+  const store = await storeWithPending();
+  await using process = await Process.start(store, undefined, {
+    migrations: [{ messages: { note: () => undefined } }],
+  });
+  await process.clock.advance(2 * HOUR);
+  const left = [await engineOf(store).tells(undefined), await engineOf(store).dueTimers(Infinity, undefined)];
+  assertEquals([process.tried, process.failures, left], [[], [], [[], []]]);
+});
+
+Deno.test("messages of newer code, or whose migration fails, are kept until the code can read them", async () => {
+  const store = await storeWithPending([append(" 1")]);
+  const asynchronous = { messages: { note: () => Promise.resolve(note("")) } } as never;
+  for (const migrations of [[], [append(" 1"), asynchronous]]) {
+    await using process = await Process.start(store, undefined, { migrations });
+    await assertRejects(() => process.notes("timer"), ActorHeldError, "its timers");
+    await process.clock.advance(10);
+    assert(process.failures.some((text) => text.startsWith('/script/tell: The tell "note" failed on attempt 1')));
+    assertEquals(process.tried, []);
+  }
+  await using process = await Process.start(store, undefined, { migrations: [append(" 1")] });
+  await process.clock.advance(2 * HOUR);
+  assertEquals(process.tried, ["old", "old"]);
+});

@@ -1,0 +1,93 @@
+import { assertEquals } from "@std/assert";
+import { HandlerAbandonedError, Rejection } from "../../../../mod.ts";
+import { codeOf, withCode } from "../../../../src/durable/common/error_codes.ts";
+import { MemoryStore } from "../../../../src/durable/mod.ts";
+import { errorOf, responseOf } from "../../../../src/durable/sharding/peer_response.ts";
+import { codeOfRefusal, NOT_BEGUN } from "../../../../src/durable/workflow/history/commands.ts";
+import { engineOf } from "../engines.ts";
+import { at, Counters, live, outcomeOf, test } from "../workflow/jobs.ts";
+
+const ABOUT = { target: "/job/a", messageType: "note" };
+
+/** The error as another node gets it. An older node sends no code. */
+function carried(error: Error, isOlder = false): Error {
+  const response = JSON.parse(JSON.stringify(responseOf(error)));
+  if (isOlder) delete response.code;
+  return errorOf(response, ABOUT, 1);
+}
+
+/** What `cafcb1a` and `b955204` say. */
+const OLDER = [
+  ["key-conflict", new Rejection('Cannot handle "add": its idempotency key came before with another content')],
+  [
+    "key-conflict",
+    new Rejection(
+      'Cannot handle "add": its idempotency key was used before for a message with other content; ' +
+        "use a new key for a new message",
+    ),
+  ],
+  ["inbox-full", new Rejection("1000 messages wait for the workflow to take them, which is the limit")],
+  ["workflow-not-started", new Rejection("The workflow has not begun: start it first, or send with { early: true }")],
+  [
+    "repeat-refused",
+    new HandlerAbandonedError('Cannot repeat "add": an in-memory actor does not know whether it has handled it', ABOUT),
+  ],
+  ["not-a-workflow", new TypeError("Cannot do that with /room/a: it is no workflow")],
+  ["not-a-workflow", new TypeError('Cannot use /room/a as a workflow: "room" is hosted as a kind of actor')],
+] as const;
+
+Deno.test("the code of an error reaches another node, whatever its text", () => {
+  for (const error of [new Rejection("a"), new HandlerAbandonedError("b", ABOUT), new TypeError("c")]) {
+    assertEquals(codeOf(carried(withCode("key-conflict", error))), "key-conflict");
+  }
+});
+
+Deno.test("the text of an error stands for a code only if an older node has sent it", () => {
+  for (const [code, error] of OLDER) {
+    assertEquals([codeOf(carried(error, true)), codeOf(carried(error))], [code, undefined], error.message);
+  }
+  assertEquals(codeOf(carried(new Rejection("Not enough money"), true)), undefined);
+});
+
+test("a step's own rejection undoes its workflow, even if it has the text of one of the library's", async () => {
+  for (const [, { message }] of OLDER) {
+    const outcome = await outcomeOf((_, { step }) => step("pay", () => Promise.reject(new Rejection(message))));
+    assertEquals(outcome, `undone: ${message}`);
+  }
+});
+
+test("a code is no visible field of its rejection", async () => {
+  await live(async () => {}, async (job, _, entities) => {
+    const counter = entities.at(Counters, "a", { idempotencyKey: "k" });
+    await counter.send({ type: "add", n: 1 });
+    const sends = [counter.send({ type: "add", n: 2 }), job.send({ type: "note", text: "" })];
+    const errors = await Promise.all(sends.map((sent) => sent.catch((error) => error)));
+    assertEquals(errors.map(codeOf), ["key-conflict", "workflow-not-started"]);
+    for (const error of errors) assertEquals({ ...error }, { ...new Rejection(error.message) });
+  });
+});
+
+Deno.test("a stored refusal has its code, whether this release or an older one has stored it", () => {
+  const refusals = [
+    NOT_BEGUN.refusal,
+    { text: "The step was cancelled before it began" },
+    { text: "Reworded", code: "skipped-by-queue" as const },
+    { text: "The workflow was skipped, because its group is busy" },
+    { text: "Not enough money" },
+  ];
+  assertEquals(
+    refusals.map(codeOfRefusal),
+    ["step-not-begun", "step-not-begun", "skipped-by-queue", "skipped-by-queue", undefined],
+  );
+});
+
+test("a workflow that its queue skips is stored with the code for that", async () => {
+  const store = new MemoryStore();
+  await live((_, { sleep }) => sleep(1_000), async (job, clock, entities) => {
+    await job.start(1);
+    await at(entities, "b").start(1);
+    await clock.advance(10);
+    const { events } = await engineOf(store).load("job/b");
+    assertEquals(JSON.parse(events.find(({ name }) => name === "cancelled")!.text).code, "skipped-by-queue");
+  }, { store, options: { queue: { limit: 1, busy: "skip" } } });
+});

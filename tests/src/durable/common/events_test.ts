@@ -1,0 +1,11 @@
+import { assertEquals } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
+
+Deno.test("entities that are closed in order end their events without an alarm", async () => {
+  await using system = new ActorSystem();
+  const entities = await Entities.open(system, { store: new MemoryStore() });
+  const events = Array.fromAsync(entities.events);
+  await entities.close();
+  assertEquals(await events, []);
+});

@@ -1,0 +1,36 @@
+// What a first projection cannot know.
+
+import { assertEquals, assertMatch } from "@std/assert";
+import { ask, DurableMethodActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { hostTea, logOf } from "../stock.ts";
+
+Deno.test("a first projection warns of actors that had a plain state, and of no others", async () => {
+  class Count {
+    left = 10;
+    id = crypto.randomUUID();
+    tags = new Set<string>();
+    taken(): void {
+      this.left--;
+    }
+  }
+  class Shelf extends DurableMethodActor<Count> {
+    take(): void {
+      this.persist({ type: "taken" });
+    }
+    id(): string {
+      return this.state.id;
+    }
+  }
+  const Shelves = entity<Shelf>("stock");
+  const project = async (entities: Entities) => {
+    entities.host(Shelves, () => new Shelf(new Count()));
+    await ask(entities.at(Shelves, "pot")).id();
+    await ask(entities.at(Shelves, "tea")).take();
+    await entities.project("table", Shelves, Count, () => {}).caughtUp();
+  };
+  assertEquals(await logOf(project), "");
+  const store = new MemoryStore();
+  await logOf((entities) => hostTea(entities).take(), store);
+  assertMatch(await logOf(project, store), /^warn projection-incomplete: .*\/stock\/tea/);
+  assertEquals(await logOf(project, store), "");
+});

@@ -1,0 +1,177 @@
+// What the engine relies on, for every store that nodes share: the rules of `SharedStore`.
+
+import { assertEquals, assertExists, assertNotEquals } from "@std/assert";
+import type { SharedShard, SharedStore } from "../../../../src/durable/store/shared_store.ts";
+import type { Claim } from "../../../../src/durable/store/store.ts";
+import { batch, state, turn } from "../engines.ts";
+
+/** What each rule gets: a store without any rows, and a way to let its time pass. */
+export interface SharedTrial {
+  readonly store: SharedStore;
+  /** Lets the nodes that do not speak meanwhile be silent for longer than their lease. */
+  readonly silence: () => Promise<void>;
+}
+
+/** The rules: what each says, and a check that throws where it does not hold. */
+export const SHARED_RULES: [sentence: string, check: (trial: SharedTrial) => Promise<void>][] = [];
+
+function rule(...one: typeof SHARED_RULES[number]): void {
+  SHARED_RULES.push(one);
+}
+
+/** Takes a shard that can be taken. */
+async function taken(shard: SharedShard, node: string, over?: number): Promise<Claim> {
+  const { claim } = await shard.take(node, { over });
+  assertExists(claim, `${node} does not get the shard`);
+  return claim;
+}
+
+const written = (stream: string, text = "{}") => turn(stream, { state: state(text) });
+
+rule(
+  "A shard has one owner: others hear who that is, until it was silent for its lease",
+  async ({ store, silence }) => {
+    const shard = store.shard("cart", 3);
+    await store.renewLease("a");
+    const { epoch } = await taken(shard, "a");
+    assertEquals(await shard.take("b"), { owner: "a", epoch, version: 0 });
+    await silence();
+    assertNotEquals((await taken(shard, "b")).epoch, epoch);
+  },
+);
+
+rule(
+  "An owner that has ended loses its shards at once: where it left, and where its epoch is named",
+  async ({ store }) => {
+    const [first, second] = [store.shard("cart", 0), store.shard("cart", 1)];
+    await store.renewLease("a");
+    const { epoch } = await taken(first, "a");
+    await taken(second, "a");
+    await taken(first, "b", epoch);
+    await store.endLease("a");
+    await taken(second, "b");
+  },
+);
+
+rule(
+  "A node that takes its own shard again gets another epoch, and the one before writes nothing",
+  async ({ store }) => {
+    const shard = store.shard("cart", 0);
+    await store.renewLease("a");
+    const before = await taken(shard, "a");
+    const claim = await taken(shard, "a");
+    assertEquals((await shard.commit(before, batch(before, written("cart/x")))).kind, "fenced");
+    assertEquals((await shard.commit(claim, batch(claim, written("cart/x")))).kind, "stored");
+  },
+);
+
+rule("A shard that was given back is free, unless somebody else has taken it", async ({ store }) => {
+  const shard = store.shard("cart", 0);
+  await store.renewLease("a");
+  await store.renewLease("b");
+  const old = await taken(shard, "a");
+  await shard.release(old);
+  await taken(shard, "b");
+  await shard.release(old);
+  assertEquals((await shard.take("a")).owner, "b");
+});
+
+rule(
+  "Older code takes a shard of newer code only if there is no newer host, and never lowers its version",
+  async ({ store }) => {
+    const shard = store.shard("cart", 0);
+    const { claim } = await shard.take("new", { version: 2 });
+    await shard.release(claim!);
+    assertEquals(await shard.take("old", { version: 1 }), { owner: undefined, epoch: claim!.epoch, version: 2 });
+    const { claim: last, version } = await shard.take("old", { version: 1, isNewest: true });
+    assertExists(last);
+    assertEquals([version, (await store.owned(["cart"]))[0]!.version], [2, 2]);
+  },
+);
+
+rule("A commit of nothing says whether the claim holds", async ({ store }) => {
+  const shard = store.shard("cart", 0);
+  const old = await taken(shard, "a");
+  assertEquals((await shard.commit(old, batch(old))).kind, "stored");
+  const claim = await taken(shard, "b", old.epoch);
+  assertEquals((await shard.commit(old, batch(old))).kind, "fenced");
+  assertEquals((await shard.commit(claim, batch(claim))).kind, "stored");
+});
+
+rule("Shards have positions, events and messages of their own", async ({ store }) => {
+  const [one, other] = [store.shard("cart", 0), store.shard("cart", 1)];
+  const [mine, theirs] = [await taken(one, "a"), await taken(other, "a")];
+  const tells = [{ target: "cart/y", text: "{}" }];
+  assertEquals((await one.commit(mine, batch(mine, turn("cart/x", { state: state("1"), tells })))).kind, "stored");
+  assertEquals((await other.commit(theirs, batch(theirs, written("cart/y", "2")))).kind, "stored");
+  assertEquals((await one.tells(undefined)).map(({ target }) => target), ["cart/y"]);
+  assertEquals(await other.tells(undefined), []);
+  assertEquals((await other.load("cart/y")).state?.text, "2");
+});
+
+rule(
+  "A message of another shard goes with the turn that handles it, and only one turn can take it",
+  async ({ store }) => {
+    const [one, other] = [store.shard("cart", 0), store.shard("order", 0)];
+    const [mine, theirs] = [await taken(one, "a"), await taken(other, "b")];
+    const tells = [{ target: "order/y", text: "{}" }];
+    await one.commit(mine, batch(mine, turn("cart/x", { tells })));
+    const { position, n } = (await one.tells(undefined))[0]!;
+    const handles = () => turn("order/y", { state: state("1"), handled: { shard: one.id, position, n } });
+    assertEquals((await other.commit(theirs, batch(theirs, handles()))).kind, "stored");
+    assertEquals(await one.tells(undefined), []);
+    const next = { ...theirs, position: theirs.position + 1 };
+    assertEquals((await other.commit(next, batch(next, handles()))).kind, "duplicate");
+  },
+);
+
+rule("The shards that were ever taken are known with their owners", async ({ store }) => {
+  await store.renewLease("a");
+  const claim = await taken(store.shard("cart", 5), "a");
+  const free = await taken(store.shard("cart", 6), "a");
+  await store.shard("cart", 6).release(free);
+  await taken(store.shard("order", 1), "a");
+  const owned = [...await store.owned(["cart"])].sort((a, b) => a.index - b.index);
+  assertEquals(owned, [
+    { kind: "cart", index: 5, epoch: claim.epoch, owner: "a", version: 0 },
+    { kind: "cart", index: 6, epoch: free.epoch, owner: undefined, version: 0 },
+  ]);
+});
+
+rule("The nodes that live are known, and the time of the store", async ({ store, silence }) => {
+  await store.renewLease("a");
+  const { now, nodes } = await store.renewLease("b");
+  assertEquals([...nodes].sort(), ["a", "b"]);
+  await store.endLease("b");
+  assertEquals((await store.renewLease("a")).nodes, ["a"]);
+  await silence();
+  const later = await store.renewLease("c");
+  assertEquals(later.nodes, ["c"]);
+  assertEquals(later.now > now, true);
+});
+
+rule("A heartbeat names the one of its node that it has replaced", async ({ store }) => {
+  const first = await store.renewLease("a");
+  await store.renewLease("b");
+  const second = await store.renewLease("a");
+  assertNotEquals(second.beat, first.beat);
+  assertEquals([first.beatBefore, second.beatBefore], [undefined, first.beat]);
+});
+
+rule("Keys are listed over all shards in their order, in pages", async ({ store }) => {
+  for (const [index, keys] of [["a", "d"], ["b"], ["c", "e"]].entries()) {
+    const shard = store.shard("cart", index);
+    const claim = await taken(shard, "n");
+    await shard.commit(claim, batch(claim, ...keys.map((key) => written(`cart/${key}`))));
+  }
+  assertEquals(await store.keys("cart", { prefix: "", after: undefined, limit: 3 }), ["a", "b", "c"]);
+  assertEquals(await store.keys("cart", { prefix: "", after: "c", limit: 3 }), ["d", "e"]);
+});
+
+rule("A cursor only moves forward, so that an owner that is late takes nothing back", async ({ store }) => {
+  const shard = store.shard("cart", 0);
+  await taken(shard, "a");
+  await shard.moveCursor("search", 2_048);
+  await shard.moveCursor("search", 1_024);
+  assertEquals(await shard.cursor("search"), 2_048);
+});

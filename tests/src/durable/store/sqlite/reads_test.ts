@@ -1,0 +1,59 @@
+import { assertEquals } from "@std/assert";
+import { Reads } from "../../../../../src/durable/store/sqlite/reads.ts";
+import type { Query } from "../../../../../src/durable/store/sqlite/requests.ts";
+import { SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
+import { needs } from "../../../../support/permissions.ts";
+import { inFolder } from "../../engines.ts";
+
+needs("read", "write");
+
+/** Asks for some queries at once, and says how each went. A thread answers two at a time, and fails for query 3. */
+async function askAll(numbers: readonly number[]): Promise<{ answers: string[]; asked: number[][] }> {
+  const asked: number[][] = [];
+  const thread = {
+    ask(_: string, json: string): Promise<string[][]> {
+      const groups: Query[][] = JSON.parse(json);
+      const numbers = groups.map(([query]) => query![0]);
+      asked.push(numbers);
+      if (numbers[0] === 3) return Promise.reject(new Error("damaged"));
+      const end = numbers.indexOf(3);
+      return Promise.resolve(numbers.slice(0, end === -1 ? 2 : Math.min(2, end)).map((number) => [`row ${number}`]));
+    },
+  };
+  const reads = new Reads(thread as unknown as SqliteThread);
+  const answers = numbers.map((number) => reads.ask([[number, 0]]).then(([text]) => text!, (error) => error.message));
+  return { answers: await Promise.all(answers), asked };
+}
+
+Deno.test("What is read at the same moment is asked for together, however much of it fits into an answer", async () => {
+  assertEquals(await askAll([0, 1, 2]), { answers: ["row 0", "row 1", "row 2"], asked: [[0, 1, 2], [2]] });
+});
+
+Deno.test("What cannot be read fails alone", async () => {
+  const { answers, asked } = await askAll([2, 3, 4]);
+  assertEquals(answers, ["row 2", "damaged", "row 4"]);
+  assertEquals(asked, [[2, 3, 4], [3, 4], [4]]);
+});
+
+Deno.test("A reader closes without an error when the news of its end overtakes its last answer", () =>
+  inFolder(async (folder) => {
+    const thread = SqliteThread.start();
+    const { MessageChannel: original } = globalThis;
+    const channel = new MessageChannel();
+    try {
+      const path = `${folder}/store.db`;
+      await thread.open({ path, isReader: false });
+      globalThis.MessageChannel = class {
+        port1 = channel.port1;
+        port2 = channel.port2;
+      };
+      const reader = thread.startOther();
+      globalThis.MessageChannel = original;
+      await reader.open({ path, isReader: true });
+      channel.port1.onmessage = () => {};
+      await reader.close(new Error("closed"));
+    } finally {
+      globalThis.MessageChannel = original;
+      await thread.close(undefined);
+    }
+  }));

@@ -1,0 +1,79 @@
+import { assertEquals, assertRejects } from "@std/assert";
+import { serveSlot, Slot } from "../../../../../src/durable/store/sqlite/slot.ts";
+import { SqliteError, SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
+import { needs } from "../../../../support/permissions.ts";
+import { inFolder } from "../../engines.ts";
+
+needs("read", "write");
+
+/** Runs a test with a thread whose statements insert, delete and read a row. */
+function withThread(test: (thread: SqliteThread) => Promise<void>): Promise<void> {
+  return inFolder(async (folder) => {
+    const thread = SqliteThread.start();
+    try {
+      await thread.open({ path: `${folder}/store.db`, isReader: false });
+      await thread.ask("run", ["pragma journal_mode = wal", "create table t(n integer primary key, text text)"]);
+      const statements = ["insert into t values(?, ?)", "delete from t where n = ?", "select text from t where n = ?"];
+      await thread.ask("prepare", { settings: ["pragma synchronous = off"], statements });
+      await test(thread);
+    } finally {
+      await thread.close(undefined);
+    }
+  });
+}
+
+const insert = (n: number, text = "") => [0, 2, n, text].join("\0");
+
+Deno.test("commits in quick succession keep their text, whether it fits into the slot or not", () =>
+  withThread(async (thread) => {
+    const kinds = ["", "é€😀", "x".repeat(131_000), "€".repeat(50_000), "x".repeat(200_000)];
+    const texts = [...kinds, ...kinds, ...kinds];
+    for (const [n, text] of texts.entries()) assertEquals(await thread.ask("write", insert(n, text)), undefined);
+    assertEquals((await thread.ask("query", "select text from t")).split("\0").slice(0, -1), texts);
+  }));
+
+Deno.test("reads between commits get their text or their error, whether the result fits into the slot or not", () =>
+  withThread(async (thread) => {
+    const read = (statement: number, n: number) => thread.ask("read", JSON.stringify([[[statement, 0, n]]]));
+    const texts = ["", "\ufeffé€😀", "\x01".repeat(8_180), "\x01".repeat(30_000), "x".repeat(200_000), "x"];
+    for (const [n, text] of texts.entries()) {
+      assertEquals(await read(2, n), [[""]]);
+      await thread.ask("write", insert(n, text));
+      assertEquals(await read(2, n), [[`${text}\0`]]);
+      await assertRejects(() => read(0, n), SqliteError);
+    }
+  }));
+
+Deno.test("a commit in quick succession that fails or is rolled back says so, and the next one is stored", () =>
+  withThread(async (thread) => {
+    for (let n = 0; n < 100; n += 2) {
+      await thread.ask("write", insert(n));
+      await assertRejects(() => thread.ask("write", insert(n)), SqliteError, "UNIQUE");
+      await thread.ask("write", insert(n + 1));
+      assertEquals(await thread.ask("write", [insert(-1), "1!", 1, -2].join("\0")), { stoppedAt: 1 });
+    }
+    assertEquals(await thread.ask("query", "select count(*) from t"), "100\0");
+  }));
+
+Deno.test("commits and queries run and are answered in their order, by whichever way they travel", () =>
+  withThread(async (thread) => {
+    for (let n = 0; n < 900; n += 3) {
+      await thread.ask("write", insert(n));
+      const answers: string[] = [];
+      await Promise.all([
+        thread.ask("write", insert(n + 1)).then(() => answers.push("first")),
+        thread.ask("query", "select max(n) from t").then((max) => answers.push(max)),
+        thread.ask("write", insert(n + 2)).then(() => answers.push("second")),
+      ]);
+      assertEquals(answers, ["first", `${n + 1}\0`, "second"]);
+    }
+  }));
+
+Deno.test("the slot takes no commit before the thread waits for one, nor after it has stopped waiting", () => {
+  const slot = new Slot(() => {});
+  assertEquals(slot.offer(1, "write", "early"), false);
+  slot.interrupt(1);
+  serveSlot(slot.memory, 1, { perform() {}, reply() {}, fail() {} });
+  assertEquals(slot.offer(2, "write", "late"), false);
+  slot.close();
+});

@@ -1,0 +1,58 @@
+// Common mistakes in a workflow lead to their fix.
+
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { ask, type Entities, Rejection, type StepContext, tell, workflow } from "../../../../../src/durable/mod.ts";
+import { hostTea, logOf, script, Stocks } from "../../stock.ts";
+
+Deno.test("an ordinary error between steps leads to Rejection", async () => {
+  const Orders = workflow("order", (_: void): Promise<void> => Promise.reject(new Error("Sold out")));
+  const log = await logOf((entities) => (entities.host(Orders), entities.at(Orders, "1").start()));
+  assertMatch(log, /held.*Sold out.*Rejection/);
+});
+
+Deno.test("the advice about a step in finally is a warning, and no failure", async () => {
+  const Offers = workflow<void, void>("offer");
+  const log = await logOf(async (entities, clock) => {
+    entities.host(Offers, (_, { sleep, step }) => sleep(60_000).finally(() => step("mail", () => {})));
+    await entities.at(Offers, "1").start();
+    await clock.advance(100);
+    await entities.at(Offers, "1").cancel();
+  });
+  assertMatch(log, /^warn entities\.warning: \/offer\/1: "mail" begins after a cancel.*$/);
+});
+
+Deno.test("a step that changes an actor through entities.at without a key is warned of once", async () => {
+  const logOfStep = (run: (entities: Entities, ctx: StepContext) => Promise<unknown>) =>
+    logOf(async (entities) => {
+      const Orders = workflow("order", (_: void, { step }) => step("reserve", (ctx) => run(entities, ctx)));
+      hostTea(entities);
+      entities.host(Orders);
+      for (const key of ["1", "2"]) await entities.at(Orders, key).start();
+    });
+  for (const send of [ask, tell] as (typeof ask)[]) {
+    const log = await logOfStep((entities) => send(entities.at(Stocks, "tea")).take());
+    assertMatch(log, /^warn repeatable-change: The step "reserve" has changed \/stock\/tea with "take".*$/);
+  }
+  const quiet = await logOfStep(async (entities, { at, idempotencyKey }) => {
+    const tea = ask(entities.at(Stocks, "tea"));
+    await tea.left();
+    await assertRejects(() => tea.refuse(), Rejection);
+    await ask(entities.at(Stocks, "tea", { idempotencyKey })).take();
+    // What an actor sends is not sent by the step that has called it.
+    script.inHandler = () => tea.take();
+    await ask(at(Stocks, "pot")).run();
+  });
+  assertEquals(quiet, "");
+});
+
+Deno.test("a step's at says that it ignores an idempotency key", async () => {
+  const log = await logOf(async (entities) => {
+    // @ts-expect-error It takes no options.
+    const take = ({ at }: StepContext) => ask(at(Stocks, "tea", { idempotencyKey: "1" })).take();
+    const Orders = workflow("order", (_: void, { step }) => step("reserve", take));
+    hostTea(entities);
+    entities.host(Orders);
+    await entities.at(Orders, "1").start();
+  });
+  assertMatch(log, /^warn unknown-option: .*use entities\.at\(\) for a key of your own/);
+});

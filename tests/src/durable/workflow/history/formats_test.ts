@@ -1,0 +1,54 @@
+// Workflows that released commits have stored continue in every phase.
+
+import { assertEquals } from "@std/assert";
+import { SqliteStore } from "../../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { needs } from "../../../../support/permissions.ts";
+import { inFolder } from "../../engines.ts";
+import { runInFile } from "../../sqlite_file.ts";
+import { assertContinues, FORMATS } from "../fixtures/continued.ts";
+import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
+import { assertRerunsContinue } from "../fixtures/reruns.ts";
+import { assertStrictContinues } from "../fixtures/strict_continued.ts";
+import { hang, live } from "../jobs.ts";
+
+needs("read", "write");
+
+for (const format of FORMATS) {
+  for (const strict of [undefined, true]) {
+    Deno.test(`workflows of format ${format} continue, and repeat no step that had ended (strict: ${strict})`, () =>
+      inFolder(async (folder) => {
+        await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+        await assertContinues(store, { format, strict, clock: new ManualClock(2 * 86_400_000) });
+      }));
+  }
+}
+
+Deno.test("stored reruns and delays continue", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertRerunsContinue(store);
+  }));
+
+Deno.test("a paused queue keeps its pause and the rates of its groups", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertPausedQueueContinues(store, new ManualClock());
+  }));
+
+Deno.test("strict workflows with branches, shields, time and chance continue", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertStrictContinues(store, new ManualClock(3 * 86_400_000));
+  }));
+
+Deno.test("a workflow whose snapshot was taken between its cancel and its end counts as cancelled", () =>
+  inFolder(async (folder) => {
+    runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("../fixtures/dropped.sql", import.meta.url)));
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    const cause = await live(hang, async (_job, _clock, entities) => {
+      for await (const event of entities.events) if (event.kind === "undone") return event.cause;
+      return undefined;
+    }, { store });
+    assertEquals(cause, "cancelled");
+  }));

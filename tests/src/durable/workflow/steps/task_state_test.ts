@@ -1,0 +1,126 @@
+// What each occurrence does in each state of a step or an undo.
+
+import { assertEquals } from "@std/assert";
+import { CRASHES_MAX } from "../../../../../src/durable/common/limits.ts";
+import { HeldError } from "../../../../../src/durable/workflow/api/errors.ts";
+import type { Tries } from "../../../../../src/durable/workflow/history/tries.ts";
+import {
+  firstState,
+  nextState,
+  type Occurrence,
+  type TaskState,
+} from "../../../../../src/durable/workflow/steps/task_state.ts";
+import type { Try } from "../../../../../src/durable/workflow/steps/try.ts";
+
+const [attempt, error, outcome] = [{} as Try, new HeldError("wrong"), { value: "1" }];
+const [now, ms, retryAt] = [0, 100, 3_600_000];
+
+const STATES = {
+  "queued": { is: "queued", isRetry: false, isLast: false },
+  "queued, last": { is: "queued", isRetry: false, isLast: true },
+  "queued again": { is: "queued", isRetry: true, isLast: false },
+  "running": { is: "running", attempt, isLast: false },
+  "running, last": { is: "running", attempt, isLast: true },
+  "flushing": { is: "flushing", isLast: false },
+  "flushing, last": { is: "flushing", isLast: true },
+  "failed": { is: "failed", backoff: ms },
+  "failed, long": { is: "failed", backoff: retryAt, retryAt },
+  "failed, bad backoff": { is: "failed", backoff: error },
+  "failed, last": { is: "failed" },
+  "pausing": { is: "pausing", ms },
+  "dozing": { is: "dozing", retryAt },
+  "asleep": { is: "asleep", retryAt },
+  "due": { is: "due" },
+  "held": { is: "held", error, isRetry: false },
+  "held retry": { is: "held", error, isRetry: true },
+  "abandoned": { is: "abandoned" },
+  "ending": { is: "ending", outcome },
+  "giving up": { is: "ending" },
+  "aborting": { is: "ending", aborted: attempt },
+  "ended": { is: "ended", outcome },
+  "given up": { is: "ended", outcome: undefined },
+  "stopped": { is: "stopped" },
+} satisfies Record<string, TaskState>;
+
+const OCCURRENCES = {
+  cleared: { type: "cleared", attempt, isLast: false },
+  clearedLast: { type: "cleared", attempt, isLast: true },
+  deferred: { type: "deferred", retryAt, now },
+  attemptEnded: { type: "attemptEnded" },
+  answered: { type: "answered", outcome },
+  brokeRule: { type: "brokeRule", error },
+  threw: { type: "threw", backoff: () => ms, now },
+  threwLong: { type: "threw", backoff: () => retryAt, now },
+  threwBad: { type: "threw", backoff: () => error, now },
+  failureStored: { type: "failureStored", now },
+  pauseEnded: { type: "pauseEnded" },
+  gotTurn: { type: "gotTurn" },
+  fellQuiet: { type: "fellQuiet", lateResult: undefined },
+  returnedLate: { type: "fellQuiet", lateResult: outcome },
+  endRetries: { type: "endRetries" },
+  giveUp: { type: "giveUp" },
+  settle: { type: "settle", outcome },
+  stop: { type: "stop" },
+} satisfies Record<string, Occurrence> & Record<Occurrence["type"], Occurrence>;
+
+type Name = keyof typeof STATES;
+type Row = Partial<Record<keyof typeof OCCURRENCES, Name>>;
+
+const LIVE: Row = { giveUp: "giving up", settle: "ended", stop: "stopped" };
+const QUEUED: Row = { ...LIVE, cleared: "running", clearedLast: "running, last", deferred: "dozing" };
+const FLUSHING: Row = { ...LIVE, answered: "ending", brokeRule: "held" };
+const BACKING_OFF: Row = { ...LIVE, giveUp: "abandoned", endRetries: "abandoned" };
+const ENDING: Row = { fellQuiet: "given up", returnedLate: "ended", stop: "stopped" };
+
+/** An occurrence that a row lacks changes nothing. */
+const TABLE: Record<Name, Row> = {
+  "queued": { ...QUEUED, endRetries: "queued, last" },
+  "queued, last": { ...QUEUED, cleared: "running, last" },
+  "queued again": { ...QUEUED, endRetries: "giving up" },
+  "running": { ...LIVE, attemptEnded: "flushing", giveUp: "aborting", endRetries: "running, last" },
+  "running, last": { ...LIVE, attemptEnded: "flushing, last", giveUp: "aborting" },
+  "flushing": {
+    ...FLUSHING,
+    threw: "failed",
+    threwLong: "failed, long",
+    threwBad: "failed, bad backoff",
+    endRetries: "flushing, last",
+  },
+  "flushing, last": { ...FLUSHING, threw: "failed, last", threwLong: "failed, last", threwBad: "failed, last" },
+  "failed": { ...LIVE, failureStored: "pausing", endRetries: "giving up" },
+  "failed, long": { ...LIVE, failureStored: "dozing", endRetries: "giving up" },
+  "failed, bad backoff": { ...LIVE, failureStored: "held" },
+  "failed, last": { ...LIVE, failureStored: "giving up", endRetries: "giving up" },
+  "pausing": { ...BACKING_OFF, pauseEnded: "due" },
+  "dozing": { ...BACKING_OFF, pauseEnded: "asleep" },
+  "asleep": { ...BACKING_OFF, pauseEnded: "due" },
+  "due": { ...BACKING_OFF, gotTurn: "queued again" },
+  "held": LIVE,
+  "held retry": { ...LIVE, endRetries: "giving up" },
+  "abandoned": { gotTurn: "giving up", stop: "stopped" },
+  "ending": { ...ENDING, fellQuiet: "ended" },
+  "giving up": ENDING,
+  "aborting": ENDING,
+  "ended": {},
+  "given up": {},
+  "stopped": {},
+};
+
+Deno.test("each occurrence leads from each state of a task to the one in the table", { permissions: "none" }, () => {
+  for (const name of Object.keys(TABLE) as Name[]) {
+    for (const on of Object.keys(OCCURRENCES) as (keyof Row)[]) {
+      assertEquals(nextState(STATES[name], OCCURRENCES[on]), STATES[TABLE[name][on] ?? name], `${on} in "${name}"`);
+    }
+  }
+});
+
+Deno.test("a task begins where its stored attempts have left it", { permissions: "none" }, () => {
+  const after = (tries: Tries) => firstState({ step: "s", tries, triesMax: 3 }, now);
+  assertEquals(after({}), STATES["queued"]);
+  assertEquals(after({ failures: 1 }), STATES["queued again"]);
+  assertEquals(after({ failures: 1, retryAt }), STATES["dozing"]);
+  assertEquals(after({ failures: 1, retryAt: ms }), STATES["pausing"]);
+  assertEquals(after({ failures: 1, retryAt: now }), STATES["due"]);
+  assertEquals(after({ failures: 3 }), STATES["giving up"]);
+  assertEquals(after({ failures: 3, crashes: CRASHES_MAX }).is, "held");
+});
