@@ -30,7 +30,8 @@ export interface DatabaseHosts {
  */
 export function addressFrom(listen: string): string {
   if (typeof listen !== "string" || listen.trim() === "") {
-    throw new TypeError(`Cannot listen on ${shown(listen)}: set listen to "host" or "host:port", or leave it out`);
+    const remedy = 'set listen to "host" or "host:port", or leave it out. With false, the replica opens no port';
+    throw new TypeError(`Cannot listen on ${shown(listen)}: ${remedy}`);
   }
   const text = isIPv6(listen.trim()) ? `[${listen.trim()}]` : listen.trim();
   const address = parseAddress(/^(\[.*\]|[^:]*)$/.test(text) ? `${text}:0` : text);

@@ -1,5 +1,5 @@
 /**
- * Why a replica cannot start, and what to change.
+ * Why a replica cannot start or reach another, and what to change.
  * @module
  */
 
@@ -7,9 +7,19 @@ import { isLoopback, parseAddress } from "../../remote/spi.ts";
 import type { Leaseholder } from "../../src/durable/store/postgres/replica_table.ts";
 import { StoreError } from "../../src/durable/spi.ts";
 import { textOf } from "../../src/spi.ts";
+import { isPortless, needTunnel } from "./names.ts";
 
 const ONE_PROCESS = "Where instances cannot connect to each other, as on Cloud Run, stop the running one and use one " +
   "process with Entities.open(system, { store }): a new instance then replaces the old one";
+
+const NO_PORT = "To run several instances there, pass { listen: false } to Entities.open: this replica then talks to " +
+  "the others through the database";
+
+/** The addresses of this replica, and of one that it cannot reach. */
+interface Pair {
+  readonly own: string;
+  readonly other: string;
+}
 
 /** The error for a store that is in use by a process that is not a replica. */
 export function notReplicaError(store: string, { name }: Leaseholder): StoreError {
@@ -20,23 +30,35 @@ export function notReplicaError(store: string, { name }: Leaseholder): StoreErro
   );
 }
 
-/** The error for a running replica at `other` that the one at `own` cannot join; `cause` is why the attempt failed. */
-export function unreachableError(
-  store: string,
-  { own, other }: { readonly own: string; readonly other: string },
-  cause: unknown,
-): StoreError {
-  const isLocal = [own, other].some((addr) => isLoopback(parseAddress(addr).hostname));
-  const remedy = isLocal
+/** The error for a running replica that this one cannot join; `cause` is why the attempt failed. */
+export function unreachableError(store: string, pair: Pair, cause: unknown): StoreError {
+  const why = cause === undefined ? "" : ` (${textOf(cause)})`;
+  return new StoreError(
+    "locked",
+    `Cannot open ${store}: a replica at ${pair.other} uses it, and this one at ${pair.own} cannot join it${why}. ` +
+      remedyFor(pair),
+    { cause },
+  );
+}
+
+/** The warning of a running replica that this one, which is open, does not reach. */
+export function cutOffWarning(store: string, pair: Pair): string {
+  return `A replica at ${pair.other} uses ${store}, and this one at ${pair.own} cannot reach it, so calls to its ` +
+    `actors fail. ${remedyFor(pair)}`;
+}
+
+function remedyFor(pair: Pair): string {
+  const [own, other] = [parseAddress(pair.own).hostname, parseAddress(pair.other).hostname];
+  if (needTunnel(own, other)) {
+    const silent = "It does not answer through the database";
+    if (isPortless(other)) return `${silent}. The log of either replica says if it cannot use the table "packet"`;
+    return `${silent}, so its version of Cinema is too old for listen: false, unless its log names another cause. ` +
+      "Update it first; where instances cannot connect to each other, stop it before this one starts";
+  }
+  const remedy = isLoopback(own) || isLoopback(other)
     ? "A loopback address works only within one host, and is the default unless a private address leads to the " +
       "database. On every replica, set the option listen to an address at which the others reach it"
     : "Let the replicas connect to each other in both directions. If the firewall needs a fixed port, or they share " +
       'another network, set the option listen to "host:port" on each';
-  const why = cause === undefined ? "" : ` (${textOf(cause)})`;
-  return new StoreError(
-    "locked",
-    `Cannot open ${store}: a replica at ${other} uses it, and this one at ${own} cannot join it${why}. ` +
-      `${remedy}. ${ONE_PROCESS}`,
-    { cause },
-  );
+  return `${remedy}. ${ONE_PROCESS}. ${NO_PORT}`;
 }

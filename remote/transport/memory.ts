@@ -156,7 +156,8 @@ class MemoryConnection implements Connection {
   }
 }
 
-class MemoryListener implements Listener {
+/** Accepts the connections that are pushed to it. */
+export class MemoryListener implements Listener {
   readonly address: Address;
   readonly #forget: () => void;
   #queue: Connection[] = [];
@@ -169,6 +170,7 @@ class MemoryListener implements Listener {
   }
 
   push(connection: Connection): void {
+    if (this.#isClosed) return connection.close();
     const waiting = this.#waiting.shift();
     if (waiting === undefined) this.#queue.push(connection);
     else waiting(connection);

@@ -75,9 +75,16 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 /** Registers one test. */
 type Test = (what: string, run: (subject: TransportUnderTest) => Promise<void>) => void;
 
-/** What every transport promises. `open` makes one for each test. */
-export function testTransport(name: string, open: () => TransportUnderTest): void {
-  const test: Test = (what, run) => Deno.test(`${name}: ${what}`, async () => await run(open()));
+/** What every transport promises. `open` makes one for each test, at whose end the stack is disposed of. */
+export function testTransport(
+  name: string,
+  open: (stack: AsyncDisposableStack) => TransportUnderTest | Promise<TransportUnderTest>,
+): void {
+  const test: Test = (what, run) =>
+    Deno.test(`${name}: ${what}`, async () => {
+      await using stack = new AsyncDisposableStack();
+      await run(await open(stack));
+    });
   testBytes(test);
   testFlow(test);
   testListening(test);

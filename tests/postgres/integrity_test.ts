@@ -12,11 +12,11 @@ Deno.test("open() knows every table and function that it creates", () =>
     const names = async (text: string) => (await run(text) as { name: string }[]).map(({ name }) => name).sort();
     assertEquals(
       await names(`select tablename as name from pg_tables where schemaname = '${schema}'`),
-      [...OBJECTS.table, "cluster_key", "replica", "inbox"].sort(),
+      [...OBJECTS.table, "cluster_key", "replica", "inbox", "packet"].sort(),
     );
     assertEquals(
       await names(`select proname as name from pg_proc where pronamespace = '"${schema}"'::regnamespace`),
-      [...OBJECTS.function, ...EARLIER_FUNCTIONS, ...FUNCTIONS_5].sort(),
+      [...OBJECTS.function, ...EARLIER_FUNCTIONS, ...FUNCTIONS_5, "exchange_packets"].sort(),
     );
   }));
 

@@ -179,7 +179,7 @@ function failureOf(event: DurableEvent): Failure | undefined {
       }
       const remedy = "join them to it, end a process that has no node, or give each cluster a schema. " +
         "Replicas that were opened from a URL must reach each other: " +
-        "set the option listen, or use one process with { store }";
+        "set the option listen, or use one process with { store }. With listen: false they talk through the database";
       const text = `Nodes outside this cluster use the store (${event.nodes.join(", ")}): ${remedy}`;
       return { stream: "~store/nodes", text, cause: undefined };
     }

@@ -26,7 +26,7 @@ const Jobs = workflow("job", async (text: string, { key, step }) => {
 });
 
 setLogger(({ code, message }) => console.log(`${code} ${message.split("\n")[0]}`));
-const entities = await Entities.open(url, { listen: "127.0.0.1:0" });
+const entities = await Entities.open(url, { listen: Deno.env.get("LISTEN") === "false" ? false : "127.0.0.1:0" });
 entities.host(Jobs, { maxSteps: 100 });
 const page = observer(entities.system);
 // A lost shard explains aborted steps. Reading `entities.events` would silence the log.

@@ -6,6 +6,7 @@
 
 import type { Database } from "./database.ts";
 import { FUNCTIONS_5 } from "./format_5.ts";
+import { PACKET_FUNCTION } from "./packet_script.ts";
 import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
 import { EARLIER_FUNCTIONS, inSchema, OBJECTS } from "./tables.ts";
 
@@ -18,7 +19,7 @@ begin
   for routine in select oid, substring(prosrc from '"[^"]+"[.]') as named from pg_proc
     where pronamespace = (select relnamespace from pg_class where oid = 'cinema.store'::regclass)
       and proname in (${
-  [...OBJECTS.function, ...EARLIER_FUNCTIONS, ...FUNCTIONS_5].map((name) => `'${name}'`).join(", ")
+  [...OBJECTS.function, ...EARLIER_FUNCTIONS, ...FUNCTIONS_5, PACKET_FUNCTION].map((name) => `'${name}'`).join(", ")
 })
   loop
     if routine.named <> 'cinema.' then

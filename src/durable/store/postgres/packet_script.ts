@@ -1,0 +1,53 @@
+/**
+ * The table through which replicas without a port talk, and its function. It holds nothing that must last, so it
+ * belongs to no format, and earlier releases open a store that has it.
+ * @module
+ */
+
+import { FIXED_PLANS } from "./sql.ts";
+
+/** The name of the function. */
+export const PACKET_FUNCTION = "exchange_packets";
+
+/**
+ * It can be run again. The bodies are encrypted, so compressing them is of no use, and a vacuum that shortened the
+ * table would lock it. Reads begin at a cursor, so that the dead rows which a long transaction keeps cost them nothing.
+ */
+export const PACKET_SCRIPT = `create unlogged table if not exists cinema.packet(
+  recipient text collate "C", sender text collate "C", number bigint, connection bigint not null, body text not null,
+  sent_at timestamptz not null default now(), primary key (recipient, sender, number)) with (vacuum_truncate = false);
+alter table cinema.packet alter body set storage external;
+
+create or replace function cinema.exchange_packets(self text, received json, outgoing json, cursors json)
+returns setof cinema.packet language plpgsql ${FIXED_PLANS} as $exchange$
+declare
+  item record;
+begin
+  for item in select * from json_to_recordset(received) as r(peer text, number bigint) loop
+    delete from cinema.packet where recipient = self and sender = item.peer and number = item.number;
+  end loop;
+  for item in select * from json_to_recordset(outgoing) as o(peer text, number bigint, connection bigint, body text)
+  loop
+    insert into cinema.packet values (item.peer, self, item.number, item.connection, item.body) on conflict do nothing;
+    perform pg_notify(item.peer, '');
+  end loop;
+  for item in select * from json_each_text(cursors) loop
+    return query select * from cinema.packet
+      where recipient = self and sender = item.key and number > item.value::bigint order by number;
+  end loop;
+end $exchange$;
+
+-- Whoever can write to the store can use them.
+do $grants$
+declare
+  writer text;
+begin
+  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
+    from pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
+    where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
+  loop
+    execute 'grant select, insert, delete on cinema.packet to ' || writer;
+    execute 'grant execute on function cinema.exchange_packets to ' || writer;
+  end loop;
+end $grants$;
+` as string;

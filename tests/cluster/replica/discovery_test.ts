@@ -1,0 +1,106 @@
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { Discovery, type DiscoveryOptions } from "../../../cluster/replica/discovery.ts";
+import { type LogRecord, setLogger } from "../../../mod.ts";
+import { StoreError } from "../../../src/durable/mod.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
+
+/** A replica with a lease, as the node under test sees it. */
+interface Other {
+  readonly id: string;
+  readonly addr: string;
+  status: "up" | "down";
+  accepts: boolean;
+  /** When it last renewed its lease, if it has stopped doing so. */
+  readonly heardAt?: number;
+}
+
+const withPort = (n: number, fields?: Partial<Other>): Other => {
+  return { id: `replica-${n}`, addr: `10.0.0.${n}:7000`, status: "up", accepts: true, ...fields };
+};
+const portless = (n: number, fields?: Partial<Other>): Other => {
+  return withPort(n, { id: `replica-${n}.invalid`, addr: `replica-${n}.invalid:1`, ...fields });
+};
+
+/** The discovery of the first of some replicas. */
+function discover(...members: Other[]) {
+  const clock = new ManualClock();
+  const seen = { logged: [] as LogRecord[], ended: [] as string[], probes: 0, joins: [] as string[] };
+  setLogger((record) => seen.logged.push(record));
+  const holders = () => members.map(({ id, addr, heardAt = clock.now() }) => ({ name: id, addr, heardAt }));
+  const discovery = new Discovery({
+    clock,
+    node: { ...members[0], members, join: (seeds: string[]) => Promise.resolve(seen.joins.push(...seeds)) },
+    table: {
+      name: "the store",
+      replicas: () => {
+        const now = clock.now();
+        return Promise.resolve({ now, holders: holders().filter(({ heardAt }) => now - heardAt < 10_000) });
+      },
+      endLease: ({ name }: { name: string }) => Promise.resolve(seen.ended.push(name)),
+    },
+    transport: {
+      connect({ hostname }: { hostname: string }) {
+        seen.probes++;
+        const { accepts } = members.find(({ addr }) => addr.startsWith(hostname))!;
+        return accepts ? Promise.resolve({ close() {} }) : Promise.reject(new Error("No answer"));
+      },
+    },
+  } as unknown as DiscoveryOptions);
+  return {
+    seen,
+    clock,
+    keepLooking: () => discovery.keepLooking(),
+    joinAll: () => Promise.all([discovery.joinAll(), clock.advance(11_000)]),
+    [Symbol.dispose]() {
+      discovery[Symbol.dispose]();
+      setLogger(undefined);
+    },
+  };
+}
+
+const REFUSALS: readonly [string, Other[], string][] = [
+  ["behind a firewall", [withPort(1), withPort(2, { status: "down" })], "pass { listen: false }"],
+  ["that only a third one reaches", [withPort(1), withPort(2, { accepts: false }), portless(3)], "{ listen: false }"],
+  ["that has no tunnel", [portless(1), withPort(2, { accepts: false }), withPort(3)], "too old for listen: false"],
+];
+
+for (const [what, members, remedy] of REFUSALS) {
+  Deno.test(`A replica does not start beside one ${what}`, { permissions: "none" }, async () => {
+    using replica = discover(...members);
+    const { message } = await assertRejects(replica.joinAll, StoreError, "a replica at 10.0.0.2:7000 uses it");
+    assertStringIncludes(message, remedy);
+  });
+}
+
+Deno.test("Members are probed once, and only beside a replica without a port", { permissions: "none" }, async () => {
+  for (const [other, probes] of [[withPort(2), 0], [portless(2), 1]] as const) {
+    using replica = discover(withPort(1), other);
+    await replica.joinAll();
+    replica.keepLooking();
+    await replica.clock.advance(60_000);
+    assertEquals(replica.seen, { logged: [], ended: [], probes, joins: [] });
+  }
+});
+
+Deno.test("Silence ends a lease early only where a port can be probed", { permissions: "none" }, async () => {
+  for (const [own, other] of [[withPort, withPort], [withPort, portless], [portless, withPort]] as const) {
+    using replica = discover(own(1), other(2, { status: "down", accepts: false, heardAt: 0 }));
+    await replica.joinAll();
+    assertEquals(replica.seen.ended.length > 0, own === other);
+  }
+});
+
+Deno.test("A replica that stays cut off from a running one logs the remedy once", { permissions: "none" }, async () => {
+  const other = withPort(2);
+  using replica = discover(withPort(1), other, withPort(3, { status: "down", heardAt: 6_000 }));
+  replica.keepLooking();
+  for (const status of ["down", "up", "down", "up"] as const) {
+    other.status = status;
+    await replica.clock.advance(10_000);
+  }
+  assertEquals(replica.seen.logged.length, 0);
+  other.status = "down";
+  await replica.clock.advance(60_000);
+  assertEquals(replica.seen.logged.map(({ code, subject }) => [code, subject]), [["replica-unreachable", other.id]]);
+  assertStringIncludes(replica.seen.logged[0]!.message, "pass { listen: false }");
+});
