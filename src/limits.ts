@@ -9,6 +9,9 @@ export const MAILBOX_CAPACITY = 256;
 /** Entries that a mailbox reads from its stream together. Reading a million would block the event loop. */
 export const READ_AHEAD_MAX = 256;
 
+/** Hops between idle actors that a sender outside of actors waits for. An endless exchange must not hold it up. */
+export const AWAITED_HOPS_MAX = 16;
+
 /** Empty streams of one capacity that are kept for other mailboxes: about 200 KB. */
 export const SPARE_STREAMS_MAX = 128;
 

@@ -397,6 +397,8 @@ export class Cell {
     if (runtime.events.isObserved) runtime.events.emit({ kind: "stopped", addr, reason });
     tellEnd(this, notice, reporterOfEnd(this, notice));
     runtime.reports.flush(addr);
+    // Who awaits the end of an actor has its replies by then.
+    if (this.#closed !== undefined) runtime.scheduler.hops.release();
     this.#closed?.resolve(notice);
     if (typeof this.#onClosed === "function") this.#onClosed(notice);
     else this.#onClosed?.forEach((callback) => callback(notice));

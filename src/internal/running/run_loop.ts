@@ -123,8 +123,14 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     return this.#state !== RUNNING;
   }
 
+  /** A read of the mailbox's stream has begun. */
+  reading(): void {
+    this.#cell.runtime.scheduler.hops.reading++;
+  }
+
   /** A read of the mailbox's stream has yielded an entry. */
   received(): void {
+    this.#cell.runtime.scheduler.hops.reading--;
     if (this.#state !== PARKED) return;
     this.#state = RUNNING;
     this.#runInContext();

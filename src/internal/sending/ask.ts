@@ -138,19 +138,14 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
 
   /** Resolves the ask with the reply. */
   succeed(value: unknown): void {
-    if (this.isDone) return;
-    const resolve = this.#resolve!;
-    this.#close();
-    resolve(value);
+    if (!this.isDone) this.#settle(this.#resolve!, value);
   }
 
   /** Rejects the ask. Returns false if it was already settled, or the error cannot reach the asker. */
   fail(error: unknown): boolean {
     if (this.isDone) return false;
-    const reject = this.#reject!;
     if (this.#promise !== undefined) this.#mayBeUnheard(this.#promise, error);
-    this.#close();
-    return reject(error) !== false;
+    return this.#settle(this.#reject!, error) !== false;
   }
 
   /** Fails the ask because the actor `by` has rejected its late reply. */
@@ -185,6 +180,14 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     const cell = this.#asker ?? this.to;
     const tell = (error: unknown) => cell.survive({ error, isKnown: false });
     failUnheard(promise, error, { deadlines: cell.runtime.deadlines, tell }, this.#asker !== undefined);
+  }
+
+  /** Delivers the result. An asker outside of actors gets it after the messages that the handler has passed on. */
+  #settle(deliver: (result: unknown) => unknown, result: unknown): unknown {
+    const { isBusy, hops } = this.to.runtime.scheduler;
+    const isFromOutside = this.#promise !== undefined && this.#asker === undefined;
+    this.#close();
+    return !isBusy && isFromOutside && hops.arePending ? hops.hold(deliver, result) : deliver(result);
   }
 
   /** Drops all references: the ask itself may stay in the mailbox, or in the queue of deadlines, for a while. */

@@ -113,7 +113,8 @@ export function doSend(cell: Cell, message: AnyMessage, options?: SendOptions): 
   if (typeof size !== "number") return unsent(cell, message, "refused", size);
   if (!mailbox.hasRoom) return sendToFull(cell, message, size, options ?? {});
   accept(cell, mailbox, message, size);
-  return SENT;
+  const { isBusy, hops } = cell.runtime.scheduler;
+  return isBusy || !cell.loop.isReady || currentSender() !== undefined ? SENT : hops.sent();
 }
 
 /**

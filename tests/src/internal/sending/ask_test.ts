@@ -2,6 +2,7 @@ import { assertEquals, assertInstanceOf, assertRejects, assertStrictEquals } fro
 import { Actor, ActorFailedError, ActorSystem, AskTimeoutError, MailboxClosedError } from "../../../../mod.ts";
 import { Ask } from "../../../../src/internal/sending/ask.ts";
 import type { Cell } from "../../../../src/internal/life/cell.ts";
+import { Scheduler } from "../../../../src/internal/running/scheduler.ts";
 import { Deadlines } from "../../../../src/internal/waiting/deadlines.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { recordEvents } from "../../../support/record.ts";
@@ -13,7 +14,7 @@ Deno.test({
   name: "Ask settles once: what comes later is dropped",
   permissions: "none",
   async fn() {
-    const runtime = { deadlines: new Deadlines(new ManualClock()) };
+    const runtime = { deadlines: new Deadlines(new ManualClock()), scheduler: new Scheduler(new ManualClock()) };
     const target = {
       id: "/a",
       loop: {},

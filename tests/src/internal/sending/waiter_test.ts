@@ -21,7 +21,7 @@ Deno.test({
   permissions: "none",
   async fn() {
     await forSeeds(100, (random) => {
-      const { line } = new Mailbox({}, { isReady: false, received() {} });
+      const { line } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
       let model: Waiter[] = [];
       for (let step = 0; step < 60; step++) {
         if (random.next() < 0.6) {
@@ -45,7 +45,7 @@ Deno.test({
   name: "WaitingLine that became empty has no size left, also after fractions",
   permissions: "none",
   fn() {
-    const { line } = new Mailbox({}, { isReady: false, received() {} });
+    const { line } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
     const waiters = [0.1, 0.2, 0.3].map((size, n) => waiter(n, size));
     for (const each of waiters) line.add(each);
     for (const each of waiters) each.leave("sent");
@@ -57,7 +57,7 @@ Deno.test({
   name: "Waiter.leave() tells how the wait ended, once, and lets go of the line",
   permissions: "none",
   fn() {
-    const { line } = new Mailbox({}, { isReady: false, received() {} });
+    const { line } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
     const told: WaitResult[] = [];
     const each = new Waiter(new LocalEnvelope(take(1), 1), undefined, 50);
     each.onLeave = (result) => told.push(result);
