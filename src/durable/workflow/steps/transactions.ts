@@ -14,6 +14,7 @@ import { Delay, waitAtMost } from "../../../internal/waiting/delay.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { VirtualTime } from "../../../internal/waiting/virtual_time.ts";
 import { Rejection } from "../../../errors.ts";
+import { StoreError } from "../../common/errors.ts";
 import { MARK_RETRY, TRANSACTION_IO_MS } from "../../common/limits.ts";
 import { ForeignDatabaseError, type MarkRows, markRowsOf, type OpenMark, UNDECIDED } from "../../store/marks.ts";
 import { type Transaction, withAdvice } from "../../store/postgres/transaction.ts";
@@ -78,9 +79,10 @@ export class Transactions {
   async attempt(work: Work, run: Step["run"], ctx: StepContext): Promise<unknown> {
     const { store } = this.#host.shard;
     const rows = markRowsOf(this.#stream, work.idempotencyKey);
+    const serverRun = store.marks?.serverRun;
     const failure = await this.#transact(work, run, ctx).then(() => undefined, (error) => ({ error }));
     // A commit can succeed although its answer is lost, and a function of the user can hide that it has failed.
-    const outcome = await this.#outcomeIn(rows);
+    const outcome = await this.#outcomeAfterOutage(rows, ctx.signal);
     // Whoever has aborted the attempt reads the outcome too.
     ctx.signal.throwIfAborted();
     if (outcome !== undefined) this.#found.set(work.idempotencyKey, outcome);
@@ -92,6 +94,8 @@ export class Transactions {
         `"${work.step}" cannot run, because ${failure.error.message}: use step() for other databases`,
       );
     }
+    // A restart of the server has rolled it back, which must not cost the step one of its tries.
+    if (serverRun !== store.marks?.serverRun) return await this.attempt(work, run, ctx);
     if (failure !== undefined) throw failure.error;
     throw new Error(
       `The transaction of "${work.step}" has not committed. A function that is given as its database must call its ` +
@@ -113,7 +117,7 @@ export class Transactions {
    * Returns nothing if the history has got an outcome before. Never resolves after `stop`.
    */
   async decide(id: string, proposed: Outcome, spent: AnsweredId[]): Promise<Outcome | undefined> {
-    const { shard: { store: { marks } }, clock } = this.#host;
+    const { marks } = this.#host.shard.store;
     if (marks === undefined) return proposed;
     const rows = markRowsOf(this.#stream, id);
     const found = this.#found.get(id);
@@ -126,10 +130,7 @@ export class Transactions {
         .catch(ignore("The store reports its own trouble"));
       if (this.#isStopped) break;
       if (decided) return decided.outcome;
-      const delay = new Delay(clock, backoffMs(failures, MARK_RETRY));
-      this.#delays.add(delay);
-      await delay.over;
-      this.#delays.delete(delay);
+      await this.#backOff(failures);
     }
     return await never();
   }
@@ -138,6 +139,26 @@ export class Transactions {
   stop(): void {
     this.#isStopped = true;
     for (const delay of this.#delays) delay.end();
+  }
+
+  async #backOff(failures: number): Promise<void> {
+    const delay = new Delay(this.#host.clock, backoffMs(failures, MARK_RETRY));
+    this.#delays.add(delay);
+    await delay.over;
+    this.#delays.delete(delay);
+  }
+
+  /** Reads the outcome, and waits for an unreachable store for as long as the attempt lasts. */
+  async #outcomeAfterOutage(rows: MarkRows, signal: AbortSignal): Promise<Outcome | undefined> {
+    for (let failures = 1;; failures++) {
+      try {
+        return await this.#outcomeIn(rows);
+      } catch (error) {
+        if (signal.aborted || !(error instanceof StoreError && error.reason === "unreachable")) throw error;
+      }
+      await this.#backOff(failures);
+      signal.throwIfAborted();
+    }
   }
 
   async #outcomeIn({ outcome: { stream, id } }: MarkRows): Promise<Outcome | undefined> {

@@ -1,0 +1,28 @@
+import { assertEquals } from "@std/assert";
+import { agreesToSpare, standingOf } from "../../../../src/durable/sharding/truce_terms.ts";
+
+Deno.test("A node without a lease is spared only while every rival has promised it", { permissions: "none" }, () => {
+  const table = [
+    [true, [undefined], "leased"],
+    [false, [], "spared"],
+    [false, [101, 200], "spared"],
+    [false, [100, 200], "exposed"],
+    [false, [200, undefined], "exposed"],
+  ] as const;
+  for (const [hasLease, promises, standing] of table) {
+    assertEquals(standingOf({ hasLease, promises }, 100), standing, `${hasLease} ${promises}`);
+  }
+});
+
+Deno.test("A node spares another only in an outage that both have", { permissions: "none" }, () => {
+  const table = [
+    ["both lack the store", true, true, Infinity, true],
+    ["it has just returned", true, false, 4_999, true],
+    ["the asker has had time to return too", true, false, 5_000, false],
+    ["only the asker lacks the store", true, false, Infinity, false],
+    ["the asker had lost its lease before", false, true, 0, false],
+  ] as const;
+  for (const [name, isAskerRespected, isInOutage, backForMs, agrees] of table) {
+    assertEquals(agreesToSpare({ isAskerRespected, isInOutage, backForMs }), agrees, name);
+  }
+});
