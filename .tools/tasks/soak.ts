@@ -34,7 +34,7 @@ export const SOAKS: Choices = {
   },
   "bad-day": {
     description:
-      "Three replicas on PostgreSQL with small heaps through an outage, a burst, a bad deployment and its repair; the argument is the number of jobs",
+      "Three replicas on PostgreSQL with small heaps through outages, restarts of the database, a burst, a bad deployment and its repair; the argument is the number of jobs",
     commands: [`${POSTGRES} tests/postgres/bad_day/soak.ts`],
   },
   "entities": {

@@ -20,7 +20,7 @@ const Jobs = workflow("job", async (text: string, { key, step }) => {
       const { ok } = await fetch(`${service}/${key}`, { method: "POST", body, signal });
       if (!ok) throw new Error("The service is down");
     } finally {
-      if (signal.aborted) console.log(`aborted ${signal.reason}`);
+      if (signal.aborted) console.log(`aborted ${key} ${signal.reason}`);
     }
   }, { backoff: () => 10_000 });
 });

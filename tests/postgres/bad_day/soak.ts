@@ -1,6 +1,10 @@
 /**
  * Three replicas on PostgreSQL, with small heaps, go through an outage of the service that their jobs call, a burst, a
- * bad deployment and its repair. No process may die, no step may be aborted, and every accepted job must be done once.
+ * bad deployment and its repair. The database restarts and stops for 30 s before that, and again afterwards, when the
+ * replicas reach it through PgBouncer. No process may die, no step may be aborted, and every accepted job must be done
+ * once.
+ *
+ * With `LISTEN=false` the replicas cannot talk while the database is away, so the jobs of those times may be repeated.
  *
  *     deno task soak bad-day [jobs = 30000]
  *
@@ -11,17 +15,21 @@ import { assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
+import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { HEAP_MB, Replica } from "./replica.ts";
 
 const JOBS = Number(Deno.args[0] ?? 30_000);
 if (!(JOBS >= 1)) throw new RangeError("Usage: deno task soak bad-day [jobs]");
 const REPLICAS = 3;
-const LONGEST_MS = 600_000;
+const LONGEST_MS = 900_000;
 /** How long the service takes to fail, and for each hundredth job. It fits the time that a replica has to close. */
 const SLOW_MS = 2_000;
 /** The pause of a deployment, in which shards move to the new replica. */
 const SETTLE_MS = 10_000;
 const BATCH = 100;
+/** Three times the lease. */
+const STOP_MS = 30_000;
+const HAS_PORTS = Deno.env.get("LISTEN") !== "false";
 
 const replicas: Replica[] = [];
 /** What became of the start of each job. Its index is its key. */
@@ -29,12 +37,17 @@ const outcomes: string[] = [];
 const delivered: Map<string, number> = new Map();
 const heard: Map<string, number> = new Map();
 const failure: PromiseWithResolvers<never> = Promise.withResolvers();
+/** The keys of the jobs that may run twice. */
+const mayRepeat: Set<string> = new Set();
 let isDown = false;
+/** Each tenth job runs until this resolves. */
+let databaseBack: Promise<void> | undefined;
 
 await using database = await PostgresServer.start();
 await using service = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
   const key = new URL(request.url).pathname.slice(1);
   await request.text();
+  if (key.endsWith("0")) await databaseBack;
   await delay(isDown || key.endsWith("00") ? SLOW_MS : 20);
   if (!isDown) count(delivered, key);
   return new Response(null, { status: isDown ? 503 : 204 });
@@ -51,12 +64,13 @@ function say(text: string): void {
 
 function hear(code: string, text: string): void {
   if (code === "died") failure.reject(new Error(text));
+  if (code === "aborted" && mayRepeat.has(text.split(" ")[0]!)) return;
   if (!heard.has(code)) say(`  the first "${code}": ${text}`);
   count(heard, code);
 }
 
-async function addReplica(release: "good" | "bad"): Promise<void> {
-  const replica = stack.use(new Replica([database.url, `http://127.0.0.1:${service.addr.port}`, release], hear));
+async function addReplica(release: "good" | "bad", url = database.url): Promise<void> {
+  const replica = stack.use(new Replica([url, `http://127.0.0.1:${service.addr.port}`, release], hear));
   await replica.url;
   replicas.push(replica);
 }
@@ -65,6 +79,7 @@ async function addReplica(release: "good" | "bad"): Promise<void> {
 async function offer(jobs: number): Promise<void> {
   await Promise.all(replicas.map(async (replica) => {
     const keys = Array.from({ length: Math.ceil(jobs / replicas.length) }, () => outcomes.push("unknown") - 1);
+    if (databaseBack !== undefined && !HAS_PORTS) keys.forEach((key) => mayRepeat.add(`${key}`));
     (await replica.start(keys.map(String))).forEach((outcome, i) => outcomes[keys[i]!] = outcome);
   }));
 }
@@ -75,9 +90,9 @@ async function offerSteadily(jobs: number): Promise<void> {
 }
 
 /** Replaces one replica after the other, while a few jobs arrive. */
-async function deploy(release: "good" | "bad"): Promise<void> {
+async function deploy(release: "good" | "bad", url?: string): Promise<void> {
   for (let i = 0; i < REPLICAS; i++) {
-    await addReplica(release);
+    await addReplica(release, url);
     for (const end = performance.now() + SETTLE_MS; performance.now() < end; await delay(500)) await offer(4);
     const [old, before] = [replicas.shift()!, performance.now()];
     await Promise.all([
@@ -111,8 +126,31 @@ function keysOf(outcome: string): string[] {
   return outcomes.flatMap((one, key) => one === outcome ? [`${key}`] : []);
 }
 
-async function liveTheDay(): Promise<void> {
+async function drain(): Promise<void> {
+  while ((await figures()).unfinished > 0 || keysOf("accepted").some((key) => !delivered.has(key))) await delay(1_000);
+  await report("drained");
+}
+
+/** Restarts the database and then stops it for a while, each time amid long steps, short ones and new jobs. */
+async function interruptDatabase(): Promise<void> {
+  for (const ms of [0, STOP_MS]) {
+    const back = Promise.withResolvers<void>();
+    databaseBack = back.promise;
+    await offerSteadily(3 * BATCH);
+    await report(`the database stops for ${ms} ms`);
+    await offer(BATCH);
+    await Promise.all([offerSteadily(2 * BATCH), database.stop().then(() => delay(ms)).then(() => database.run())]);
+    await delay(SETTLE_MS);
+    databaseBack = undefined;
+    back.resolve();
+    await drain();
+  }
+}
+
+/** The repaired replicas connect to `laterUrl`. */
+async function liveTheDay(laterUrl: string): Promise<void> {
   for (let i = 0; i < REPLICAS; i++) await addReplica("good");
+  await interruptDatabase();
   await offerSteadily(0.1 * JOBS);
   await report("the service goes down");
   isDown = true;
@@ -124,9 +162,9 @@ async function liveTheDay(): Promise<void> {
   isDown = false;
   for (let now; (now = await figures()).held < now.unfinished || now.held === 0;) await delay(1_000);
   await report("the service is back, and the repair is deployed");
-  await deploy("good");
-  while ((await figures()).unfinished > 0 || keysOf("accepted").some((key) => !delivered.has(key))) await delay(1_000);
-  await report("drained");
+  await deploy("good", laterUrl);
+  await drain();
+  await interruptDatabase();
   await Promise.all(replicas.map((replica) => replica.close()));
 }
 
@@ -138,11 +176,14 @@ async function check(): Promise<void> {
   assertEquals({
     lost: accepted.filter((key) => !done.has(key)).length,
     ranThoughRefused: refused.filter((key) => delivered.has(key)).length,
-    repeated: [...delivered.values()].filter((times) => times > 1).length,
+    repeated: [...delivered].filter(([key, times]) => times > 1 && !mayRepeat.has(key)).length,
     aborted: heard.get("aborted") ?? 0,
   }, { lost: 0, ranThoughRefused: 0, repeated: 0, aborted: 0 });
-  say(`No replica died with a heap of ${HEAP_MB} MB, and no step was aborted or delivered twice.`);
+  const when = HAS_PORTS ? "" : " while the database was there";
+  say(`No replica died with a heap of ${HEAP_MB} MB, and no step was aborted or delivered twice${when}.`);
 }
 
 stack.adopt(setTimeout(() => failure.reject(new Error(`Not done after ${LONGEST_MS} ms`)), LONGEST_MS), clearTimeout);
-await Promise.race([liveTheDay().then(check), failure.promise]);
+const soak = (url: string) => Promise.race([liveTheDay(url).then(check), failure.promise]);
+if (!hasPgBouncer) say("PgBouncer is not installed, so all replicas connect directly");
+await (hasPgBouncer ? behindPgBouncer(database.url, soak) : soak(database.url));
