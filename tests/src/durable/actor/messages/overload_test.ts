@@ -1,13 +1,14 @@
 import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
-import { ask, AskTimeoutError, MailboxFullError, type MessageError } from "../../../../../mod.ts";
+import { ask, AskTimeoutError, MailboxFullError } from "../../../../../mod.ts";
 import { ASKS_MAX } from "../../../../../remote/limits.ts";
 import { CROWD, CROWDED_IDLE_MS, REMOTE_ASKS_MAX, TOLD_ACTORS_MAX } from "../../../../../src/durable/common/limits.ts";
-import { DurableMethodActor, type Entities, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../../src/testing/mod.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 import { note, Process, Scripts } from "../../scripted.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { upTo, Worker, Workers } from "../../workers.ts";
+import { assertShed, countOf, offer, outcomeOf, worker } from "./loads.ts";
 
 const Jobs = workflow<void, void>("job");
 
@@ -21,38 +22,6 @@ async function start(pauseMs: number, begun: number[] = []): Promise<Process & {
   await clock.advance(100);
   store.pauseMs = pauseMs;
   return Object.assign(process, { store });
-}
-
-const worker = (entities: Entities, key: unknown = "one") => ask(entities.at(Workers, `${key}`));
-
-function outcomeOf(call: Promise<unknown>): Promise<string> {
-  return call.then(() => "ok", (error: MessageError) => error instanceof MailboxFullError ? "refused" : error.outcome);
-}
-
-/** Makes `rate` calls a second, whatever becomes of them. Returns their outcomes, which fill in as time passes. */
-async function offer(
-  clock: ManualClock,
-  { rate, seconds }: { rate: number; seconds: number },
-  call: (id: number) => Promise<unknown>,
-): Promise<string[]> {
-  const outcomes: string[] = [];
-  for (let tenth = 1; tenth <= 10 * seconds; tenth++) {
-    while (outcomes.length < rate * tenth / 10) {
-      const id = outcomes.push("open") - 1;
-      outcomeOf(call(id)).then((outcome) => outcomes[id] = outcome);
-    }
-    await clock.advance(100);
-  }
-  return outcomes;
-}
-
-const countOf = (outcomes: string[], wanted: string) => outcomes.filter((outcome) => outcome === wanted).length;
-
-function assertShed(outcomes: string[], begun: number[], last: { calls: number; capacity: number }): void {
-  const answered = countOf(outcomes.slice(-last.calls), "ok");
-  assert(answered >= 0.8 * last.capacity, `${answered} of a possible ${last.capacity}`);
-  assert(outcomes.includes("refused"));
-  assertEquals(begun.filter((id) => ["refused", "not-delivered"].includes(outcomes[id]!)), []);
 }
 
 Deno.test("an ask that is given up while its actor loads is not delivered", async () => {
@@ -85,6 +54,33 @@ Deno.test("an overloaded async handler answers as many as it can, and takes a bu
     assertEquals(process.view.refusedCalls, countOf(outcomes, "refused"));
     await process.run(Promise.all(upTo(48).map(call)));
   }
+});
+
+Deno.test("a few slow calls cost a mostly idle actor little more than the asks that time out", async () => {
+  for (const [slowCalls, timeouts] of [[1, 0], [2, 2], [3, 28], [5, 80]] as const) {
+    await using process = await start(0);
+    let slowLeft: number = slowCalls;
+    class Account extends DurableMethodActor<object> {
+      async check(): Promise<void> {
+        await new Promise<void>((resolve) => process.clock.schedule(slowLeft-- > 0 ? 2_600 : 5, resolve));
+      }
+    }
+    const Accounts = entity<Account>("account");
+    process.entities.host(Accounts, () => new Account({}));
+    const account = ask(process.entities.at(Accounts, "a"));
+    const outcomes = await offer(process.clock, { rate: 10, seconds: 15 }, () => account.check());
+    const failed = outcomes.length - countOf(outcomes, "ok");
+    assert(failed <= 1.1 * timeouts, `${failed} have failed after ${slowCalls} slow calls`);
+  }
+});
+
+Deno.test("an ask that times out through its own work starts no refusals", async () => {
+  await using process = await start(0);
+  const call = (ms: number) => outcomeOf(worker(process.entities).work({ id: 0, ms }));
+  const first = [call(30), call(4_990)];
+  await process.clock.advance(29);
+  const behind = upTo(5).map(() => call(1));
+  assertEquals(await process.run(Promise.all([...first, ...behind])), ["ok", "unknown", ...behind.map(() => "ok")]);
 });
 
 Deno.test("callers on another node hear of the refusal", async () => {

@@ -1,0 +1,134 @@
+/**
+ * Makes asks wait for the store and the CPU before their handlers, where they can still be refused.
+ *
+ * A process has a throttle only after an ask has timed out between its handler and its commit. Until then nothing tells
+ * an overload from a burst that will fit its timeouts. An actor has one place in each line, however many messages it
+ * has, so a hot key spares its neighbours.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import type { Cell } from "../../../internal/life/cell.ts";
+import type { Ask } from "../../../internal/sending/ask.ts";
+import { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import { YIELD_AFTER_MS } from "../../../limits.ts";
+import { OVERLOAD } from "../../common/limits.ts";
+import type { Gate } from "../gate.ts";
+import { CommitLine } from "./commit_line.ts";
+import { Overload } from "./overload.ts";
+
+/** A message whose handler is about to be called. */
+export interface HandlerCall {
+  readonly gate: Gate;
+  readonly stream: string;
+  /** Identifies the handler among those of all kinds. */
+  readonly handler: string;
+  /** Handles the message. Returns a promise if its turn is not at the gate yet. */
+  readonly handle: () => unknown;
+}
+
+/** The lines for the commits of each shard, and the line for the CPU. */
+export class Throttle {
+  readonly #clock: Clock;
+  readonly #refuse: (ask: Ask) => void;
+  readonly #overload: Overload = new Overload();
+  readonly #commitLines: WeakMap<Gate, CommitLine> = new WeakMap();
+  readonly #cpu: Semaphore = new Semaphore(1);
+  /** The handlers that have changed something. The others need not wait for the store. */
+  readonly #writers: Set<string> = new Set();
+  /** How long each actor has spent here since its mailbox was empty. Other delays are no reason to refuse its asks. */
+  readonly #delaysMs: WeakMap<Cell, number> = new WeakMap();
+  /** How many asks wait here and may be refused. */
+  #waiting = 0;
+  /** The timeout that has proved too short. Asks with more patience wait only for the CPU, like tells. */
+  #timeoutMs = 0;
+  #timedOutAt = 0;
+  #delayedAt = 0;
+  #yieldedAt = 0;
+
+  constructor(clock: Clock, refuse: (ask: Ask) => void) {
+    this.#clock = clock;
+    this.#refuse = refuse;
+  }
+
+  /** Whether an ask has lately timed out, or was delayed here. */
+  get isNeeded(): boolean {
+    return this.#clock.now() - Math.max(this.#timedOutAt, this.#delayedAt) <= 2 * this.#timeoutMs;
+  }
+
+  /** An ask has timed out while its turn waited to be stored. */
+  timedOut(timeoutMs: number): void {
+    this.#timeoutMs = Math.max(this.#timeoutMs, timeoutMs);
+    if (timeoutMs >= OVERLOAD.nearly * this.#timeoutMs) this.#timedOutAt = this.#clock.now();
+  }
+
+  /** Handles a message in its turn, unless its ask is given up or refused by then. */
+  async run(ask: Ask | undefined, call: HandlerCall): Promise<unknown> {
+    if (ask?.isDone) return undefined;
+    const mayRefuse = ask !== undefined && ask.timeoutMs * OVERLOAD.nearly <= this.#timeoutMs;
+    if (mayRefuse) return this.#runOrRefuse(ask, call);
+    await this.#takeCpu();
+    try {
+      return call.handle();
+    } finally {
+      this.#cpu.release();
+    }
+  }
+
+  async #runOrRefuse(ask: Ask, call: HandlerCall): Promise<unknown> {
+    const earlierMs = this.#delaysMs.get(ask.to) ?? 0;
+    let since = this.#clock.now() - earlierMs;
+    if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
+    const line = this.#writers.has(call.handler) ? this.#lineOf(call.gate) : undefined;
+    const isAtFront = await line?.enter(ask, this.#storingShare * ask.timeoutMs);
+    since = Math.max(since, line?.waitedForOthersUntil(ask.to) ?? since);
+    await this.#takeCpu();
+    this.#waiting--;
+    try {
+      if (this.#clock.now() - since > OVERLOAD.allowedWait * ask.timeoutMs) this.#judge(ask, call.gate);
+      return ask.isDone ? undefined : this.#handle(ask, call, line);
+    } finally {
+      this.#delaysMs.set(ask.to, ask.to.queued > 0 ? this.#clock.now() - since : 0);
+      this.#cpu.release();
+      if (isAtFront) line!.leave();
+    }
+  }
+
+  /** It grows while no ask times out. Otherwise a store that is slow with any number of turns would stay throttled. */
+  get #storingShare(): number {
+    return OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
+  }
+
+  #lineOf(gate: Gate): CommitLine {
+    let line = this.#commitLines.get(gate);
+    if (line === undefined) this.#commitLines.set(gate, line = new CommitLine(gate, this.#clock));
+    return line;
+  }
+
+  /** The scheduler does not see handlers that are called after a wait, so this line yields to the event loop itself. */
+  async #takeCpu(): Promise<void> {
+    await this.#cpu.acquire();
+    if (this.#clock.now() - this.#yieldedAt < YIELD_AFTER_MS) return;
+    await this.#clock.yield();
+    this.#yieldedAt = this.#clock.now();
+  }
+
+  /** Refuses an ask that these lines have delayed, if they are overloaded. */
+  #judge(ask: Ask, gate: Gate): void {
+    this.#delayedAt = this.#clock.now();
+    if (gate.pace.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);
+    if (this.#overload.isOverdue(ask)) this.#refuse(ask);
+    else this.#overload.serve(ask);
+  }
+
+  /** Calls the handler, and notes whether it writes. */
+  #handle(ask: Ask, { gate, stream, handler, handle }: HandlerCall, line: CommitLine | undefined): unknown {
+    const { waiting } = gate;
+    const result = handle();
+    if (gate.waiting > waiting) this.#writers.add(handler);
+    if (!(result instanceof Promise)) return result;
+    const handled = Promise.allSettled([result]).then(() => gate.hasTurnsOf(stream) && this.#writers.add(handler));
+    line?.expect(ask, handled);
+    return result;
+  }
+}

@@ -1,0 +1,198 @@
+import { assert, assertEquals } from "@std/assert";
+import { ActorSystem, ask, type Clock } from "../../../../../mod.ts";
+import { DurableMethodActor, Entities, entity, MemoryStore, type Store } from "../../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { longTest } from "../../../../support/long.ts";
+import { Nodes } from "../../sharding/nodes.ts";
+import { upTo, Worker, Workers } from "../../workers.ts";
+import { assertShed, countOf, offer, outcomeOf, worker } from "./loads.ts";
+
+/** Turns that the store commits in a second. */
+const CAPACITY = 20;
+
+/** A process whose store takes time for each turn, and whose handlers can use up time. */
+class Service implements AsyncDisposable {
+  readonly clock = new ManualClock(1_000);
+  readonly begun: number[] = [];
+  turnMs = 1_000 / CAPACITY;
+  commitMs = 0;
+  entities!: Entities;
+  #busyUntil = 0;
+  readonly store: Store = interceptedStore(new MemoryStore({ shards: 1, forgets: false }), {
+    commit: (commit, { turns }) => this.sleep(this.commitMs + turns * this.turnMs).then(commit),
+  });
+
+  static async start(speed: { turnMs?: number; commitMs?: number } = {}): Promise<Service> {
+    const service = Object.assign(new Service(), speed);
+    const system = new ActorSystem({ clock: service.#busyClock() });
+    service.host(service.entities = await Entities.open(system, { store: service.store }));
+    return service;
+  }
+
+  host(entities: Entities): void {
+    entities.host(Workers, () => new Worker(this.clock, this.begun));
+    entities.host(Sheets, () => new Sheet(this));
+  }
+
+  count = (id: number) => worker(this.entities, id % 100).count({ id });
+  sheet = (key: unknown) => ask(this.entities.at(Sheets, `${key}`));
+  sleep = (ms: number) => new Promise<void>((resolve) => this.clock.schedule(ms, resolve));
+
+  compute(ms: number): void {
+    this.#busyUntil = Math.max(this.#busyUntil, this.clock.now()) + ms;
+  }
+
+  /** Offers a load, and waits for its last outcomes. */
+  async offer(rate: number, seconds: number, call: (id: number) => Promise<unknown> = this.count): Promise<string[]> {
+    const outcomes = await offer(this.clock, { rate, seconds }, call);
+    await this.clock.advance(5_000);
+    return outcomes;
+  }
+
+  /** Makes one ask time out at the gate. */
+  async stall(): Promise<void> {
+    const usualMs = this.commitMs;
+    this.commitMs = 5_100;
+    const stalled = outcomeOf(this.count(0));
+    await this.clock.advance(5_001);
+    this.commitMs = usualMs;
+    assertEquals(await stalled, "unknown");
+  }
+
+  /** A clock that `compute` puts ahead, and whose next macrotask comes when the others have caught up. */
+  #busyClock(): Clock {
+    const { clock } = this;
+    const aheadMs = () => Math.max(0, this.#busyUntil - clock.now());
+    return {
+      tickMs: 0,
+      now: () => clock.now() + aheadMs(),
+      schedule: (ms, callback) => clock.schedule(ms + aheadMs(), callback),
+      yield: () => aheadMs() > 0 ? this.sleep(aheadMs()) : clock.yield(),
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.turnMs = this.commitMs = 0;
+    await this.clock.advance(30_000);
+    await Promise.all([this.entities.system.shutdown(), this.clock.advance(5_000)]);
+  }
+}
+
+class Sheet extends DurableMethodActor<{ edits: number }> {
+  readonly #service: Service;
+
+  constructor(service: Service) {
+    super({ edits: 0 });
+    this.#service = service;
+  }
+  read(): number {
+    return this.state.edits;
+  }
+  compute({ id }: { id: number }): void {
+    this.#service.begun.push(id);
+    this.#service.compute(1_000 / CAPACITY);
+    this.state.edits++;
+  }
+  async fetch({ id }: { id: number }): Promise<void> {
+    this.#service.begun.push(id);
+    await this.#service.sleep(20);
+    this.state.edits++;
+  }
+  async pass({ hops }: { hops: number }): Promise<void> {
+    if (hops > 0) await this.#service.sheet(hops).pass({ hops: hops - 1 });
+    this.state.edits++;
+  }
+}
+const Sheets = entity<Sheet>("sheet");
+
+/** The last ten seconds of a load. */
+const endOf = (rate: number) => ({ calls: 10 * rate, capacity: 10 * CAPACITY });
+
+for (const [factor, seconds, test] of [[1.2, 50, longTest], [2.4, 27, Deno.test], [5, 42, longTest]] as const) {
+  test(`at ${factor} times what the store can commit, the excess is refused, and a later burst is not`, async () => {
+    await using service = await Service.start();
+    assertShed(await service.offer(factor * CAPACITY, seconds), service.begun, endOf(factor * CAPACITY));
+    assertEquals(countOf(await service.offer(900, 0.1), "ok"), 90);
+  });
+}
+
+Deno.test("async handlers that overload the store are refused", async () => {
+  await using service = await Service.start();
+  assertShed(await service.offer(60, 35, (id) => service.sheet(id).fetch({ id })), service.begun, endOf(60));
+});
+
+Deno.test("callers on another node are refused when the store is overloaded", async () => {
+  const service = new Service();
+  await using nodes = new Nodes(service.store, service.clock);
+  await nodes.start("a", (entities) => service.host(entities));
+  service.entities = await nodes.start("b", () => {});
+  assertShed(await service.offer(40, 30), service.begun, endOf(40));
+});
+
+Deno.test("a hot key spares its neighbour, tells and patient asks, and delays no read", async () => {
+  await using service = await Service.start();
+  const { clock, entities } = service;
+  const others: Promise<string>[] = [];
+  const outcomes = await service.offer(50, 35, (id) => {
+    if (id >= 1_100 && id % 50 === 0) {
+      const patient = worker(entities).count({ id: -1 }, { timeout: 60_000 });
+      others.push(...[service.count(-1), service.sheet(0).read({}, { timeout: 1 }), patient].map(outcomeOf));
+      entities.at(Workers, "told").trySend({ type: "count", id: -2 });
+    }
+    return worker(entities).count({ id });
+  });
+  await clock.advance(5_000);
+  assert(outcomes.includes("refused"));
+  assertEquals(new Set(await Promise.all(others)), new Set(["ok"]));
+  assertEquals(service.begun.filter((id) => id === -2).length, 13);
+});
+
+Deno.test("handlers that overload the CPU are refused, and a burst right afterwards is not", async () => {
+  await using service = await Service.start({ turnMs: 0, commitMs: 200 });
+  const compute = (id: number) => service.sheet(id % 10).compute({ id });
+  const outcomes = await offer(service.clock, { rate: 60, seconds: 25 }, compute);
+  await service.clock.advance(3_000);
+  assertShed(outcomes, service.begun, endOf(60));
+  assertEquals(countOf(await service.offer(800, 0.1, compute), "ok"), 80);
+});
+
+Deno.test("a burst that the store can commit within its timeouts succeeds, also after a stall", async () => {
+  await using service = await Service.start();
+  assertEquals(countOf(await service.offer(950, 0.1), "ok"), 95);
+  await service.stall();
+  assertEquals(countOf(await service.offer(900, 0.1), "ok"), 90);
+});
+
+Deno.test("a store that is only far away takes its usual load again soon after a stall", async () => {
+  await using service = await Service.start({ turnMs: 0, commitMs: 1_000 });
+  service.clock.schedule(3_000, () => service.commitMs = 6_000);
+  service.clock.schedule(5_000, () => service.commitMs = 1_000);
+  assertEquals(countOf((await service.offer(20, 25)).slice(-200), "ok"), 200);
+});
+
+Deno.test("a store that has become slow for any number of turns is not throttled for ever", async () => {
+  await using service = await Service.start({ turnMs: 0 });
+  await service.offer(10, 1);
+  service.commitMs = 1_000;
+  await service.stall();
+  assertEquals(countOf((await service.offer(10, 100)).slice(-100), "ok"), 100);
+});
+
+Deno.test("a throttled handler gets the answer of an actor that it asks", async () => {
+  await using service = await Service.start({ turnMs: 0 });
+  await service.stall();
+  outcomeOf(service.sheet("first").pass({ hops: 0 }));
+  await service.clock.advance(200);
+  assertEquals(await service.offer(10, 0.1, () => service.sheet(0).pass({ hops: 1 })), ["ok"]);
+});
+
+Deno.test("asks that time out in front of a stalled store are not delivered, and hold up no tell", async () => {
+  await using service = await Service.start({ commitMs: 30_000 });
+  await service.offer(10, 0.1);
+  const outcomes = Promise.all(upTo(3).map((n) => outcomeOf(service.sleep(n).then(() => service.count(n + 1)))));
+  await service.clock.advance(10);
+  for (const id of [2, 3]) service.entities.at(Workers, `${id}`).trySend({ type: "count", id: -id });
+  await service.clock.advance(5_000);
+  assertEquals([await outcomes, service.begun], [["unknown", "not-delivered", "not-delivered"], [0, 1, -2, -3]]);
+});
