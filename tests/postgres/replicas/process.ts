@@ -65,6 +65,10 @@ export class Replica implements AsyncDisposable {
     await this.#lines.return?.();
   }
 
+  signal(name: Deno.Signal): void {
+    this.#child.kill(name);
+  }
+
   async kill(): Promise<void> {
     if (this.#hasEnded) return;
     this.#child.kill("SIGKILL");

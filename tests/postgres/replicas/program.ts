@@ -13,7 +13,7 @@ import { toLines } from "../../support/to_lines.ts";
 /** How the process opens its entities. */
 export interface Setup {
   readonly url: string;
-  readonly listen?: string;
+  readonly listen?: string | false;
   /** Whether it is the one process with `{ store }`, and no replica. */
   readonly isAlone?: boolean;
   /** Whether it also runs a singleton. */

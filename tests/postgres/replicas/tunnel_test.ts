@@ -1,0 +1,171 @@
+// Replicas with `listen: false`. `faults/tunnel_test.ts` breaks their server, and `tests/hosts/` closes their network.
+
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ask } from "@cinema/cinema";
+import { DurableMethodActor, Entities, entity, PostgresStore, StoreError, workflow } from "@cinema/cinema/durable";
+import { observer } from "../../../cluster/observer/mod.ts";
+import { connectTo } from "../../../cluster/database_url.ts";
+import { subscribe } from "../../../cluster/replica/tunnel/notifications.ts";
+import { replicaTableOf } from "../../../src/durable/store/postgres/replica_table.ts";
+import { connect } from "@cinema/cinema/client";
+import { gateway } from "@cinema/cinema/web";
+import { client as observerClient, TOKEN } from "../../cluster/observer/client.ts";
+import { twoReplicas } from "../../cluster/replica/transports.ts";
+import { testTransport } from "../../conformance/transport_suite.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+import { inStore, newDatabase, newSchema, postgresJs, serverUrl } from "../clients.ts";
+import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
+import { PostgresProxy } from "../proxy.ts";
+import { Replica, totals, until } from "./process.ts";
+
+const FORMAT_5 = await Deno.readTextFile(new URL("../fixtures/format_5.sql", import.meta.url));
+
+class Log {
+  lines = 0;
+  said(_: { text: string }): void {
+    this.lines++;
+  }
+}
+class Room extends DurableMethodActor<Log> {
+  say({ text }: { text: string }): number {
+    this.persist({ type: "said", text });
+    return this.state.lines;
+  }
+  echo({ text }: { text: string }): string {
+    return text;
+  }
+}
+const Rooms = entity<Room>("tunnel-room");
+const Greetings = workflow("greeting", (text: string, { step }) => {
+  return step("say", ({ at }) => ask(at(Rooms, "hall")).say({ text }));
+});
+
+testTransport("The tunnel on PostgreSQL", async (stack) => {
+  const { sql } = connectTo(serverUrl(), stack);
+  const table = replicaTableOf(stack.use(await PostgresStore.open(sql, { schema: "tunnel" }))).packets;
+  return twoReplicas(stack, (self) => ({ table, subscribe: (to) => subscribe(sql, self, to) }));
+});
+
+/** Who is in the hall, for a page that is connected to a replica. */
+function presenceAt(entities: Entities, user: string, stack: AsyncDisposableStack) {
+  const api = gateway(entities, {
+    origins: [],
+    authenticate: () => ({ id: user }),
+    kinds: ({ expose }) => ({ room: expose(Rooms, { allow: () => true, presence: ({ id }) => id }) }),
+  });
+  const server = stack.use(Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (r) => api.fetch(r)));
+  stack.defer(() => api.close());
+  const page = connect<typeof api>(`http://127.0.0.1:${server.addr.port}`, () => user);
+  stack.defer(() => page.close());
+  return page.at("room", "hall").presence().getReader();
+}
+
+/** The rooms are on a replica with a port, and the workflows on one without. A third one uses both. */
+async function assertAllWorks(url: string): Promise<void> {
+  // With the same URL, each would replace the one before it, as in a hot reload.
+  const { username, pathname } = new URL(url);
+  await using rooms = await Entities.open(url);
+  await using worker = await Entities.open(`${url}?user=${username}`, { listen: false });
+  await using web = await Entities.open(`${url}?dbname=${pathname.slice(1)}`, { listen: false });
+  rooms.host(Rooms, () => new Room(new Log()), { indexes: { byLines: ["lines"] } });
+  worker.host(Greetings, { queue: { limit: 1 } });
+
+  const text = "語".repeat(300_000);
+  assert(await ask(web.at(Rooms, "hall")).echo({ text }) === text);
+  const events = web.follow(Rooms, "hall", Log).getReader();
+  await web.at(Greetings, "first").start("Hello");
+  assertEquals(await rooms.at(Greetings, "first").result(), 1);
+  assertStringIncludes(JSON.stringify(await events.read()), "Hello");
+  await events.cancel();
+  assertEquals(await web.count(Rooms, { index: "byLines", prefix: [1] }), 1);
+
+  await using stack = new AsyncDisposableStack();
+  await Promise.all([presenceAt(web, "ada", stack), presenceAt(worker, "bob", stack)].map(async (presence) => {
+    while ((await presence.read()).value!.total < 2);
+  }));
+  const [page] = [web, rooms].map(({ system, node }) => stack.use(observer(system, { cluster: node, token: TOKEN })));
+  const { ask: get } = observerClient(page!, (promise) => promise);
+  await until("The observer shows the other", async () => (await get(`state?node=${rooms.node!.id}`)).status === 200);
+}
+
+Deno.test("Asks, workflows, queues, following, indexes, presence and the observer cross the tunnel", async () => {
+  await using database = await newDatabase();
+  using log = recordLog();
+  await assertAllWorks(database.url);
+  assertEquals(log.records, []);
+});
+
+Deno.test({ name: "So they do behind PgBouncer, on whose connections nobody listens", ignore: !hasPgBouncer }, async () => {
+  await using database = await newDatabase();
+  await behindPgBouncer(database.url, async (pooled) => {
+    await assertAllWorks(pooled);
+    for (const [url, expected] of [[pooled, 0], [database.url, 1]] as const) {
+      await using stack = new AsyncDisposableStack();
+      let calls = 0;
+      await subscribe(connectTo(url, stack).sql, "one", { notified: () => calls++, signal: new AbortController().signal });
+      assertEquals(calls, expected);
+    }
+  });
+});
+
+Deno.test("Only the option needs the table, and a role that may not create it is told the script", async () => {
+  await using database = await newDatabase();
+  await using owner = postgresJs(database.url, { max: 1 });
+  const role = newSchema();
+  const { href: url } = Object.assign(new URL(database.url), { username: role, password: "secret" });
+  await owner.run(`${FORMAT_5} create role "${role}" login password 'secret'; grant usage on schema cinema to "${role}";
+    grant select, insert, update, delete on all tables in schema cinema to "${role}";
+    alter default privileges revoke execute on functions from public`);
+  try {
+    await using first = await Replica.start({ url });
+    assertEquals(await first.add(), totals(1));
+    const script = 'PostgresStore.script({ schema: "cinema", from: 5 })';
+    await assertRejects(() => Entities.open(url, { listen: false }), StoreError, script);
+    await owner.run(PostgresStore.script({ schema: "cinema", from: 5 }));
+    await using second = await Replica.start({ url, listen: false });
+    assertEquals(await second.add(), totals(2));
+  } finally {
+    await owner.run(`drop owned by "${role}"; drop role "${role}"`);
+  }
+});
+
+Deno.test("Replicas that start together add the table to a store that lacks it", async () => {
+  await using database = await newDatabase();
+  await using owner = postgresJs(database.url);
+  await owner.run(FORMAT_5);
+  await using stack = new AsyncDisposableStack();
+  const stores = await Promise.all([1, 2, 3, 4].map(async () => stack.use(await PostgresStore.open(owner.client))));
+  await Promise.all(stores.map((store) => replicaTableOf(store).packets.prepare()));
+  assertEquals([...await owner.run("select from cinema.packet") as []], []);
+});
+
+const ROW = { peer: "a", number: "1", connection: 1, body: "a packet" };
+const TO_ITSELF = { received: [], outgoing: [ROW], cursors: new Map([["a", "0"]]) };
+
+Deno.test("A statement whose answer is lost is repeated, and no packet is lost or doubled", async () => {
+  await using proxy = new PostgresProxy(serverUrl());
+  await inStore(async ({ store }) => {
+    const { packets } = replicaTableOf(store);
+    proxy.lose(ROW.body, "unanswered");
+    assertEquals(await packets.exchange("a", TO_ITSELF), [ROW]);
+    assertEquals(await packets.exchange("a", { ...TO_ITSELF, received: [ROW], outgoing: [] }), []);
+  }, { url: proxy.url });
+});
+
+Deno.test("A packet is in no export, and is swept once it is old", () =>
+  inStore(async ({ store, schema, run }) => {
+    const { packets } = replicaTableOf(store);
+    await packets.exchange("a", TO_ITSELF);
+    assert(!(await new Response(store.export()).text()).includes(ROW.body));
+    await run(`update "${schema}".packet set sent_at = now() - interval '1 minute'`);
+    for (const [ageMs, left] of [[600_000, [ROW]], [30_000, []]] as const) {
+      await packets.sweep(ageMs);
+      assertEquals(await packets.exchange("a", { ...TO_ITSELF, outgoing: [] }), left);
+    }
+  }));
+
+Deno.test("Packets pass after the schema was renamed", async () => {
+  const schema = newSchema();
+  await inStore(({ schema: former, run }) => run(`alter schema "${former}" rename to "${schema}"`));
+  assertEquals(await inStore(({ store }) => replicaTableOf(store).packets.exchange("a", TO_ITSELF), { schema }), [ROW]);
+});
