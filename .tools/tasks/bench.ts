@@ -72,6 +72,11 @@ export const BENCHMARKS: Choices = {
       "How long callers wait while actors on PostgreSQL move between processes, and how long 3,200 distant shards take; in a minute",
     commands: [`${POSTGRES} bench/postgres/hand_over.ts`, `${POSTGRES} bench/postgres/many_shards.ts`],
   },
+  "tunnel": {
+    description:
+      "Replicas with listen: false beside those on TCP, also behind PgBouncer; the argument is their number; in two minutes",
+    commands: [`${POSTGRES} bench/postgres/tunnel.ts`],
+  },
   "following": {
     description: "What 10,000 idle followed actors cost, in one process and across two nodes on PostgreSQL; in 90 s",
     commands: [`${POSTGRES} bench/postgres/idle_followers.ts`],

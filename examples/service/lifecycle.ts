@@ -16,25 +16,23 @@ const HEALTH_MS = 2_000;
  * also needs this replica's lease. It involves no other replica, so the failure of one does not fail the checks of all.
  */
 export async function health(entities: Entities): Promise<Response> {
-  const { promise, resolve } = Promise.withResolvers<number>();
-  const timer = entities.system.clock.schedule(HEALTH_MS, () => resolve(503));
-  Array.fromAsync(entities.keys(Wallets, { limit: 1 })).then(() => resolve(204), () => resolve(503));
-  const status = await promise;
-  timer.cancel();
-  return new Response(null, { status });
+  const status = Array.fromAsync(entities.keys(Wallets, { limit: 1 })).then(() => 204, () => 503);
+  return new Response(null, { status: await within(entities, HEALTH_MS, status) ?? 503 });
+}
+
+/** Waits for some work, or resolves with `undefined` after `ms`. */
+export function within<T>({ system }: Entities, ms: number, work: PromiseLike<T>): Promise<T | void> {
+  const late = Promise.withResolvers<void>();
+  const timer = system.clock.schedule(ms, late.resolve);
+  return Promise.race([work, late.promise]).finally(() => timer.cancel());
 }
 
 /**
- * Resolves with the first SIGTERM or SIGINT; a second one ends the process at once. Also resolves, and sets the exit
- * code, when nothing can be stored any more.
+ * Resolves with the first SIGTERM or SIGINT. Some platforms repeat SIGTERM, so only a second SIGINT (Ctrl-C) ends the
+ * process at once. Also resolves, and sets the exit code, when nothing can be stored any more.
  */
-export async function untilStopped(storeLost: Promise<void>): Promise<string | undefined> {
+export function untilStopped(storeLost: Promise<void>): Promise<string | undefined> {
   const { promise, resolve } = Promise.withResolvers<string>();
-  using listeners = new DisposableStack();
-  for (const signal of ["SIGTERM", "SIGINT"] as const) {
-    const listener = () => resolve(signal);
-    process.on(signal, listener);
-    listeners.defer(() => process.off(signal, listener));
-  }
-  return await Promise.race([promise, storeLost.then(() => void (process.exitCode = 1))]);
+  process.on("SIGTERM", () => resolve("SIGTERM")).once("SIGINT", () => resolve("SIGINT"));
+  return Promise.race([promise, storeLost.then(() => void (process.exitCode = 1))]);
 }

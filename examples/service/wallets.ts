@@ -65,9 +65,10 @@ export const Transfers: WorkflowWithCode<Transfer, void> = workflow(
   },
 );
 
-/** Lets this process run its share of the wallets and transfers. */
-export function hostWallets(entities: Entities): void {
+/** Lets this process run its share of the wallets and transfers. With a role, the transfers are the workers'. */
+export function hostWallets(entities: Entities, role?: "web" | "worker"): void {
+  if (role !== "web") entities.host(Transfers);
+  if (role === "worker") return;
   entities.host(Wallets, () => new Wallet({ isOpen: false, cents: 0 }));
   entities.host(TransferIds, () => new TransferId({ transfer: null }));
-  entities.host(Transfers);
 }

@@ -6,6 +6,7 @@ import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { behindPgBouncer, hasPgBouncer } from "../postgres/pgbouncer.ts";
 import { Replica, totals, until } from "../postgres/replicas/process.ts";
 import type { Setup } from "../postgres/replicas/program.ts";
+import { ServiceNode } from "../postgres/service/node.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { type Host, startHosts } from "./network.ts";
 
@@ -190,8 +191,54 @@ for (const [how, chain] of [["in", one], ["out", two]] as const) {
     assertStringIncludes(message, "one process with Entities.open(system, { store })");
     assertEquals(await first.add(), totals(2));
     assertEquals((await first.events()).filter((kind) => /lost|given-up/.test(kind)), []);
+    assertStringIncludes(message, "pass { listen: false }");
+    assertEquals(await (await start(two, { listen: false })).add(), totals(3));
+    assertEquals(await two.run("ss", "-Hltn"), "");
   });
 }
+
+test("On a closed network, the starter's web process and worker are replaced without a failed call", async (_, url) => {
+  // Only the platform's router gets in.
+  for (const host of hosts) await host.rules("in", `ip saddr != ${PRIVATE} drop`);
+  await using stack = new AsyncDisposableStack();
+  const deploy = (roles: Readonly<Record<"web" | "worker", Host>>) =>
+    Promise.all(
+      Object.entries(roles).map(async ([role, host]) => {
+        const node = stack.use(new ServiceNode(role, host));
+        await node.start({ DATABASE_URL: url, LISTEN: "false", ROLE: role });
+        return node;
+      }),
+    );
+  let nodes = await deploy({ web: one, worker: two });
+  const call = async (method: string, path: string, body?: object) => {
+    const response = await fetch(new URL(path, nodes[0]!.url), { method, body: JSON.stringify(body) });
+    const answer = await response.json();
+    assert(response.ok, `${path}: ${JSON.stringify(answer)}`);
+    return answer;
+  };
+  let [transfers, isReplaced] = [0, false];
+  const customer = async (from: string) => {
+    await call("PUT", `/wallets/${from}`);
+    for (let n = 0; !isReplaced; n++, transfers++, await delay(200)) {
+      await call("PUT", `/wallets/${from}/deposits/${n}`, { cents: 1 });
+      await call("PUT", `/transfers/${from}-${n}`, { from, to: "shop", cents: 1 });
+    }
+  };
+  const replace = async () => {
+    const old = nodes;
+    await until("There is load", () => transfers > 50);
+    nodes = await deploy({ web: three, worker: four });
+    await delay(5_000);
+    const signalledAt = performance.now();
+    await Promise.all([old[0]!.stop("SIGINT"), old[1]!.stop("SIGTERM")]);
+    console.log(`The old processes have ended ${Math.round(performance.now() - signalledAt)} ms after their signals`);
+    await delay(3_000);
+  };
+  await call("PUT", "/wallets/shop");
+  await Promise.all([replace().finally(() => isReplaced = true), ...[..."abcdefgh"].map(customer)]);
+  await until("Each transfer has arrived once", async () => (await call("GET", "/wallets/shop")).cents === transfers);
+  console.log(`${2 * transfers} requests have succeeded`);
+});
 
 test("Instances that cannot reach each other overlap as single processes, and no change is lost", async (start) => {
   await cut(one, two.address);

@@ -66,16 +66,16 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   const approves = async (...transports: string[]) => {
     for (const transport of transports) assertEquals(await project.run(`approve.js ${transport}`), "Refunded");
   };
-  /** The server has the gateway and the observer, and closes its store on SIGTERM although a page is open. */
-  const serves = async (command: string, transport: string) => {
+  /** The server has the gateway and the observer, and closes its store on a signal although a page is open. */
+  const serves = async (command: string, transport: string, signal = "TERM") => {
     await using server = project.serve(`(${command} & echo $! >pid; wait $!; echo "Exit code $?")`);
     await approves(transport);
     assertEquals(await project.run("observe.js"), "observed");
     const headers = { authorization: `Bearer ${project.env["OPS_TOKEN"]}` };
     const page = Promise.allSettled([(await fetch(`http://127.0.0.1:${port}/ops/events`, { headers })).text()]);
-    await project.sh("kill $(cat pid)");
+    await project.sh(`kill -s ${signal} $(cat pid)`);
     for (const end = Date.now() + STOP_MS; !server.output().includes("Exit code"); await delay(20)) {
-      assert(Date.now() < end, `It ignores SIGTERM:\n${server.output()}`);
+      assert(Date.now() < end, `It ignores SIG${signal}:\n${server.output()}`);
     }
     await page;
     assertMatch(server.output(), /Exit code (0|143)/);
@@ -111,7 +111,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     await project.write({ "wrapped.ts": code.replace("const app = express();", MIDDLEWARE) });
     for (const transport of ["none", "httpTransport"]) await serves("node wrapped.ts", transport);
   });
-  await t.step("Hono with the observer", () => serves("node hono.ts", "none"));
+  await t.step("Hono with the observer", () => serves("node hono.ts", "none", "INT"));
   await t.step("deno serve", () => serves(`deno serve -A --host 127.0.0.1 --port ${port} serve.ts`, "none"));
   await t.step("NestJS", async () => {
     await builds(`${TSC.replace("--noEmit", "--outDir dist --rewriteRelativeImportExtensions")} nest.ts`);

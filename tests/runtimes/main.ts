@@ -20,6 +20,7 @@ import { assertJobHooks } from "./jobs.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand, TSCONFIG } from "./pages.ts";
 import { BUN, DENO, HOME, NODE, Project } from "./project.ts";
 import { Registry } from "./registries.ts";
+import { testWebAndWorker } from "./service.ts";
 import { addStd, addTests, filesOf, internalModules, SUITES, SUITES_OF_NODE } from "./suites.ts";
 import { testThreads, testTools, toolFiles } from "./tools.ts";
 import { testTutorial } from "./tutorial.ts";
@@ -210,6 +211,11 @@ for (const runtime of isShort ? [NODE] : ALL) {
   long(`${label}: the command line works with a service, a SQLite file and PostgreSQL`, async () => {
     await using server = await database();
     await testCommandLine(await project(), server?.url);
+  });
+
+  long(`${label}: the starter runs as a web process and a worker that talk through the database`, async () => {
+    await using server = await database();
+    if (server !== undefined) await testWebAndWorker(await project(), server.url);
   });
 
   long(`${label}: actors run in threads`, async () => {

@@ -85,6 +85,9 @@ Deno.test("Replicas without a port lose no confirmed change, and heal", { ignore
     replicas[1]!.signal("SIGCONT");
   });
   await survive("when one is killed", () => replicas.pop()!.kill());
-  assertEquals(await server.value("select count(*)::int from cinema.packet where sent_at < now() - interval '90 s'"), 0);
+  assertEquals(
+    await server.value("select count(*)::int from cinema.packet where sent_at < now() - interval '90 s'"),
+    0,
+  );
   for (const replica of replicas) await replica.stop();
 });

@@ -95,18 +95,24 @@ Deno.test("Asks, workflows, queues, following, indexes, presence and the observe
   assertEquals(log.records, []);
 });
 
-Deno.test({ name: "So they do behind PgBouncer, on whose connections nobody listens", ignore: !hasPgBouncer }, async () => {
-  await using database = await newDatabase();
-  await behindPgBouncer(database.url, async (pooled) => {
-    await assertAllWorks(pooled);
-    for (const [url, expected] of [[pooled, 0], [database.url, 1]] as const) {
-      await using stack = new AsyncDisposableStack();
-      let calls = 0;
-      await subscribe(connectTo(url, stack).sql, "one", { notified: () => calls++, signal: new AbortController().signal });
-      assertEquals(calls, expected);
-    }
-  });
-});
+Deno.test(
+  { name: "So they do behind PgBouncer, on whose connections nobody listens", ignore: !hasPgBouncer },
+  async () => {
+    await using database = await newDatabase();
+    await behindPgBouncer(database.url, async (pooled) => {
+      await assertAllWorks(pooled);
+      for (const [url, expected] of [[pooled, 0], [database.url, 1]] as const) {
+        await using stack = new AsyncDisposableStack();
+        let calls = 0;
+        await subscribe(connectTo(url, stack).sql, "one", {
+          notified: () => calls++,
+          signal: new AbortController().signal,
+        });
+        assertEquals(calls, expected);
+      }
+    });
+  },
+);
 
 Deno.test("Only the option needs the table, and a role that may not create it is told the script", async () => {
   await using database = await newDatabase();

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { isLong, newDatabase } from "../clients.ts";
+import { isLong, newDatabase, postgresJs } from "../clients.ts";
 import { until } from "../replicas/process.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { ServiceNode } from "./node.ts";
@@ -17,6 +17,21 @@ Deno.test("examples/service keeps a deposit through a restart, and ends well aft
   assertEquals(await call("/wallets/ada"), { cents: 5 });
   await node.stop("SIGTERM");
 });
+
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  Deno.test(`After ${signal} it gives its lease up, despite a request that hangs and a further SIGTERM`, async () => {
+    await using database = await newDatabase();
+    await using client = postgresJs(database.url);
+    await using node = new ServiceNode("node-1");
+    await node.start({ DATABASE_URL: database.url, LISTEN: "false" });
+    using slow = await Deno.connect({ hostname: node.url.hostname, port: Number(node.url.port) });
+    await slow.write(new TextEncoder().encode("PUT /transfers/a HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\n{"));
+    await (await fetch(new URL("/health", node.url))).text();
+    const repeated = until("It is stopping", () => node.logged.has("stopping")).then(() => node.stop("SIGTERM"));
+    await Promise.all([node.stop(signal), repeated]);
+    assertEquals([...await client.run("select name from cinema.node") as []], []);
+  });
+}
 
 Deno.test({ name: "Its health check fails while the database is down or read-only", ignore: !isLong }, async () => {
   await using server = await PostgresServer.start();

@@ -1,0 +1,29 @@
+// The starter as two processes without a port for each other.
+
+import { assertEquals } from "@std/assert";
+import { until } from "../postgres/replicas/process.ts";
+import type { Project } from "./project.ts";
+
+/** A transfer goes from the web process to the worker, whose steps call the wallets of the web process. */
+export async function testWebAndWorker(project: Project, databaseUrl: string): Promise<void> {
+  const command = `DATABASE_URL=${databaseUrl} LISTEN=false PORT=0 ${project.runtime.run}`;
+  const flags = project.runtime.package === undefined ? "--allow-env" : "";
+  await using web = project.serve(`ROLE=web ${command} ${flags} examples/service/main.ts`);
+  await using worker = project.serve(`ROLE=worker ${command} ${flags} examples/service/main.ts`);
+  await until("Both are ready", () => web.output().includes('"listening"') && worker.output().includes('"working"'));
+  const [url] = /http:[^"]+/.exec(web.output())!;
+  for (
+    const [path, body] of Object.entries({
+      "/wallets/ada": undefined,
+      "/wallets/bob": undefined,
+      "/wallets/ada/deposits/salary": { cents: 5 },
+      "/transfers/rent": { from: "ada", to: "bob", cents: 3 },
+    })
+  ) {
+    assertEquals(
+      (await (await fetch(url + path, { method: "PUT", body: JSON.stringify(body) })).json()).error,
+      undefined,
+    );
+  }
+  await until("The money has arrived", async () => (await (await fetch(`${url}/wallets/bob`)).json()).cents === 3);
+}
