@@ -8,7 +8,7 @@ import { ManualClock } from "../../../src/testing/mod.ts";
 interface Other {
   readonly id: string;
   readonly addr: string;
-  status: "up" | "down";
+  status: "up" | "suspect" | "down";
   accepts: boolean;
   /** When it last renewed its lease, if it has stopped doing so. */
   readonly heardAt?: number;
@@ -94,7 +94,7 @@ Deno.test("A replica that stays cut off from a running one logs the remedy once"
   const other = withPort(2);
   using replica = discover(withPort(1), other, withPort(3, { status: "down", heardAt: 6_000 }));
   replica.keepLooking();
-  for (const status of ["down", "up", "down", "up"] as const) {
+  for (const status of ["down", "up", "down", "suspect", "suspect"] as const) {
     other.status = status;
     await replica.clock.advance(10_000);
   }

@@ -25,9 +25,8 @@ class Replicas extends AsyncDisposableStack {
   readonly #heartbeats = new Map<string, (names: readonly string[]) => void>();
   holders: Promise<Leaseholder[]> = Promise.resolve([]);
 
-  add(hasPort: boolean) {
+  add(hasPort: boolean, self = newReplicaName({ hasPort })) {
     const { clock, table } = this;
-    const self = newReplicaName({ hasPort });
     const tunnel = new Tunnel({ self, table, clock, subscribe: ({ notified }) => table.subscribe(self, notified) });
     const transport = new ReplicaTransport(self, {
       replicas: async () => ({ holders: await this.holders }) as unknown as Leases,
@@ -63,6 +62,16 @@ Deno.test("A replica without a port reaches the latest holder of an address thro
   replicas.holders = Promise.resolve([former, server].map(({ self }, heardAt) => ({ name: self, addr, heardAt })));
   await client.connect(listener.address);
   assertEquals((await listener.accept())!.remote.hostname, client.self);
+});
+
+Deno.test("A connection to a replica without a lease costs no statement until it has one", async () => {
+  await using replicas = new Replicas();
+  const address = { hostname: newReplicaName({ hasPort: false }), port: 1 };
+  const connecting = replicas.add(true).connect(address);
+  await replicas.clock.advance(3_000);
+  assertEquals(replicas.table.statements, []);
+  await replicas.add(false, address.hostname).listen(address);
+  assertEquals((await connecting).remote.hostname, address.hostname);
 });
 
 Deno.test("An attempt to connect can be aborted while the database is away", async () => {

@@ -207,6 +207,12 @@ Deno.test("after a reload that fails, calls fail too, until another succeeds", (
     assertEquals(await counter.add(), "two 1");
   }));
 
+Deno.test("listen: false is harmless with a path", () =>
+  inFolder(async (folder) => {
+    await using entities = await Entities.open(`${folder}/app.db`, { listen: false });
+    assertEquals(entities.node, undefined);
+  }));
+
 Deno.test("a projection that calls an actor during a reload does not hold it up", () =>
   inFolder(async (folder) => {
     const { entities, counter, Tally } = await load(`${folder}/app.db`, "one");
