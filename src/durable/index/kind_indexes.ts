@@ -40,8 +40,8 @@ export class KindIndexes {
     this.store = store;
     this.kind = kind;
     this.all = kind.indexes.map((declared) => {
-      const { name, fields, types } = declared;
-      const definition = JSON.stringify([kind.version, fields, types]);
+      const { name, types } = declared;
+      const definition = definitionOf(declared, kind.version);
       const stamped = { name, definition, isComplete: false, types: [...types] };
       return { ...collectionsOf(kind.name, name), declared, stamped };
     });
@@ -109,13 +109,21 @@ export class KindIndexes {
     const emptied = new Set([...stamp?.indexes ?? [], ...kind.indexes].map(({ name }) => name));
     for (const index of all) {
       const found = usable.find(({ name }) => name === index.declared.name);
-      if (found?.definition !== index.stamped.definition) continue;
-      index.stamped = found;
+      if (found === undefined || !this.#hasSameEntries(index.declared, found)) continue;
+      index.stamped = { ...found, definition: index.stamped.definition };
       emptied.delete(found.name);
     }
     const writes = store.writes();
     for (const name of emptied) writes.clear(collectionsOf(kind.name, name));
     await this.stamp(writes);
+  }
+
+  /** Whether a stored index differs from a declared one at most by migrations that keep it. */
+  #hasSameEntries(declared: DeclaredIndex, { definition }: StampedIndex): boolean {
+    for (let version = this.kind.unchangedSince(declared.name); version <= this.kind.version; version++) {
+      if (definition === definitionOf(declared, version)) return true;
+    }
+    return false;
   }
 
   async #fill(key: string): Promise<Misfits> {
@@ -155,4 +163,8 @@ export class KindIndexes {
       throw error;
     }
   }
+}
+
+function definitionOf({ fields, types }: DeclaredIndex, version: number): string {
+  return JSON.stringify([version, fields, types]);
 }

@@ -15,12 +15,18 @@ export interface IndexRead {
   readonly waitMs: number;
 }
 
+/** The versions of a kind at which, as far as one node knows, an index has the same entries. */
+export interface IndexVersions {
+  /** How many migrations the node has. */
+  readonly version: number;
+  /** See `HostedKind.unchangedSince`. Earlier releases neither send nor read it. */
+  readonly since?: number;
+}
+
 /** The part that one shard has of a complete index. */
-export interface IndexPart {
+export interface IndexPart extends IndexVersions {
   readonly is: "complete";
   readonly fields: readonly string[];
-  /** How many migrations its owner has. */
-  readonly version: number;
   /** See `StampedIndex.types`. */
   readonly types: readonly string[];
   readonly entries: readonly string[];

@@ -18,7 +18,7 @@ import { decodeValues, type IndexValue } from "../store/index_keys.ts";
 import { NEXT } from "../store/row_keys.ts";
 import type { Span } from "../store/rows.ts";
 import { streamOf } from "../store/turn.ts";
-import type { IndexAnswer, IndexPart, IndexRead } from "./protocol.ts";
+import type { IndexAnswer, IndexPart, IndexRead, IndexVersions } from "./protocol.ts";
 import { BOUNDS, Bounds, type IndexRange } from "./range.ts";
 
 /** An actor in an index. */
@@ -37,7 +37,7 @@ export interface QuerySource {
   /** Throws if the entities are closed. */
   readonly home: () => EntitiesHome;
   /** Undefined unless this process hosts the kind. */
-  readonly hosted: Pick<HostedKind, "indexes" | "version"> | undefined;
+  readonly hosted: Pick<HostedKind, "indexes" | "version" | "unchangedSince"> | undefined;
 }
 
 const OPTIONS: KnownOptions = {
@@ -62,8 +62,8 @@ export class IndexQuery {
   readonly #streams: string[] = [];
   /** Every answer must have the same. Without a declaration, the first complete ones decide. */
   #fields: readonly string[] | undefined;
-  /** Likewise. A migration may change what the values mean, so those of two versions must not be merged. */
-  #version: number | undefined;
+  /** Those of this node and of the answers so far. A migration that changes the values must not lie between them. */
+  #versions: IndexVersions | undefined;
 
   constructor(kind: string, range: IndexRange, source: QuerySource) {
     refuseUnknown(OPTIONS, range);
@@ -76,7 +76,7 @@ export class IndexQuery {
     this.#span = { low, high, isReverse: reverse, limit };
     this.#timeoutMs = checkNumber("timeout", timeout, { orInfinity: true });
     this.#signal = signal;
-    this.#version = source.hosted?.version;
+    this.#versions = source.hosted && { version: source.hosted.version, since: source.hosted.unchangedSince(index) };
     this.#fields = source.hosted?.indexes.find(({ name }) => name === index)?.fields;
     if (source.hosted && !this.#fields) throw this.#undeclared(source.hosted.indexes.map(({ name }) => name));
     const home = source.home();
@@ -141,10 +141,10 @@ export class IndexQuery {
       const answers = await Promise.all(this.#streams.map((stream) => this.#askShard(stream, read, leftMs())));
       const parts = answers.filter((answer) => answer.is === "complete");
       const fields = this.#fields ?? parts[0]?.fields;
-      const version = this.#version ?? parts[0]?.version;
-      const areAlike = parts.every((part) => `${part.fields}` === `${fields}` && part.version === version);
+      const versions = coveringAll(this.#versions === undefined ? parts : [this.#versions, ...parts]);
+      const areAlike = versions !== undefined && parts.every((part) => `${part.fields}` === `${fields}`);
       if (parts.length === answers.length && areAlike) {
-        this.#version = version;
+        this.#versions = versions;
         this.#fields = fields;
         this.#bounds.check(parts);
         return parts;
@@ -173,6 +173,13 @@ export class IndexQuery {
     const remedy = names.length === 0 ? "declare it in the option indexes of host()" : `use ${names.join(", ")}`;
     return new TypeError(`${this.#bounds.action}: there is no such index; ${remedy}`);
   }
+}
+
+/** The versions of a node that knows the index to be the same at those of all others. */
+function coveringAll(all: readonly IndexVersions[]): IndexVersions | undefined {
+  const versions = all.map(({ version }) => version);
+  const [oldest, newest] = [Math.min(...versions), Math.max(...versions)];
+  return all.find(({ version, since = version }) => since <= oldest && version === newest);
 }
 
 function whyIncomplete(answers: readonly IndexAnswer[]): string {

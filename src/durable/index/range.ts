@@ -19,10 +19,10 @@ export interface IndexRange {
   readonly index: string;
   /** Only actors whose first fields equal these values. */
   readonly prefix?: readonly IndexValue[] | undefined;
-  /** Only actors with these values or greater ones, or after this `cursor`. */
-  readonly after?: readonly IndexValue[] | string | undefined;
+  /** Only actors with these values or greater ones, or after this `cursor`. `null` sets no bound. */
+  readonly after?: readonly IndexValue[] | string | null | undefined;
   /** Only actors with lesser values, which includes `null`, or before this `cursor`. */
-  readonly before?: readonly IndexValue[] | string | undefined;
+  readonly before?: readonly IndexValue[] | string | null | undefined;
   /**
    * Whether to begin with the greatest values. The cursor for the next page then goes into `before`.
    *
@@ -65,7 +65,7 @@ export class Bounds {
   constructor(kind: string, range: IndexRange) {
     this.action = `Cannot read the index ${shown(range.index)} of "${kind}"`;
     this.#index = `${kind}/${range.index}`;
-    const texts = BOUNDS.map((name) => range[name] === undefined ? undefined : this.#read(name, range[name]));
+    const texts = BOUNDS.map((name) => this.#read(name, range[name]));
     const [prefix = "", after, before] = texts;
     const outside = BOUNDS.find((_, at) => texts[at]?.startsWith(prefix) === false);
     if (outside) throw new RangeError(`${this.action}: ${outside} must begin with the values of prefix`);
@@ -102,8 +102,11 @@ export class Bounds {
     return hash(`${this.#index}/${fields}`).toString(36);
   }
 
-  #read(name: Bound, bound: unknown): string {
-    if (typeof bound === "string" && (name === "after" || name === "before")) return this.#readCursor(name, bound);
+  #read(name: Bound, bound: unknown): string | undefined {
+    const takesCursor = name !== "prefix";
+    // `URLSearchParams` has null for the cursor of a first page.
+    if (bound === undefined || (bound === null && takesCursor)) return undefined;
+    if (typeof bound === "string" && takesCursor) return this.#readCursor(name, bound);
     if (!Array.isArray(bound) || (bound.length === 0 && name !== "prefix")) {
       throw this.#refusal(`${name} must be an array with values for the first fields, such as ["ada"]`);
     }

@@ -19,13 +19,13 @@ import type { IndexAnswer, IndexRead } from "./protocol.ts";
 
 /** See {@linkcode Indexes}. */
 export class ShardIndexes implements Indexes {
-  readonly #store: IndexStore;
+  readonly store: IndexStore;
   readonly #isWholeStore: boolean;
   readonly #passes: (kind: string) => Passes;
   readonly #builds: Map<string, Build> = new Map();
 
   constructor(shard: Shard, id: string | undefined, passes: (kind: string) => Passes) {
-    this.#store = new IndexStore(shard, id ?? "");
+    this.store = new IndexStore(shard, id ?? "");
     this.#isWholeStore = id === undefined;
     this.#passes = passes;
   }
@@ -33,7 +33,7 @@ export class ShardIndexes implements Indexes {
   host(kind: HostedKind): void {
     if (kind.isBuiltIn) return;
     // A kind without indexes may have had some, whose entries must go.
-    const build = new Build(new KindIndexes(this.#store, kind), () => this.#passes(kind.name));
+    const build = new Build(new KindIndexes(this.store, kind), () => this.#passes(kind.name));
     this.#builds.set(kind.name, build);
     build.run().catch(ignore("It notes its failure, and the next query tries again"));
   }
@@ -42,13 +42,13 @@ export class ShardIndexes implements Indexes {
     try {
       return await ActorEntries.load(this.#builds.get(kindOf(stream))!.indexes, keyOf(stream));
     } catch (error) {
-      if (this.#store.isReplaced) return undefined;
+      if (this.store.isReplaced) return undefined;
       throw error;
     }
   }
 
   async answer(kind: string, read: IndexRead, signal: AbortSignal | undefined): Promise<IndexAnswer> {
-    const store = this.#store;
+    const { store } = this;
     const build = this.#builds.get(kind);
     const all = build?.indexes.all ?? [];
     const index = all.find(({ declared }) => declared.name === read.index);
@@ -61,7 +61,16 @@ export class ShardIndexes implements Indexes {
       const count = read.name === "index.read" ? entries.length : await store.count(index, read.span, signal);
       await store.commit();
       const { version } = build.indexes.kind;
-      return { is: "complete", version, fields: index.declared.fields, types: index.stamped.types, entries, count };
+      const since = build.indexes.kind.unchangedSince(read.index);
+      return {
+        is: "complete",
+        version,
+        since,
+        fields: index.declared.fields,
+        types: index.stamped.types,
+        entries,
+        count,
+      };
     } catch (error) {
       const hasMoved = store.isReplaced || (!this.#isWholeStore && !store.shard.isOpen);
       if (hasMoved) return { is: "unavailable", why: "a shard is moving" };
@@ -77,7 +86,7 @@ export class ShardIndexes implements Indexes {
   /** This process has changed no actor of the kinds that it did not host, so their indexes are as good as before. */
   async #stampUnhosted(): Promise<void> {
     if (!this.#isWholeStore) return;
-    const store = this.#store;
+    const { store } = this;
     const { kinds, gate } = store.shard;
     const writes = store.writes();
     for (const [kind, stamp] of await store.stamps()) {

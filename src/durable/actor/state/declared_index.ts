@@ -4,10 +4,11 @@
  * @module
  */
 
+import { textOf } from "../../../internal/data/error_text.ts";
 import { COLLECTION_NAME_LENGTH_MAX, INDEX_ENTRY_BYTES_MAX } from "../../common/limits.ts";
 import { encodeValues, type IndexValue, NULL, tagOf, TYPE_NAMES, typeNameOf } from "../../store/index_keys.ts";
 import { isCollectionName } from "../../store/row_keys.ts";
-import { type Path, valueAt } from "../../value/paths.ts";
+import type { Path } from "../../value/paths.ts";
 
 /**
  * The fields of a state that can be indexed. Those of nested objects are written like `"address.city"`.
@@ -112,16 +113,38 @@ export function declaredIndexes(kind: string, initial: object, { indexes = {} }:
   return Object.entries(indexes).map((index) => new DeclaredIndex(kind, index, initial));
 }
 
-/** Nothing is known of the fields of an object that begins as `null`. */
-function hasField(parent: unknown, [name, ...rest]: Path): boolean {
+/**
+ * The value at a path, which may lead through the getters of a class such as `Temporal.Instant`. If one throws, the
+ * value is an error, which no index takes.
+ */
+function valueAt(state: object, path: Path): unknown {
+  let value: unknown = state;
+  try {
+    for (const name of path) {
+      if (typeof value !== "object" || value === null) return undefined;
+      value = name in Object.prototype && !Object.hasOwn(value, name) ? undefined : Reflect.get(value, name);
+    }
+  } catch (cause) {
+    return new GetterError(`a getter that throws: ${textOf(cause)}`);
+  }
+  return value;
+}
+
+class GetterError extends Error {}
+
+/** Nothing is known of the fields of an object that begins as `null`. A getter counts only in the class of a value. */
+function hasField(parent: unknown, [name, ...rest]: Path, isNested = false): boolean {
   if (name === undefined || parent === null || parent === undefined) return true;
-  const field = typeof parent === "object" ? Object.getOwnPropertyDescriptor(parent, name) : undefined;
-  return field !== undefined && "value" in field && hasField(field.value, rest);
+  if (typeof parent !== "object") return false;
+  const field = Object.getOwnPropertyDescriptor(parent, name);
+  const exists = field === undefined ? isNested && name in parent : "value" in field;
+  return exists && hasField(valueAt(parent, [name]), rest, true);
 }
 
 function wrongType(field: string, value: unknown, type: string): string {
   const expected = TYPE_NAMES[type] ?? Object.values(TYPE_NAMES).join(", ");
-  return `the field "${field}" must be ${expected} or null, but is ${typeNameOf(value)}`;
+  const found = value instanceof GetterError ? value.message : typeNameOf(value);
+  return `the field "${field}" must be ${expected} or null, but is ${found}`;
 }
 
 function bytesOf(text: string): number {

@@ -93,6 +93,13 @@ export interface Migration {
    * @default {false}
    */
   readonly rebuild?: boolean;
+  /**
+   * The indexes whose fields have the same values after this migration as before it, or `true` for all. They are not
+   * rebuilt, and answer during the deployment. If a value does change, its entry is wrong until its actor is loaded.
+   *
+   * By default, a migration keeps all indexes if it converts only `messages` or `collections`, and otherwise none.
+   */
+  readonly keepsIndexes?: boolean | readonly string[];
 }
 
 /** An event or message returned by a {@linkcode Migration}. */
@@ -105,6 +112,14 @@ export interface MigratedEvent extends StoredFields {
 export function checkVersion(version: number, migrations: readonly Migration[]): void {
   if (version <= migrations.length) return;
   throw new Error(`It was written by newer code, which has ${version} migrations; this code has ${migrations.length}`);
+}
+
+/** Whether a migration leaves the entries of an index as they are. An empty one is a way to ask for a rebuild. */
+export function keepsIndex(migration: Migration, index: string): boolean {
+  const { state, events, rebuild, messages, collections, keepsIndexes } = migration;
+  if (Array.isArray(keepsIndexes)) return keepsIndexes.includes(index);
+  if (keepsIndexes !== undefined) return keepsIndexes === true;
+  return !state && !events && !rebuild && (messages ?? collections) !== undefined;
 }
 
 /** Sees the result of a migration while it still has its `undefined` fields. `what` names that result. */

@@ -59,6 +59,18 @@ test("a lost push becomes a reset, even if nothing follows, but a late one does 
   assertEquals(seen, ["full", "reset", "sent"]);
 });
 
+test("a renewal finds a lost value, and takes no new lease if none is lost", async ({ nodes, owner, seen }) => {
+  nodes.network.pushFate = () => "lost";
+  await nodes.run(show(owner, "lost"));
+  nodes.network.pushFate = () => "sent";
+  await nodes.clock.advance(6_000);
+  assertEquals(seen, ["reset"]);
+  const operations = new Set<string>();
+  nodes.network.intercept = (request) => void (request.type === "operate" && operations.add(request.operation.name));
+  await nodes.clock.advance(11_000);
+  assertEquals([...operations], ["feed.renew"]);
+});
+
 test("through lost pushes, shutdowns and kills, no gap is without its reset", async ({ nodes, owner, front, seen }) => {
   const random = new SeededRandom(1);
   nodes.network.pushFate = () => random.next() < 0.8 ? "sent" : random.next() < 0.5 ? "lost" : "full";
