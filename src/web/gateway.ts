@@ -6,14 +6,16 @@
 import type { Entities } from "../durable/mod.ts";
 import { durableStoresOf, feedsOf, internalsOf } from "../durable/spi.ts";
 import { checkNumber } from "../spi.ts";
+import { TabReporter } from "./attendance.ts";
 import { TUNNEL_QUERY } from "./browser/tunnel_wire.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
 import { Connections } from "./connections.ts";
+import { Disconnects } from "./disconnects.ts";
 import { Door } from "./door.ts";
 import { failureOf, refusal } from "./failure.ts";
 import { HttpExchange, METHODS, responseOf } from "./http.ts";
 import { CLOSE_MS, DEFAULT_LIMITS, type GatewayLimits } from "./limits.ts";
-import { Listed, TOOLS } from "./listed.ts";
+import { checkPresenceHandlers, Listed, TOOLS } from "./listed.ts";
 import { Session } from "./session.ts";
 import { Sources } from "./sources.ts";
 import { Tunnels } from "./tunnels.ts";
@@ -108,8 +110,11 @@ export interface Gateway<out A> extends AsyncDisposable {
    */
   fetch(this: void, request: Request, upgrade: Upgrade): Promise<Response>;
   /**
-   * Ends a user's sockets and event streams on this node. The clients reconnect, and pass `authenticate` and `allow`
-   * again, so this revokes nothing by itself. First make one of those two refuse the user, then call it on each node.
+   * Ends a user's sockets and event streams: here at once, and at the gateways of the other nodes a moment later. The
+   * clients reconnect, and pass `authenticate` and `allow` again, so first make one of those two refuse the user.
+   *
+   * A node that does not answer is asked again for a minute, or until this gateway closes, and is then logged as
+   * `disconnect-failed`. Until it answers, the user may read on there. `expiresAt` limits that time in any case.
    *
    * @example
    * ```ts
@@ -198,9 +203,12 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
     if (listed.options.follow !== undefined) feeds.checkFollowable(listed.kind, listed.options.follow.state);
     kinds.set(name, listed);
   }
+  checkPresenceHandlers([...kinds.values()]);
+  const tabs = new TabReporter(internals);
   const door = new Door(entities, { internals, kinds, authenticate });
-  const connections = new Connections(door, new Sources(door, feeds), limits);
+  const connections = new Connections(door, new Sources(door, feeds, tabs), limits);
   const tunnels = new Tunnels(connections);
+  const disconnects = new Disconnects(connections, internals);
   let hasReportedProxy = false;
   const observed = durableStoresOf(entities.system).addGateway(() => connections.load);
   let closing: Promise<void> | undefined;
@@ -240,10 +248,15 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
 
   function close({ timeout = CLOSE_MS }: { readonly timeout?: number | undefined } = {}): Promise<void> {
     checkNumber("timeout", timeout, { orInfinity: true });
-    return closing ??= connections.close(timeout).then(() => tunnels.close()).finally(observed[Symbol.dispose]);
+    tabs.freeze();
+    return closing ??= connections.close(timeout).then(() => tunnels.close()).finally(() => {
+      tabs.close();
+      disconnects.close();
+      observed[Symbol.dispose]();
+    });
   }
 
-  return { fetch, close, limits, disconnect: (id) => connections.disconnect(id), [Symbol.asyncDispose]: () => close() };
+  return { fetch, close, limits, disconnect: (id) => disconnects.everywhere(id), [Symbol.asyncDispose]: () => close() };
 }
 
 const UPGRADE_DROPPED =

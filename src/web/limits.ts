@@ -147,3 +147,9 @@ export const TUNNEL_BODIES_MIN = 4;
 
 /** The least that a chunk of such a body counts for, because keeping even one byte takes about this much memory. */
 export const CHUNK_BYTES_MIN = 64;
+
+/** The pause after a report of who is present, or a request to disconnect a user, has not reached its node. */
+export const REPORT_RETRY_MS = 1_000;
+
+/** For how long a request to disconnect a user is repeated. A node that is cut off for good closes its sockets sooner. */
+export const DISCONNECT_MS = 60_000;

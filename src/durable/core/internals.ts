@@ -5,7 +5,10 @@
 
 import type { Clock } from "../../clock.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
+import type { LogRecord } from "../../log_record.ts";
+import { runtimeOf } from "../../system.ts";
 import type { DurableEvent } from "../common/events.ts";
+import type { OperationRoutes } from "../host/routes.ts";
 import type { Relay } from "../sharding/relay.ts";
 import { type Backend, backendOf } from "../store/store.ts";
 import type { CoreRoutes } from "./routes.ts";
@@ -13,6 +16,8 @@ import type { CoreRoutes } from "./routes.ts";
 /** The parts of open entities that the layers above may use. */
 export interface EntitiesInternals {
   readonly clock: Clock;
+  /** Reaches the owner of an actor. */
+  readonly routes: OperationRoutes;
   /** The store's time, in ms since 1970. */
   now(): number;
   /** Whether they were closed, or have lost their store for good. */
@@ -29,6 +34,8 @@ export interface EntitiesInternals {
   canStoreTimer(stream: string, name: string): Promise<boolean>;
   /** Reports an event, as `Reporter.emit` does. */
   emit(event: DurableEvent): void;
+  /** Logs a record, or counts it as a repeat. */
+  log(record: LogRecord): void;
 }
 
 const internals: WeakMap<object, EntitiesInternals> = new WeakMap();
@@ -38,6 +45,7 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
   const backend = (): Backend | undefined => routes.core.store && backendOf(routes.core.store);
   internals.set(entities, {
     clock: routes.own.system.clock,
+    routes: routes.actors,
     now: () => routes.core.home.now(),
     isClosed: () => !routes.isBetween && routes.core.isClosed,
     onClose: (closed) =>
@@ -47,6 +55,7 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
     keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,
     canStoreTimer: async (stream, name) => await backend()?.canStoreTimer?.(stream, name) ?? true,
     emit: (event) => routes.core.emit(event),
+    log: (record) => runtimeOf(routes.core.system).reports.log(record),
   });
 }
 

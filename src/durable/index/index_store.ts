@@ -9,7 +9,7 @@ import type { Shard } from "../host/shard.ts";
 import { decodeKey, encodePart, END, NEXT } from "../store/row_keys.ts";
 import { sizeIn, type Span } from "../store/rows.ts";
 import { streamOf, Turn } from "../store/turn.ts";
-import { INDEX_KIND, type IndexCollections, IndexWrites, type Stamp, STAMPS } from "./layout.ts";
+import { attendanceName, INDEX_KIND, type IndexCollections, IndexWrites, type Stamp, STAMPS } from "./layout.ts";
 
 /** The indexes of a shard in the store, from its claim until it closes or there is an import. */
 export class IndexStore {
@@ -68,6 +68,20 @@ export class IndexStore {
       const page = await this.entries(index, { low, high, isReverse: false, limit: PAGE_ROWS });
       if (page.length < PAGE_ROWS) return count + page.length;
       low = page.at(-1) + NEXT;
+    }
+  }
+
+  /** The records of who is present at the actors of a kind, by key. */
+  async attendanceOf(kind: string): Promise<Map<string, string>> {
+    const name = attendanceName(kind);
+    const records = new Map<string, string>();
+    if (!(await this.stamps()).has(name)) return records;
+    for (let low = "";;) {
+      const span = { low, high: END, isReverse: false, limit: PAGE_ROWS };
+      const page = await this.shard.store.rowsIn(this.#stream, name, span, PAGE_LENGTH);
+      if (page.length === 0) return records;
+      for (const { key, text } of page) records.set(decodeKey(key) as string, text);
+      low = page.at(-1)!.key + NEXT;
     }
   }
 

@@ -4,7 +4,9 @@
  * - `~` has a stamp for each kind with indexes;
  * - `~kind/index` has the entries, as keys;
  * - `~kind/index/keys` has the entry of each actor under its key. So an entry is found and removed even if the code now
- *   computes another state from the same data.
+ *   computes another state from the same data;
+ * - `~kind/~attendance` has a `RoomRecord` under the key of each actor at which tabs are present. An empty stamp of
+ *   that name says that there may be some, so that other kinds need no read for them.
  *
  * No collection of a program begins with `~`. That is how exports and imports know what to leave out.
  * @module
@@ -49,6 +51,11 @@ export function collectionsOf(kind: string, index: string): IndexCollections {
   return { entries: `~${kind}/${index}`, keys: `~${kind}/${index}/keys` };
 }
 
+/** Names the collection and the stamp of a kind's attendance. */
+export function attendanceName(kind: string): string {
+  return `~${kind}/~attendance`;
+}
+
 /** Changes of the indexes of a shard, which are stored together. */
 export class IndexWrites {
   readonly stream: string;
@@ -62,6 +69,12 @@ export class IndexWrites {
   stamp(kind: string, stamp: Stamp | undefined): this {
     this.#put(STAMPS, encodePart(kind), stamp && JSON.stringify(stamp));
     return this;
+  }
+
+  /** Sets or deletes the record of who is present at an actor. */
+  attendance(kind: string, key: string, text: string | undefined): this {
+    this.#put(attendanceName(kind), encodePart(key), text);
+    return this.stamp(attendanceName(kind), { epoch: 0, indexes: [] });
   }
 
   /** Deletes all entries of an index. */

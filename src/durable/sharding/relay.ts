@@ -1,9 +1,11 @@
 /**
- * Carries a request to the one node that has something in its memory, such as the connection of a page.
+ * Carries a request to the one node that has something in its memory, such as the connection of a page, or to the
+ * listeners of any node.
  * @module
  */
 
 import { textHash } from "../actor/messages/answers.ts";
+import type { Heartbeat } from "./heartbeat.ts";
 import type { PeerResponse } from "./peer_response.ts";
 import type { Call, PeerRequest, Peers } from "./peers.ts";
 
@@ -13,11 +15,29 @@ export type RelayHandler = (request: unknown) => Promise<unknown>;
 /** Requests travel as messages for this kind. Earlier releases do not know it, and answer that it has moved. */
 const PREFIX = "~relay/";
 
+/** The address of a node's listeners. It names no node, so `ask`, whose addresses come from pages, cannot reach it. */
+const LISTENERS = "listeners";
+
 /** The handlers of one node, and the way to those of the others. */
 export class Relay {
   /** Undefined without a cluster. */
   peers: Peers | undefined;
+  /** Undefined without a shared store. */
+  heartbeat: Heartbeat | undefined;
+  /** They hear what other nodes `notify` this one of. */
+  readonly listeners: Set<(notice: unknown) => void> = new Set();
   readonly #handlers: Map<string, RelayHandler> = new Map();
+
+  /** The other nodes that may be running. */
+  get others(): string[] {
+    const { peers } = this;
+    return peers?.members().filter((node) => node !== peers.self && !peers.hasEnded(node)) ?? [];
+  }
+
+  /** Whether a node that does not answer may still serve pages. One that has lost the store too sends them away. */
+  mayServe(node: string): boolean {
+    return this.heartbeat?.living.has(node) ?? true;
+  }
 
   /** Serves requests until `close` is called. The address cannot be guessed, and does not show the node's name. */
   open(handler: RelayHandler): { readonly address: string; close(): void } {
@@ -35,21 +55,42 @@ export class Relay {
   async ask(address: string, request: unknown, timeout: number): Promise<unknown> {
     const handler = this.#handlers.get(address);
     if (handler !== undefined) return await handler(request);
-    const { peers } = this;
-    const node = peers?.members().find((node) => node !== peers.self && address.startsWith(`${textHash(node)}.`));
-    if (node === undefined || peers!.hasEnded(node)) return undefined;
-    const message = { type: "relay", request };
-    const about = { target: node, messageType: message.type };
-    const response = await peers!.ask(node, { type: "deliver", stream: PREFIX + address, message }, { timeout, about });
-    return response.kind === "reply" ? response.value : undefined;
+    const node = this.others.find((node) => address.startsWith(`${textHash(node)}.`));
+    return node === undefined ? undefined : await this.#send(node, { address, request }, timeout);
+  }
+
+  /**
+   * Calls the listeners of another node. Resolves with `false` if it runs a release that has none.
+   *
+   * @throws {MessageError} If it does not answer.
+   */
+  async notify(node: string, notice: unknown, timeout: number): Promise<boolean> {
+    return await this.#send(node, { address: LISTENERS, request: notice }, timeout) === true;
   }
 
   /** Answers another node; undefined if the request is not for a relay. */
   receive(request: PeerRequest, call: Call): Promise<PeerResponse> | undefined {
     if (request.type !== "deliver" || !request.stream.startsWith(PREFIX)) return undefined;
     call.accepted();
-    const handler = this.#handlers.get(request.stream.slice(PREFIX.length));
-    const reply = handler?.((request.message as { request?: unknown }).request);
+    const address = request.stream.slice(PREFIX.length);
+    const content = (request.message as { request?: unknown }).request;
+    const reply = address === LISTENERS ? this.#hear(content) : this.#handlers.get(address)?.(content);
     return Promise.resolve(reply).then((value) => ({ kind: "reply", value }));
+  }
+
+  #hear(notice: unknown): true {
+    for (const listener of this.listeners) listener(notice);
+    return true;
+  }
+
+  async #send(
+    node: string,
+    { address, request }: { address: string; request: unknown },
+    timeout: number,
+  ): Promise<unknown> {
+    const message = { type: "relay", request };
+    const options = { timeout, about: { target: node, messageType: message.type } };
+    const response = await this.peers!.ask(node, { type: "deliver", stream: PREFIX + address, message }, options);
+    return response.kind === "reply" ? response.value : undefined;
   }
 }

@@ -35,8 +35,10 @@ export interface Presences {
 /** Makes the presences of a client. */
 export function presencesOf(link: Link, call: Caller): Presences {
   const places = new Map<string, Place>();
+  let tab: string | undefined;
   return {
     join(target, ending, put) {
+      tab ??= link.platform.unique();
       const name = nameOf(target);
       const place = places.get(name) ?? { size: 0, left: new AbortController() };
       places.set(name, place);
@@ -53,7 +55,7 @@ export function presencesOf(link: Link, call: Caller): Presences {
       };
       const leaving: Ending = { close: () => (leave(), ending.close()), error: (why) => (leave(), ending.error(why)) };
       const subscription = subscribe(link, leaving, {
-        begin: () => ({ ...target, op: "presence", value: place.accepted }),
+        begin: () => ({ ...target, op: "presence", value: place.accepted, tab }),
         receive({ present }) {
           const { isWhole, joined, left, total } = present!;
           if (isWhole) entries.clear();

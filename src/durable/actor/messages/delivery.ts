@@ -99,6 +99,34 @@ export function isQuery(message: AnyMessage | Delivery): boolean {
   return Query.has(message);
 }
 
+/** Decides whether a message is handled, by whether its actor has a stored state at that moment. */
+type Condition = (isStored: boolean) => boolean;
+
+/** The same sort of mark, with a condition. */
+class Conditional extends Existing {
+  readonly #condition: Condition;
+
+  constructor(message: object, condition: Condition) {
+    super(message);
+    this.#condition = condition;
+  }
+
+  static of(message: object): Condition | undefined {
+    return #condition in message ? message.#condition : undefined;
+  }
+}
+
+/** Marks a message that is skipped unless its condition holds. */
+export function markConditional(message: AnyMessage, condition: Condition): AnyMessage {
+  new Conditional(message, condition);
+  return message;
+}
+
+/** The condition of a message with that mark. */
+export function conditionOf(message: AnyMessage | Delivery): Condition | undefined {
+  return Conditional.of(message);
+}
+
 /** The step that has sent a message without an idempotency key. Other nodes are not told. */
 export const sendingSteps: WeakMap<AnyMessage, string> = new WeakMap();
 

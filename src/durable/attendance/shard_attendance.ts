@@ -1,0 +1,99 @@
+/**
+ * The actors of one shard at which tabs are present. Their records lie beside the shard's indexes, as `index/layout.ts`
+ * describes, so that an actor learns that it is empty even if every process has died meanwhile.
+ * @module
+ */
+
+import type { ClockTimer } from "../../clock.ts";
+import { textOf } from "../../internal/data/error_text.ts";
+import type { Runtime } from "../../internal/life/runtime.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
+import type { HostedKind } from "../actor/hosted_kind.ts";
+import { NOTICE_RETRY } from "../common/limits.ts";
+import type { Attendance } from "../host/features.ts";
+import { closedError } from "../host/living_actors.ts";
+import type { IndexStore } from "../index/index_store.ts";
+import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
+import { Room, type RoomRecord } from "./room.ts";
+import type { TabReport } from "./tabs.ts";
+
+/** See {@linkcode Attendance}. */
+export class ShardAttendance implements Attendance {
+  readonly #store: IndexStore;
+  readonly #runtime: Runtime;
+  /** By stream. */
+  readonly #rooms: Map<string, Room> = new Map();
+  /** By kind: the read of its records, and the timer that repeats a failed one. */
+  readonly #restored: Map<string, Promise<void>> = new Map();
+  readonly #retries: Map<string, ClockTimer> = new Map();
+  #shutdown: Disposable | undefined;
+  #isClosed = false;
+
+  constructor(store: IndexStore, runtime: Runtime) {
+    this.#store = store;
+    this.#runtime = runtime;
+  }
+
+  host(kind: HostedKind): void {
+    if (kind.isBuiltIn) return;
+    const restored = this.#restore(kind.name);
+    this.#restored.set(kind.name, restored);
+    restored.catch(() => {
+      if (this.#isClosed) return;
+      this.#retries.set(kind.name, this.#runtime.timers.schedule(NOTICE_RETRY.minMs, () => this.host(kind)));
+      this.#closeWithSystem();
+    });
+  }
+
+  /** Takes the report of a gateway. */
+  async report(stream: string, report: TabReport): Promise<void> {
+    await this.#restored.get(kindOf(stream));
+    if (this.#isClosed) throw closedError(stream, "its shard is closing");
+    if (!this.#rooms.has(stream) && report.tabs.length > 0) {
+      this.#open(stream, { handler: report.handler, tabs: [], hasExisted: false });
+    }
+    this.#rooms.get(stream)?.report(report);
+  }
+
+  stored(turn: Turn): void {
+    if (this.#rooms.size > 0) this.#rooms.get(turn.stream)?.stored(turn);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#shutdown?.[Symbol.dispose]();
+    for (const retry of this.#retries.values()) retry.cancel();
+    for (const room of this.#rooms.values()) room.close();
+  }
+
+  /** The timers of entities that are never closed must not keep the process alive. */
+  #closeWithSystem(): void {
+    if (this.#isClosed) return;
+    const listener = { heard: ignore("Only the end matters"), closed: () => this.close() };
+    this.#shutdown ??= this.#runtime.events.listenForTroubles(listener);
+  }
+
+  async #restore(kind: string): Promise<void> {
+    const records = await this.#store.attendanceOf(kind);
+    for (const [key, text] of records) this.#open(streamOf(kind, key), JSON.parse(text));
+  }
+
+  #open(stream: string, record: RoomRecord): void {
+    this.#closeWithSystem();
+    if (this.#isClosed) return;
+    const store = this.#store;
+    const { timers, reports } = this.#runtime;
+    const room = new Room({
+      clock: timers,
+      save: (text) => store.commit(store.writes().attendance(kindOf(stream), keyOf(stream), text)),
+      send: (notice) => store.shard.actors.send(stream, notice, { timeout: Infinity }),
+      failed(error) {
+        const message = `Cannot tell /${stream} who is present, and will try again: ${textOf(error)}`;
+        reports.log({ level: "error", code: "presence-failed", subject: kindOf(stream), message, error });
+      },
+      emptied: () => this.#rooms.delete(stream),
+    }, record);
+    this.#rooms.set(stream, room);
+    room.run().catch(ignore("It reports its own failures"));
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Ends the connections of a user on all nodes.
+ * @module
+ */
+
+import type { EntitiesInternals, Relay } from "../durable/spi.ts";
+import { Delay, ignore } from "../spi.ts";
+import type { Connections } from "./connections.ts";
+import { DISCONNECT_MS, REPORT_RETRY_MS, WAIT_MS } from "./limits.ts";
+
+/** What a gateway tells those of another node. */
+interface Notice {
+  readonly disconnect: string;
+}
+
+/** Sends and receives those notices for one gateway. */
+export class Disconnects {
+  readonly #connections: Connections;
+  readonly #internals: EntitiesInternals;
+  readonly #relay: Relay;
+  readonly #pauses: Set<Delay> = new Set();
+  readonly #hear = (notice: unknown): void => this.#connections.disconnect((notice as Notice).disconnect);
+
+  constructor(connections: Connections, internals: EntitiesInternals) {
+    this.#connections = connections;
+    this.#internals = internals;
+    this.#relay = internals.relay();
+    this.#relay.listeners.add(this.#hear);
+  }
+
+  /** See `Gateway.disconnect`. */
+  everywhere(userId: string): void {
+    this.#connections.disconnect(userId);
+    for (const node of this.#internals.relay().others) {
+      this.#tell(node, { disconnect: userId }).catch(ignore("It logs its failure"));
+    }
+  }
+
+  close(): void {
+    this.#relay.listeners.delete(this.#hear);
+    for (const pause of this.#pauses) pause.end();
+  }
+
+  async #tell(node: string, notice: Notice): Promise<void> {
+    const [clock, relay] = [this.#internals.clock, this.#internals.relay()];
+    const endsAt = clock.now() + DISCONNECT_MS;
+    while (relay.others.includes(node)) {
+      try {
+        if (!await relay.notify(node, notice, WAIT_MS)) this.#warn(node, "runs an older release of Cinema");
+        return;
+      } catch {
+        if (this.#connections.isClosing || clock.now() >= endsAt) {
+          if (relay.mayServe(node)) this.#warn(node, "does not answer");
+          return;
+        }
+      }
+      const pause = new Delay(clock, REPORT_RETRY_MS);
+      this.#pauses.add(pause);
+      await pause.over;
+      this.#pauses.delete(pause);
+    }
+  }
+
+  #warn(node: string, why: string): void {
+    const message = `Cannot disconnect a user at the node "${node}", which ${why}. The user may read on there.`;
+    this.#internals.log({ level: "warn", code: "disconnect-failed", subject: node, message });
+  }
+}

@@ -1,0 +1,67 @@
+// A kind that is told who is present.
+
+import type { MessagesOf } from "../../../../mod.ts";
+import {
+  type DurableContextOf,
+  DurableMethodActor,
+  type Entities,
+  type Entity,
+  entity,
+} from "../../../../src/durable/mod.ts";
+import { internalsOf, type TabReport } from "../../../../src/durable/spi.ts";
+import type { PresenceNotice } from "../../../../src/web/mod.ts";
+
+/** What the tables of a test have heard, and what else they do then. */
+export class Spy {
+  readonly lists: string[] = [];
+  act: (values: string[], ctx: DurableContextOf<Table>) => void = () => {};
+
+  readonly host = (entities: Entities): void => entities.host(Tables, () => new Table(this));
+
+  /** The lists since the last call. A new owner may repeat one, which is left out. */
+  news(): string[] {
+    const news = this.lists.filter((list, at) => at >= this.#seen && list !== this.lists[at - 1]);
+    this.#seen = this.lists.length;
+    return news;
+  }
+  #seen = 0;
+}
+
+export class Table extends DurableMethodActor<{ turns: number }> {
+  readonly #spy: Spy;
+
+  constructor(spy: Spy) {
+    super({ turns: 0 });
+    this.#spy = spy;
+  }
+  present({ values, isComplete }: PresenceNotice<string>, ctx: DurableContextOf<Table>): void {
+    this.#spy.lists.push(isComplete ? values.join() : `more than ${values.length}`);
+    this.state.turns++;
+    this.#spy.act(values, ctx);
+  }
+  open(): void {
+    this.state.turns++;
+  }
+  close(_: object, ctx: DurableContextOf<Table>): void {
+    ctx.delete();
+  }
+}
+
+export const Tables: Entity<MessagesOf<Table>> = entity<Table>("table");
+
+type Source = { gateway?: string; since?: number; handler?: string; key?: string };
+
+/** The report of a gateway at which these users have one tab each. */
+export function reportOf(users: string[], { gateway = "g", since = 0, handler = "present" }: Source = {}): TabReport {
+  const tabs = users.map((id) => ({ id, text: JSON.stringify(id), gateway, since }));
+  return { name: "attendance.report", handler, gateway, tabs };
+}
+
+/** Sends such a report. */
+export function report(
+  entities: Entities,
+  users: string[],
+  { key = "t", handler = "present" }: Source = {},
+): Promise<unknown> {
+  return internalsOf(entities)!.routes.operate(`table/${key}`, reportOf(users, { handler }));
+}

@@ -1,0 +1,23 @@
+import { assertEquals } from "@std/assert";
+import { Tabs } from "../../../../src/durable/attendance/tabs.ts";
+import { reportOf } from "./tables.ts";
+
+const [OLD, NEW] = [{ gateway: "old", since: 1 }, { gateway: "new", since: 2 }];
+
+Deno.test("a tab follows its latest connection, whatever an earlier one still reports", { permissions: "none" }, () => {
+  const tabs = new Tabs([], 0);
+  const steps: [now: number, users: string[], from: typeof OLD, endsAt: number][] = [
+    [0, ["ada"], OLD, 15_000],
+    [1, ["ada"], NEW, 15_001],
+    [2, ["ada"], OLD, 15_001],
+    [3, [], OLD, 15_001],
+    [4, [], NEW, 4_504],
+    [5, [], NEW, 4_504],
+    [6, ["ada"], OLD, 15_006],
+    [7, ["ada"], { ...OLD, since: 0 }, 15_007],
+  ];
+  for (const [now, users, from, endsAt] of steps) {
+    tabs.report(reportOf(users, from), now);
+    assertEquals([now, tabs.all.length, tabs.nextEnd], [now, 1, endsAt]);
+  }
+});

@@ -1,0 +1,141 @@
+import { assert, assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
+import { Entities } from "../../../src/durable/mod.ts";
+import type { GatewayTools, GatewayUser, StandardSchema } from "../../../src/web/mod.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+import { Spy, Tables } from "../durable/attendance/tables.ts";
+import { Tallies } from "./kinds.ts";
+import { Replicas } from "./replicas.ts";
+import { collect, openGateway, type Page, Site } from "./site.ts";
+
+const anything: StandardSchema = { "~standard": { validate: (value) => ({ value }) } };
+const allow = () => true;
+const presence = ({ id }: GatewayUser) => id === "watcher" ? undefined : id;
+const kinds = ({ expose, accept }: GatewayTools<GatewayUser>) => ({
+  table: expose(Tables, { allow, presence, setPresence: accept(anything), onPresence: "present" }),
+  guest: expose(Tables, { allow, presence: ({ id }) => `guest ${id}`, onPresence: "present" }),
+  untold: expose(Tables, { allow, presence }),
+});
+
+function enter(page: Page, name = "table"): Page {
+  collect(page.at(name, "t").presence());
+  return page;
+}
+
+function test(
+  name: string,
+  body: (_: { site: Site; spy: Spy; join(user: string, name?: string): Promise<Page> }) => Promise<void>,
+) {
+  Deno.test(name, async () => {
+    await using site = new Site();
+    const spy = new Spy();
+    await site.start("a", { kinds }, spy.host);
+    const join = async (user: string, name?: string) => {
+      const page = enter(site.page(user), name);
+      await site.clock.advance(500);
+      return page;
+    };
+    await body({ site, spy, join });
+  });
+}
+
+test("an actor hears of each tab at once, and of a closed one within 5 s", async ({ site, spy, join }) => {
+  for (const page of [await join("ada"), await join("bob", "guest"), await join("ada")]) {
+    page.close();
+    await site.clock.advance(5_000);
+  }
+  assertEquals(spy.lists, ["ada", "ada,guest bob", "ada,guest bob,ada", "guest bob,ada", "ada", ""]);
+});
+
+test("cursors, reloads, lost sockets, second readers and watchers call no handler", async ({ site, spy, join }) => {
+  const [ada, bob] = [await join("ada"), await join("bob")];
+  await site.run(bob.at("table", "t").setPresence("ada"));
+  enter(bob);
+  ada.close();
+  await site.clock.advance(4_000);
+  await join("ada");
+  bob.wires.at(-1)!.cut();
+  await join("watcher");
+  await join("eve", "untold");
+  await site.clock.advance(60_000);
+  assertEquals(spy.lists, ["ada", "ada,bob"]);
+});
+
+test("the pages of a gateway that closes have longer to come back", async ({ site, spy, join }) => {
+  await join("ada");
+  await site.run(site.api.close());
+  await site.clock.advance(9_000);
+  await using _ = site.api = openGateway(site.entities, { kinds });
+  await site.clock.advance(30_000);
+  assertEquals(spy.lists, ["ada"]);
+  await site.run(site.api.close());
+  await site.clock.advance(15_500);
+  assertEquals(spy.lists, ["ada", ""]);
+});
+
+test("1,000 users who join within a second cause at most 20 turns, and more make the list incomplete", async ({ site, spy }) => {
+  const wires = await Promise.all(Array.from({ length: 1_002 }, (_, n) => site.socket(`${n}`)));
+  // Older clients name no tab, and the same name does not make two users one.
+  const frames = [undefined, "same"].map((tab) => ({ op: "presence", n: 1, kind: "table", key: "t", tab }));
+  for (const [n, wire] of wires.entries()) {
+    wire.stall();
+    wire.write(frames[n % 2]);
+    if (n % 10 === 0 || n >= 999) await site.clock.advance(n < 999 ? 10 : 500);
+  }
+  assertLess(spy.lists.length, 20);
+  assertEquals([spy.lists.at(-2)!.split(",").length, spy.lists.at(-1)], [1_000, "more than 1000"]);
+});
+
+Deno.test("nobody leaves or doubles through kills and a rolling deployment, until all gateways are lost", async () => {
+  const [replicas, spy] = [new Replicas(), new Spy()];
+  const { sim } = replicas;
+  let at = "a";
+  await replicas.start(at, spy.host, { kinds });
+  const pages = [enter(await replicas.page("ada", () => at)), enter(await replicas.page("bob", () => at))];
+  await sim.until(() => spy.news().includes("ada,bob"));
+  const kill = (id: string) => (sim.crash(id), pages.forEach(({ wires }) => wires.at(-1)!.cut()));
+  for (const [next, end] of [["b", kill], ["c", (id: string) => replicas.shutDown(id)], ["d", kill]] as const) {
+    await replicas.start(next, spy.host, { kinds });
+    await sim.advance(20_000);
+    const last = at;
+    at = next;
+    await end(last);
+  }
+  await sim.advance(20_000);
+  assertEquals(spy.news(), []);
+  pages.forEach((page) => page.close());
+  await sim.until(() => spy.lists.at(-1) === "", 5_000);
+
+  await replicas.start("front", () => {}, { kinds });
+  enter(await replicas.page("eve", () => "front"));
+  await sim.until(() => spy.lists.at(-1) === "eve", 1_000);
+  sim.partition(["front"], ["d", "store"]);
+  assert(await sim.until(() => spy.lists.at(-1) === "", 20_000) >= 10_000);
+});
+
+Deno.test("a handler that pages could call, or that would never be called, is refused", async () => {
+  await using entities = await Entities.open();
+  const wrong: [(accepted: unknown) => object, string][] = [
+    [(present) => ({ send: { present } }), "pages must not call it"],
+    [(present) => ({ live: { present } }), "pages must not call it"],
+    [() => ({ presence, onPresence: "open" }), "two handlers"],
+    [() => ({ presence, onPresence: () => {} }), "the name of a handler"],
+    [() => ({ onPresence: "present" }), "needs presence too"],
+  ];
+  for (const [options, text] of wrong) {
+    const more = (tools: GatewayTools<GatewayUser>) => ({
+      ...kinds(tools),
+      other: tools.expose(Tables, { allow, ...options(tools.accept()) }),
+    });
+    assertThrows(() => openGateway(entities, { kinds: more }), TypeError, text);
+  }
+});
+
+Deno.test("a kind in memory is logged", async () => {
+  using log = recordLog();
+  await using site = await Site.open({
+    kinds: ({ expose }) => ({ table: expose(Tallies, { allow, presence, onPresence: "count" }) }),
+  });
+  enter(site.page("ada"));
+  await site.clock.advance(3_000);
+  assertStringIncludes(log.records[0]!.message, "onPresence needs a durable actor");
+});
