@@ -130,7 +130,10 @@ export const SLOW_TESTS: Choices = {
   },
   "examples": {
     description: "The agent and the editor, with their own packages, through kills and in Chromium; in two minutes",
-    commands: ["task --config examples/agent/deno.json test", "task --config examples/editor/deno.json test"],
+    commands: [
+      "task --config examples/agent/deno.json test",
+      "run --allow-all .tools/postgres/with_server.ts --config examples/editor/deno.json test",
+    ],
   },
   "postgres": {
     description:

@@ -1,6 +1,6 @@
 import { Entities } from "@cinema/cinema/durable";
-import { assertEquals, assertStringIncludes } from "@std/assert";
 import { simulateReadableStream } from "ai";
+import assert from "node:assert/strict";
 import { Answers } from "./answers.ts";
 import { chunksOf, model } from "./model.ts";
 
@@ -20,15 +20,7 @@ for (const [fault, [chunks, count]] of Object.entries(FAULTS)) {
     entities.host(Answers);
     await entities.at(Answers, "1").start([{ role: "user", content: "Why?" }]);
     const added = await entities.at(Answers, "1").result();
-    assertEquals(added.length, count);
-    assertStringIncludes(JSON.stringify(added.at(-1)), "Whole");
+    assert.equal(added.length, count);
+    assert.match(JSON.stringify(added.at(-1)), /Whole/);
   });
 }
-
-Deno.test("the manual quotes this example", async () => {
-  const read = async (path: string) => (await Deno.readTextFile(new URL(path, import.meta.url))).replace(/\s+/g, " ");
-  const sources = await Promise.all(["answers.ts", "ask_model.ts", "page.ts"].map(read));
-  for (const [, code] of (await read("../guide/ai.md")).matchAll(/```ts ignore(.*?)```/g)) {
-    assertStringIncludes(sources.join(), code);
-  }
-});

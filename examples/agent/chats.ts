@@ -7,7 +7,7 @@
 import { Rejection } from "@cinema/cinema";
 import { type DurableContextOf, DurableMethodActor, type Ended, entity } from "@cinema/cinema/durable";
 import type { ModelMessage } from "ai";
-import { Answers } from "./answers.ts";
+import { Answers, type Interruption } from "./answers.ts";
 
 /** `answer` is the key of the running workflow, and `problem` says why the last one gave no answer. */
 type Progress = { answer: string | null; problem: string };
@@ -21,7 +21,16 @@ export class Chat extends DurableMethodActor<Progress & { messages: ModelMessage
     this.state.problem = "";
   }
 
-  answered({ outcome }: Ended<ModelMessage[]>): void {
+  /** This comes at once, while `answered` waits for a tool that is still running. */
+  interrupted({ key, added, problem }: Interruption): void {
+    if (key !== this.state.answer) return;
+    this.state.answer = null;
+    this.state.messages.push(...added);
+    this.state.problem = problem;
+  }
+
+  answered({ key, outcome }: Ended<ModelMessage[]>): void {
+    if (key !== this.state.answer) return;
     this.state.answer = null;
     if (outcome.ok) this.state.messages.push(...outcome.value);
     else this.state.problem = outcome.error.message;
@@ -45,5 +54,9 @@ export class Chat extends DurableMethodActor<Progress & { messages: ModelMessage
 export const Chats = entity<Chat>("chat");
 
 function textsOf({ content }: ModelMessage): string[] {
-  return typeof content === "string" ? [content] : content.flatMap((part) => part.type === "text" ? [part.text] : []);
+  if (typeof content === "string") return [content];
+  return content.flatMap((part) => {
+    if (part.type === "tool-result" && part.output.type === "text") return [part.output.value];
+    return part.type === "text" ? [part.text] : [];
+  });
 }

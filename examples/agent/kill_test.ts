@@ -1,24 +1,14 @@
-import { assertEquals } from "@std/assert";
-import { chromium } from "playwright-core";
-import { freePort } from "../../.tools/postgres/server.ts";
-import { chromiumArgs, findChromium } from "../../tests/browser/chromium.ts";
-import { Program } from "../../tests/support/program.ts";
+import assert from "node:assert/strict";
+import { launchBrowser, Server } from "./testing.ts";
 
 Deno.test("each tool runs once through kills, and none after a denial or a stop", async () => {
   await using stack = new AsyncDisposableStack();
   const folder = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
-  const port = `${freePort()}`;
-  const servers: Program[] = [];
-  const toolsRun = () => servers.flatMap(({ lines }) => lines.join().match(/(?<=Running )\w+/g) ?? []);
+  const server = stack.use(new Server(`${folder}/agent.db`));
+  const toolsRun = () => server.output.match(/(?<=Running )\w+/g) ?? [];
 
-  async function restart(): Promise<void> {
-    await servers.at(-1)?.[Symbol.asyncDispose](); // SIGKILL
-    servers.push(stack.use(new Program({ cwd: import.meta.dirname! }, "-A", "main.ts", port, `${folder}/agent.db`)));
-    await servers.at(-1)!.until("Open http://");
-  }
-
-  await restart();
-  await using browser = await chromium.launch({ executablePath: await findChromium(), args: chromiumArgs() });
+  await server.restart();
+  await using browser = await launchBrowser();
   const page = await browser.newPage();
   const shows = (selector: string, hasText: string) => page.locator(selector, { hasText }).waitFor();
   async function askForRefund(): Promise<void> {
@@ -27,16 +17,20 @@ Deno.test("each tool runs once through kills, and none after a denial or a stop"
     await shows("#approval", "refund");
   }
 
-  await page.goto(`http://127.0.0.1:${port}/`);
+  await page.goto(`http://127.0.0.1:${server.port}/`);
   await askForRefund();
-  await restart();
+  await server.restart();
   await page.reload();
   await page.click("#approve");
   await shows("#text", "is refunded");
-  await restart();
+  await server.restart();
   await shows("#lines", "for you?");
-  assertEquals((await page.innerText("#lines")).match(/look|lost|refunded/g), ["look", "lost", "refunded"]);
-  assertEquals(toolsRun(), ["findOrder", "refund"]);
+  assert.deepEqual((await page.innerText("#lines")).match(/(?<=assistant: .*)(look|lost|refunded)/g), [
+    "look",
+    "lost",
+    "refunded",
+  ]);
+  assert.deepEqual(toolsRun(), ["findOrder", "refund"]);
 
   await page.click("#clear");
   await askForRefund();
@@ -45,5 +39,5 @@ Deno.test("each tool runs once through kills, and none after a denial or a stop"
   await askForRefund();
   await page.click("#stop");
   await shows("#problem", "cancelled");
-  assertEquals(toolsRun().slice(2), ["findOrder", "findOrder"]);
+  assert.deepEqual(toolsRun().slice(2), ["findOrder", "findOrder"]);
 });

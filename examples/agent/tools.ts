@@ -19,15 +19,19 @@ export function needsApproval({ toolName }: ToolCall): boolean {
   return toolName === "refund";
 }
 
-/** A tool that is killed while it runs is run again, with the same `idempotencyKey`: pass that on to your provider. */
-export function runTool({ toolName, input }: ToolCall, { idempotencyKey }: StepContext): string {
-  console.log(`Running ${toolName} with the key ${idempotencyKey}`);
-  switch (toolName) {
-    case "findOrder":
-      return `Order ${input.order} was lost in the mail.`;
-    case "refund":
-      return `Order ${input.order} is refunded.`;
-  }
+/** A tool that fails or is killed runs again with the same `idempotencyKey`. Pass both fields on to your provider. */
+type Attempt = Pick<StepContext, "idempotencyKey" | "signal">;
+
+/** A mock of the service behind the tools. */
+export const shop = {
+  findOrder: (order: string, _: Attempt): Promise<string> => Promise.resolve(`Order ${order} was lost in the mail.`),
+  refund: (order: string, _: Attempt): Promise<string> => Promise.resolve(`Order ${order} is refunded.`),
+};
+
+export async function runTool({ toolName, input }: ToolCall, step: StepContext): Promise<string> {
+  console.log(`Running ${toolName} with the key ${step.idempotencyKey}`);
+  if (step.attempt > 1) await step.output.getWriter().write(`(Trying ${toolName} again.) `);
+  return await shop[toolName](input.order, step);
 }
 
 /** The message that tells the model the result of a call. */

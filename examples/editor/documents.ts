@@ -7,9 +7,10 @@
 import { Collection, type DurableContextOf, DurableMethodActor, entity } from "@cinema/cinema/durable";
 import { Buffer } from "node:buffer";
 import * as Y from "yjs";
+import type { Cursor } from "./cursors.ts";
 
-/** What a document publishes: a stored edit, or a frame about cursors, which is not stored. */
-export type News = { readonly update: Uint8Array } | { readonly frame: Uint8Array };
+/** What a document publishes: a stored edit, a cursor, or a newcomer's request for all cursors. */
+export type News = { readonly update: Uint8Array } | { readonly cursor: Cursor } | "who is here";
 
 /** Beyond this many rows, one update with the whole document replaces them. */
 const ROWS_MAX = 200;
@@ -41,8 +42,8 @@ export class Document extends DurableMethodActor<{ rows: number }> {
     return { update: Y.encodeStateAsUpdate(doc, vector), vector: Y.encodeStateVector(doc) };
   }
 
-  relay({ frame }: { frame: Uint8Array }, ctx: DurableContextOf<Document>): void {
-    ctx.publish<News>({ frame });
+  relay({ news }: { news: News }, ctx: DurableContextOf<Document>): void {
+    ctx.publish<News>(news);
   }
 
   #store(update: Uint8Array): void {

@@ -1,31 +1,21 @@
-import { assertEquals } from "@std/assert";
-import { delay } from "@std/async";
-import { chromium } from "playwright-core";
+import assert from "node:assert/strict";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
-import { freePort, PostgresServer } from "../../.tools/postgres/server.ts";
-import { chromiumArgs, findChromium } from "../../tests/browser/chromium.ts";
-import { Program } from "../../tests/support/program.ts";
+import { launchBrowser, Server, until } from "./testing.ts";
 
-async function until(isTrue: () => boolean): Promise<void> {
-  for (const signal = AbortSignal.timeout(90_000); !isTrue();) await delay(50, { signal });
-}
+/** Replicas need PostgreSQL: `deno task test postgres://localhost/test`. */
+const [database] = Deno.args;
 
-Deno.test("no edit is lost or doubled when replicas are killed", async (t) => {
-  await using database = await PostgresServer.start();
+Deno.test("no edit is lost or doubled when replicas are killed", { ignore: !database }, async (t) => {
   await using stack = new AsyncDisposableStack();
-  const ports = [freePort(), freePort()];
-  const replicas: Program[] = [];
-
-  async function restart(index: number): Promise<void> {
-    await replicas[index]?.[Symbol.asyncDispose](); // SIGKILL
-    const replica = new Program({ cwd: import.meta.dirname! }, "-A", "main.ts", `${ports[index]}`, database.url);
-    await (replicas[index] = stack.use(replica)).until("Open http://");
-  }
+  const replicas = [stack.use(new Server(database)), stack.use(new Server(database))];
+  const ports = replicas.map(({ port }) => port);
+  const restart = (index: number) => replicas[index].restart();
+  const key = crypto.randomUUID();
 
   function connect(port: number): { readonly text: Y.Text } & Disposable {
     const doc = new Y.Doc();
-    const provider = new WebsocketProvider(`ws://127.0.0.1:${port}/documents`, "test", doc, { disableBc: true });
+    const provider = new WebsocketProvider(`ws://127.0.0.1:${port}/documents`, key, doc, { disableBc: true });
     return { text: doc.getText(), [Symbol.dispose]: () => (provider.destroy(), doc.destroy()) };
   }
 
@@ -55,14 +45,14 @@ Deno.test("no edit is lost or doubled when replicas are killed", async (t) => {
     await Promise.all([restart(0), restart(1)]);
     using reader = connect(ports[0]);
     await until(() => reader.text.length > 0);
-    assertEquals(reader.text.toString(), whole);
+    assert.deepEqual(reader.text.toString(), whole);
   });
 
   await t.step("pages in Chromium share their text and cursors, through a kill", async () => {
-    await using browser = await chromium.launch({ executablePath: await findChromium(), args: chromiumArgs() });
+    await using browser = await launchBrowser();
     const [ada, bob] = [await browser.newPage(), await browser.newPage()];
-    await ada.goto(`http://127.0.0.1:${ports[0]}/?name=Ada`);
-    await bob.goto(`http://127.0.0.1:${ports[1]}/?name=Bob`);
+    await ada.goto(`http://127.0.0.1:${ports[0]}/?document=${key}-pages&name=Ada`);
+    await bob.goto(`http://127.0.0.1:${ports[1]}/?document=${key}-pages&name=Bob`);
     await ada.locator(".cm-content").pressSequentially("Hello");
     await bob.locator(".cm-content", { hasText: /Hello.*Ada/ }).waitFor();
     await Promise.all([restart(0), ada.keyboard.type("\nworld")]);

@@ -9,6 +9,7 @@ import { ask } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
 import * as decoding from "lib0/decoding";
 import * as encoding from "lib0/encoding";
+import { encodeCursor, OwnCursor } from "./cursors.ts";
 import { Documents, type News } from "./documents.ts";
 
 /** The types of frames, and those of a `SYNC` frame. */
@@ -24,6 +25,7 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
   const document = ask(entities.at(Documents, key));
   const closed = new AbortController();
   const waiting = { frames: 0, bytes: 0 };
+  const own = new OwnCursor();
   let isSubscribed = false;
 
   function fail(error: unknown): void {
@@ -38,18 +40,25 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
     if (socket.readyState === WebSocket.OPEN) socket.send(frame as Uint8Array<ArrayBuffer>);
   }
 
+  function forward(news: News): void {
+    if (news === "who is here") return send(Uint8Array.of(QUERY_AWARENESS));
+    if ("update" in news) return send(frameOf([SYNC, UPDATE], news.update));
+    own.heard(news.cursor);
+    send(frameOf([AWARENESS], encodeCursor(news.cursor)));
+  }
+
   async function catchUp(vector: Uint8Array): Promise<void> {
     const stored = await document.sync({ vector });
-    send(syncFrame(MISSING, stored.update));
-    send(syncFrame(VECTOR, stored.vector)); // the client answers with the edits that were not stored
-    await document.relay({ frame: Uint8Array.of(QUERY_AWARENESS) }); // all clients answer with their cursors
+    send(frameOf([SYNC, MISSING], stored.update));
+    send(frameOf([SYNC, VECTOR], stored.vector)); // the client answers with the edits that were not stored
+    await document.relay({ news: "who is here" });
   }
 
   async function subscribe(vector: Uint8Array): Promise<void> {
     isSubscribed = true;
     for await (const item of entities.subscribe<News>(Documents, key, { signal: closed.signal })) {
       if (item.kind === "reset") await catchUp(vector);
-      else send("update" in item.value ? syncFrame(UPDATE, item.value.update) : item.value.frame);
+      else forward(item.value);
     }
     socket.close(); // this replica is shutting down
   }
@@ -58,7 +67,8 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
     if (waiting.frames > WAITING_FRAMES_MAX || waiting.bytes > WAITING_BYTES_MAX) throw new Error("It sends too much");
     const decoder = decoding.createDecoder(frame);
     const type = decoding.readVarUint(decoder);
-    if (type === AWARENESS) await document.relay({ frame });
+    const cursor = type === AWARENESS && own.take(decoding.readVarUint8Array(decoder));
+    if (cursor) await document.relay({ news: { cursor } });
     if (type !== SYNC) return;
     const [step, bytes] = [decoding.readVarUint(decoder), decoding.readVarUint8Array(decoder)];
     if (step !== VECTOR) await document.edit({ update: bytes });
@@ -67,7 +77,11 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
   }
 
   socket.binaryType = "arraybuffer";
-  socket.onclose = () => closed.abort();
+  socket.onclose = () => {
+    closed.abort();
+    // If this fails, the other clients drop the cursor after 30 s.
+    if (own.latest) document.relay({ news: { cursor: { ...own.latest, json: "null" } } }).catch(fail);
+  };
   socket.onmessage = async ({ data }) => {
     if (!(data instanceof ArrayBuffer)) return fail("It sends text");
     waiting.frames++;
@@ -78,10 +92,9 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
   };
 }
 
-function syncFrame(step: number, bytes: Uint8Array): Uint8Array {
+function frameOf(types: number[], bytes: Uint8Array): Uint8Array {
   return encoding.encode((encoder) => {
-    encoding.writeVarUint(encoder, SYNC);
-    encoding.writeVarUint(encoder, step);
+    for (const type of types) encoding.writeVarUint(encoder, type);
     encoding.writeVarUint8Array(encoder, bytes);
   });
 }

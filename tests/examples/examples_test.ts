@@ -53,9 +53,11 @@ const IN_SLOW_SUITES = Object.values({
   browser: ["web/main.ts", "web/page/main.ts"],
   examples: [
     "agent/answers_test.ts",
+    "agent/chats_test.ts",
     "agent/kill_test.ts",
     "agent/main.ts",
     "agent/page.ts",
+    "editor/cursors_test.ts",
     "editor/kill_test.ts",
     "editor/main.ts",
     "editor/page.ts",
