@@ -23,10 +23,11 @@ export function openApi(entities: Entities, origins: readonly string[]) {
       room: expose(Rooms, {
         allow: (_, key) => ["lobby", "films", "music"].includes(key),
         send: { say: accept(z.object({ text }), ({ text }, user) => ({ text, user: user.id })) },
-        live: { count: accept() },
+        live: { count: accept(), moderator: accept() },
         follow: { state: Log, events: ["said"] },
         presence: (user) => ({ name: user.id, isTyping: false }),
         setPresence: accept(z.boolean(), (isTyping, user) => ({ name: user.id, isTyping })),
+        onPresence: "present",
       }),
       answer: expose(Answers, {
         allow: (user, key) => key.startsWith(`${user.id}/`),

@@ -8,6 +8,7 @@ import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { Program } from "../support/program.ts";
 import type { Check } from "./check.ts";
+import { moderateThroughFaults } from "./gateway/moderators.ts";
 import { typeThroughFaults } from "./gateway/typists.ts";
 
 export const GATEWAY_CHECKS: readonly Check[] = [
@@ -59,6 +60,13 @@ export const GATEWAY_CHECKS: readonly Check[] = [
     async run({ page }) {
       const why = whyNoServer();
       console.log(why === undefined ? await typeThroughFaults(page.context().browser()!, true) : `skipped: ${why}`);
+    },
+  },
+  {
+    name: "gateway: a moderator stays through a kill and a deployment, and is replaced after closing the tab",
+    async run({ page }) {
+      const why = whyNoServer();
+      console.log(why === undefined ? await moderateThroughFaults(page.context().browser()!) : `skipped: ${why}`);
     },
   },
 ];

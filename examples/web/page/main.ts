@@ -40,6 +40,10 @@ async function showCount(): Promise<void> {
   for await (const count of room.live({ type: "count" })) show("count", count === 1 ? "1 line" : `${count} lines`);
 }
 
+async function showModerator(): Promise<void> {
+  for await (const name of room.live({ type: "moderator" })) show("moderator", `Moderator: ${name ?? "nobody"}`);
+}
+
 async function showAnswer(key: string): Promise<void> {
   const answer = element("answer");
   const texts = new Map<string, string>(); // by step
@@ -80,4 +84,5 @@ element("say").oninput = ({ target }) => setTyping((target as HTMLInputElement).
 element("say").onreset = () => setTyping(false);
 showLines().catch(complain);
 showCount().catch(complain);
+showModerator().catch(complain);
 if (sessionStorage["answer"] !== undefined) showAnswer(sessionStorage["answer"]).catch(complain);

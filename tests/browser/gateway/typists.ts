@@ -49,8 +49,7 @@ export async function typeThroughFaults(
   // Each fault hits the node that has the room.
   const shard = `room/${shardOf("lobby", await database.value("select shards from cinema.store") as number)}`;
   const owner = async () => await database.value(`select owner from cinema.shard where shard = '${shard}'`) as string;
-  const count = async () =>
-    Number(await database.value("select count(*) from cinema.event where stream = 'room/lobby'"));
+  const count = async () => Number(await database.value("select count(*) from cinema.event where name = 'said'"));
   for (const fault of isShort ? ["kill", "shutDown"] as const : ["kill", "shutDown", "freeze", "kill"] as const) {
     await pause(isShort ? 1_000 : 8_000);
     for (const before = await count(); await count() === before;) await pause(100);
@@ -70,7 +69,7 @@ export async function typeThroughFaults(
     await pause(200);
   }
   assertEquals(await look(), expected, `${await count()} lines are stored`);
-  const rows = "select json_agg(text::json order by seq) from cinema.event where stream = 'room/lobby'";
+  const rows = "select json_agg(text::json order by seq) from cinema.event where name = 'said'";
   const stored = (await database.value(rows) as { user: string; text: string }[]).map((it) => `${it.user} ${it.text}`);
   for (const [index, tab] of tabs.entries()) {
     const own = stored.filter((line) => line.startsWith(`tab${index} `));
@@ -83,7 +82,7 @@ export async function typeThroughFaults(
   assertEquals(errors, []);
   assert(sockets > TABS, "No tab has lost its socket");
   for (const tab of tabs) await tab.close();
-  const gaps = "select at - lag(at) over (order by seq) as ms from cinema.event where stream = 'room/lobby'";
+  const gaps = "select at - lag(at) over (order by seq) as ms from cinema.event where name = 'said'";
   const longest = await database.value(
     `select (array_agg(ms order by ms desc nulls last))[1:4]::text from (${gaps}) g`,
   );
