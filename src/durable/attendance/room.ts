@@ -25,6 +25,8 @@ export interface RoomRecord {
 /** What a room needs of its shard. */
 export interface RoomHost {
   readonly clock: Clock;
+  /** Resolves when the store has said that this node still has the shard. */
+  confirm(): Promise<void>;
   /** Stores the text of the room's record, or deletes it. */
   save(text: string | undefined): Promise<void>;
   send(notice: AnyMessage): Promise<unknown>;
@@ -77,10 +79,12 @@ export class Room {
     for (let failures = 0;;) {
       if (failures === 0) await this.#idle.over;
       if (this.#isClosed) return;
-      this.#tabs.expire(clock.now());
-      this.#idle.end();
-      this.#idle = this.#untilNextEnd();
       try {
+        if (this.#tabs.nextEnd <= clock.now()) await this.#host.confirm();
+        if (this.#isClosed) return;
+        this.#tabs.expire(clock.now());
+        this.#idle.end();
+        this.#idle = this.#untilNextEnd();
         await this.#update(this.#tabs.all.slice(0, PRESENCE_ENTRIES_MAX + 1));
         if (this.#tabs.all.length === 0) return this.#host.emptied();
         failures = 0;

@@ -85,6 +85,7 @@ export class ShardAttendance implements Attendance {
     const { timers, reports } = this.#runtime;
     const room = new Room({
       clock: timers,
+      confirm: () => store.commit(),
       save: (text) => store.commit(store.writes().attendance(kindOf(stream), keyOf(stream), text)),
       send: (notice) => store.shard.actors.send(stream, notice, { timeout: Infinity }),
       failed(error) {

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { CLOSED_TAB_MS, UNREPORTED_TAB_MS } from "../common/limits.ts";
+import { CLOSED_TAB_MS, LATE_EXPIRY_MS, UNREPORTED_TAB_MS } from "../common/limits.ts";
 import type { Operation } from "../host/routes.ts";
 
 /** A client that is present at an actor. */
@@ -38,6 +38,8 @@ interface Visit {
   tab: Tab;
   /** Whether its gateway has stopped listing it. */
   isClosed: boolean;
+  /** Whether it has been given more time since its last report. */
+  isExtended: boolean;
   endsAt: number;
 }
 
@@ -83,12 +85,20 @@ export class Tabs {
     }
   }
 
-  /** Removes those whose time is over. */
+  /**
+   * Removes those whose time is over. An owner that comes to this late has stood still or was cut off, so the silence
+   * of a gateway proves nothing, and its tabs get their time once more.
+   */
   expire(now: number): void {
+    for (const visit of this.#visits) {
+      if (visit.isClosed || visit.isExtended || now - visit.endsAt < LATE_EXPIRY_MS) continue;
+      visit.isExtended = true;
+      visit.endsAt = now + UNREPORTED_TAB_MS;
+    }
     this.#visits = this.#visits.filter(({ endsAt }) => endsAt > now);
   }
 }
 
 function visitOf(tab: Tab, now: number): Visit {
-  return { tab, isClosed: false, endsAt: now + UNREPORTED_TAB_MS };
+  return { tab, isClosed: false, isExtended: false, endsAt: now + UNREPORTED_TAB_MS };
 }

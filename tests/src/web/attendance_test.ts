@@ -112,6 +112,29 @@ Deno.test("nobody leaves or doubles through kills and a rolling deployment, unti
   assert(await sim.until(() => spy.lists.at(-1) === "", 20_000) >= 10_000);
 });
 
+Deno.test("nobody leaves while the database is away, or the actor's node stands still or is cut off", async (t) => {
+  const faults: Record<string, (sim: Replicas["sim"]) => { heal(): void } | void> = {
+    "database": (sim) => sim.partition(["owner", "front"], ["store"]),
+    "pause": (sim) => sim.pause("owner", 40_000),
+    "cut off": (sim) => sim.partition(["owner"], ["front", "store"]),
+  };
+  for (const [name, begin] of Object.entries(faults)) {
+    await t.step(name, async () => {
+      using _log = recordLog();
+      const [replicas, spy] = [new Replicas(), new Spy()];
+      await replicas.start("owner", spy.host, { kinds });
+      await replicas.start("front", () => {}, { kinds });
+      enter(await replicas.page("ada", () => "front"));
+      await replicas.sim.advance(2_000);
+      const fault = begin(replicas.sim);
+      await replicas.sim.advance(40_000);
+      fault?.heal();
+      await replicas.sim.advance(30_000);
+      assertEquals(spy.news(), ["ada"]);
+    });
+  }
+});
+
 Deno.test("a handler that pages could call, or that would never be called, is refused", async () => {
   await using entities = await Entities.open();
   const wrong: [(accepted: unknown) => object, string][] = [

@@ -21,3 +21,14 @@ Deno.test("a tab follows its latest connection, whatever an earlier one still re
     assertEquals([now, tabs.all.length, tabs.nextEnd], [now, 1, endsAt]);
   }
 });
+
+Deno.test(
+  "a late owner gives an unreported tab its time once more, but not a closed one",
+  { permissions: "none" },
+  () => {
+    const tabs = new Tabs(reportOf(["ada", "bob"]).tabs, 0);
+    tabs.report(reportOf(["ada"]), 0);
+    const leftAt = (now: number) => (tabs.expire(now), tabs.all.map(({ id }) => id));
+    assertEquals([20_000, 34_000, 40_000].map(leftAt), [["ada"], ["ada"], []]);
+  },
+);
