@@ -151,5 +151,5 @@ export const CHUNK_BYTES_MIN = 64;
 /** The pause after a report of who is present, or a request to disconnect a user, has not reached its node. */
 export const REPORT_RETRY_MS = 1_000;
 
-/** For how long a request to disconnect a user is repeated. A node that is cut off for good closes its sockets sooner. */
+/** For how long a request to disconnect a user is repeated. A node that is cut off closes its sockets sooner. */
 export const DISCONNECT_MS = 60_000;

@@ -8,7 +8,7 @@ import { DurableMethodActor, entity } from "@cinema/cinema/durable";
 import type { GatewayTools, GatewayUser, PresenceNotice } from "@cinema/cinema/web";
 import { types } from "./support.ts";
 
-class Room extends DurableMethodActor<object> {
+export class Room extends DurableMethodActor<object> {
   names(_: PresenceNotice<string>): void {}
   seats(_: { values: readonly { seat: number }[] }): void {}
   say(_: { text: string }): void {}
