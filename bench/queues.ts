@@ -16,9 +16,9 @@ import {
   workflow,
   type WorkflowCode,
 } from "@cinema/cinema/durable";
+import { alternate } from "./alternate.ts";
 import { expectHandled, times } from "./compare.ts";
 
-const RUNS = 5;
 const WORKFLOWS = times(3_000);
 const STEPS = 3;
 const ADMISSIONS = times(200);
@@ -89,15 +89,6 @@ async function admissionIn(file: string): Promise<number> {
       const step = () => ++count <= ADMISSIONS ? 1 : new Promise<number>(() => resolve(performance.now() - begin));
       entities.host(Jobs, (_, ctx) => ctx.step("step 0", step), { queue: ONE_AT_A_TIME });
     })) / ADMISSIONS;
-}
-
-/** Prints the medians of two sides, and that of their ratios. The first run only warms up. */
-async function alternate(name: string, unit: string, sides: readonly (() => Promise<number>)[]): Promise<void> {
-  const runs: [number, number][] = [];
-  for (let run = 0; run <= RUNS; run++) runs.push([await sides[0]!(), await sides[1]!()]);
-  const median = (figure: (run: [number, number]) => number) =>
-    +runs.slice(1).map(figure).sort((a, b) => a - b)[RUNS >> 1]!.toPrecision(3);
-  console.log(`${name}: ${median(([a]) => a)} and ${median(([, b]) => b)} ${unit}, ratio ${median(([a, b]) => b / a)}`);
 }
 
 try {

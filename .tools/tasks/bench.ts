@@ -45,6 +45,11 @@ export const BENCHMARKS: Choices = {
       "Workflows through a queue beside those without one, and an admission with 1,000 and 100,000 waiting; in two minutes",
     commands: ["run --allow-read --allow-write bench/queues.ts"],
   },
+  "concurrency": {
+    description:
+      "Jobs under a concurrency beside a limit, with dead receivers, and the heap of 100,000 in a back-off; in five minutes; takes that number",
+    commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/concurrency.ts"],
+  },
   "collections": {
     description:
       "A collection of 1,000 rows beside one of 1,000,000 and 1 GB, on both databases and under a heap of 256 MB; in three minutes",

@@ -33,6 +33,7 @@ export const SLOW_TESTS: Choices = {
       `${POSTGRES} tests/rolling/old_values.ts`,
       `${POSTGRES} tests/rolling/old_transactions.ts`,
       `${POSTGRES} tests/rolling/old_queues.ts`,
+      `${POSTGRES} tests/rolling/old_jobs.ts`,
       `${POSTGRES} tests/rolling/old_slots.ts`,
       `${POSTGRES} tests/postgres/chaos/count.ts`,
       `${POSTGRES} tests/rolling/old_inbox.ts`,

@@ -56,6 +56,8 @@ export class PrometheusText {
       by("kind", queues.map((queue) => [queue.kind, figure(queue)] as const), combine);
     const ages = each(({ oldestMs }) => oldestMs / 1_000, Math.max);
     return [
+      metric("queue_running_workflows", "Workflows that have a slot of a queue.", each(({ running }) => running)),
+      metric("queue_idle_workflows", "Workflows that have begun, and need no slot now.", each(({ idle = 0 }) => idle)),
       metric("queue_waiting_workflows", "Workflows that wait in a queue.", each(({ waiting }) => waiting)),
       metric("queue_oldest_age_seconds", "How long the oldest workflow in a queue has waited.", ages),
     ];

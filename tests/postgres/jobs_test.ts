@@ -1,8 +1,9 @@
-// A paused queue, and the hook around a transaction, on a real server.
+// Stored queues, and the hook around a transaction, on a real server.
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, type StepDefaults } from "@cinema/cinema/durable";
+import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
 import { Jobs } from "../src/durable/workflow/jobs.ts";
 import { resultOf, withBooks } from "./books.ts";
@@ -10,6 +11,9 @@ import { inStore } from "./clients.ts";
 
 Deno.test("A stored queue with a pause and group rates continues", () =>
   inStore(({ store }) => assertPausedQueueContinues(store)));
+
+Deno.test("A stored queue with a concurrency continues", () =>
+  inStore(({ store }) => assertConcurrencyContinues(store)));
 
 Deno.test("A transaction has a result if and only if it has committed, whenever its hook throws", () =>
   withBooks(async ({ store, all: { postgres: { database, run } }, insert, rows }) => {

@@ -13,6 +13,7 @@ import { asyncProperty, type Property } from "./property.ts";
 import { brokenLaws as brokenLawsOfBranches } from "./workflows/branches/laws.ts";
 import { SCENARIOS as BRANCH_SCENARIOS } from "./workflows/branches/program.ts";
 import { Trial } from "./workflows/branches/trial.ts";
+import { CONCURRENCY } from "./workflows/concurrency.ts";
 import { EngineRun, hasEffect } from "./workflows/engine.ts";
 import { type Effect, PlainRun } from "./workflows/plain.ts";
 import { type Scenario, SCENARIOS, textOf } from "./workflows/program.ts";
@@ -154,6 +155,7 @@ export const WORKFLOWS: readonly Property[] = [
   ),
   RERUNS,
   QUEUES,
+  CONCURRENCY,
 ];
 
 /** The same laws, while every workflow that waits is parked as in a backlog. */

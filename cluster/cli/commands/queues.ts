@@ -1,14 +1,49 @@
 /**
- * `cinema pause-queue` and `cinema resume-queue`.
+ * `cinema queues`, `cinema pause-queue` and `cinema resume-queue`.
  * @module
  */
 
+import type { QueueRow } from "../../observer/stored/documents.ts";
 import type { Command } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { type Column, Table } from "../output/table.ts";
+import { durationText, label } from "../output/text.ts";
+
+/** Lists the queues. */
+export const QUEUES: Command = {
+  name: "queues",
+  operands: [],
+  summary: "Count the workflows of each queue",
+  details: "RUNNING have a slot, and WAITING need one. Under a concurrency, IDLE have begun, and wait for a retry, a " +
+    "sleep, a message, a child or an operator. It needs --service.",
+  options: {},
+  examples: ["--service http://localhost:8000/observer/"],
+  async run(args, { connect, terminal }) {
+    const queues = await (await connect()).queues?.();
+    if (queues === undefined) {
+      throw new UsageError("Only a running service can show its queues: use --service with the URL of its observer");
+    }
+    if (args.has("json")) return await terminal.printJson(queues);
+    if (queues.length === 0) terminal.note("No kind of workflow has a queue.");
+    await terminal.print(new Table(COLUMNS, undefined).lines(queues));
+  },
+};
+
+const COLUMNS: readonly Column<QueueRow>[] = [
+  { title: "KIND", cell: ({ kind }) => label(kind) },
+  { title: "STATUS", cell: ({ isPaused }) => isPaused ? "paused" : "active" },
+  { title: "SLOTS", cell: ({ concurrency, limit }) => `${concurrency ?? limit ?? "-"}` },
+  { title: "RUNNING", cell: ({ running }) => `${running}` },
+  { title: "IDLE", cell: ({ idle }) => `${idle ?? "-"}` },
+  { title: "WAITING", cell: ({ waiting }) => `${waiting}` },
+  { title: "LONGEST WAIT", cell: ({ waiting, oldestMs }) => waiting === 0 ? "-" : durationText(oldestMs) },
+];
 
 /** Pauses a queue. */
 export const PAUSE_QUEUE: Command = queueCommand("pause", {
   summary: "Let no further workflows of a kind begin",
-  details: "Running workflows continue, and new ones wait. The pause outlasts restarts.",
+  details: "Running workflows continue, and new ones wait. Under a concurrency, retries wait too. " +
+    "The pause outlasts restarts.",
 });
 
 /** Resumes a queue. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Excerpt, TimelineEntry, WorkflowDocument } from "../../observer/stored/documents.ts";
+import type { Excerpt, FailedRunRow, TimelineEntry, WorkflowDocument } from "../../observer/stored/documents.ts";
 import type { Arguments } from "../arguments.ts";
 import type { Command, Context } from "../command.ts";
 import { nameOf, noWorkflow } from "../errors.ts";
@@ -85,9 +85,15 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: Address
     if (view.args.has("json")) return await terminal.printJson([{ ...address, status: "none", isPending: true }]);
     return await terminal.print(fieldLines([name, ["Status", "pending: no node has picked up its start yet"]]));
   }
-  const { input, result, shown, entries, total, startedAt, endedAt } = flow;
+  const { input, result, shown, entries, total, startedAt, endedAt, nextStart, failedRuns } = flow;
   if (view.args.has("json")) {
-    const values = { input: input?.value, result: result?.value, shown: shown?.value };
+    const values = {
+      input: input?.value,
+      result: result?.value,
+      shown: shown?.value,
+      nextStart: nextStart && { ...nextStart, input: nextStart.input?.value },
+      failedRuns: failedRuns?.map((run) => ({ ...run, input: run.input?.value, messages: run.messages?.value })),
+    };
     const plain = entries.map((entry) => ({ ...entry, result: entry.result?.value }));
     return await terminal.printJson([{ ...flow, ...values, entries: plain }]);
   }
@@ -113,10 +119,22 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: Address
     ["Input", linesOf(input, view)],
     ["Shown", linesOf(shown, view)],
     ["Result", linesOf(result, view)],
+    ["Next start", nextStart && `waiting since ${timeText(nextStart.startedAt)}`],
+    ["Next input", linesOf(nextStart?.input, view)],
   ]);
-  await terminal.print([...fields, ...tableOf(entryColumns(view), entries, view)]);
+  const failures = failedRuns?.flatMap((run) => ["", ...failedRunLines(run, view)]) ?? [];
+  await terminal.print([...fields, ...tableOf(entryColumns(view), entries, view), ...failures]);
   if (flow.isForgotten) terminal.note("Its history was removed, because it ended long ago.");
   if (entries.length < total) terminal.note(`${entries.length} of ${total} entries are shown: use --from or --full.`);
+}
+
+function failedRunLines({ endedAt, error, input, messages }: FailedRunRow, view: View): string[] {
+  return fieldLines([
+    ["Failed run", timeText(endedAt)],
+    ["Error", error.split("\n")],
+    ["Input", linesOf(input, view)],
+    ["Messages", linesOf(messages, view)],
+  ]);
 }
 
 function entryColumns(view: View): Column<TimelineEntry>[] {

@@ -179,10 +179,22 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt"> {
   readonly input?: Excerpt | undefined;
   readonly result?: Excerpt | undefined;
   readonly shown?: Excerpt | undefined;
+  /** Earlier runs of its key that have failed, oldest first. */
+  readonly failedRuns?: readonly FailedRunRow[] | undefined;
+  /** The start that waits for the end of this run. */
+  readonly nextStart?: { readonly startedAt: number; readonly input?: Excerpt | undefined } | undefined;
   readonly inbox: readonly string[];
   readonly entries: readonly TimelineEntry[];
   readonly total: number;
   readonly isForgotten: boolean;
+}
+
+/** An earlier run of a key. `messages` is the list of those that it received, if there were any. */
+export interface FailedRunRow {
+  readonly endedAt: number;
+  readonly error: string;
+  readonly input?: Excerpt | undefined;
+  readonly messages?: Excerpt | undefined;
 }
 
 /** `keys.json`. */
@@ -241,13 +253,16 @@ export interface QueueRow {
   readonly rate?: { readonly count: number; readonly per: number } | undefined;
   readonly groupRate?: QueueRow["rate"];
   readonly isPaused?: true | undefined;
+  /** With this, `running` counts only the workflows that work, and `idle` those that wait for anything but a slot. */
+  readonly concurrency?: number | undefined;
   readonly running: number;
+  readonly idle?: number | undefined;
   readonly waiting: number;
   readonly oldestMs: number;
   readonly runningKeys: readonly string[];
   /** Their names come from any field of the inputs, so they are absent without `data`, and with `hide`. */
   readonly groups?:
-    | readonly { readonly name: string; readonly running: number; readonly waiting: number }[]
+    | readonly { readonly name: string; readonly running: number; readonly idle?: number; readonly waiting: number }[]
     | undefined;
 }
 

@@ -123,7 +123,15 @@ export interface DurableCounts {
     readonly parked?: number;
   }>;
   /** The queues that run on this node. */
-  queues(): Promise<readonly { readonly kind: string; readonly waiting: number; readonly oldestMs: number }[]>;
+  queues(): Promise<
+    readonly {
+      readonly kind: string;
+      readonly running: number;
+      readonly idle?: number;
+      readonly waiting: number;
+      readonly oldestMs: number;
+    }[]
+  >;
   /** A limited number of the schedules of each kind that this process hosts. */
   schedules(): Promise<readonly ScheduleTimes[]>;
 }

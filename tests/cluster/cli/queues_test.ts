@@ -1,7 +1,7 @@
-// Pausing a queue through an observer, and the ends that it then counts.
+// Queues and jobs through an observer: pauses, counts and failed runs.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
-import { type Entities, workflow } from "../../../src/durable/mod.ts";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { type Entities, Rejection, type StrictContext, workflow } from "../../../src/durable/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { fails, json, ok, openShop, TOKEN } from "./support.ts";
 
@@ -36,4 +36,47 @@ Deno.test("pausing a queue needs admin", async () => {
     body: JSON.stringify({ action: "pause-queue", kind: "order" }),
   });
   assertStringIncludes(`${response.status} ${await response.text()}`, '403 {"error":"The action');
+});
+
+type Hook = { url: string; secret?: string };
+type Pin = { type: "pin"; value: string };
+
+/** Hosts a kind whose key "a" has a failed run, an idle one and a waiting start, while "b" works and "c" waits. */
+async function hostHooks(entities: Entities): Promise<void> {
+  const working = Promise.withResolvers<void>();
+  const Hooks = workflow("hook", async ({ url }: Hook, { step, sleep, receive }: StrictContext<Hook, Pin>) => {
+    if (url === "gone" && await receive("pin")) throw new Rejection("410");
+    if (url === "later") await sleep(3_600_000);
+    await step("post", () => new Promise(() => working.resolve()));
+  });
+  entities.host(Hooks, { rerun: "wait", queue: { concurrency: 1 } });
+  const hook = entities.at(Hooks, "a");
+  await hook.start({ url: "gone", secret: "hush" });
+  await hook.send({ type: "pin", value: "hush" });
+  await hook.result().catch(String);
+  for (const url of ["later", "next"]) await hook.start({ url, secret: "hush" });
+  for (const key of "bc") await entities.at(Hooks, key).start({ url: "slow" });
+  await working.promise;
+}
+
+Deno.test("queues and the metrics count running, idle and waiting jobs, and show has the other runs", async () => {
+  await using shop = await openShop();
+  await hostHooks(shop.entities as Entities);
+  assertMatch(await ok(shop.cinema("queues")), /SLOTS +RUNNING +IDLE +WAITING.*\nhook +active +1 +1 +1 +1 /);
+  const metrics = await (await fetch(`${shop.url}/metrics`, { headers: { authorization: `Bearer ${TOKEN}` } })).text();
+  for (const state of ["running", "idle", "waiting"]) {
+    assertStringIncludes(metrics, `cinema_queue_${state}_workflows{kind="hook"} 1`);
+  }
+  assertMatch(await ok(shop.cinema("show hook a")), /Next input.*"next".*Failed run.*410.*"gone"/s);
+  assertMatch(await ok(shop.cinema("show hook a --json")), /"error":"410","input":{"url":"gone","secret":"hush"}/);
+});
+
+Deno.test("the values of failed runs and of a waiting start obey data and hide", async () => {
+  for (const options of [{ data: false, control: true }, { data: true, hide: ["secret", /pin/] }]) {
+    await using shop = await openShop(undefined, options);
+    await hostHooks(shop.entities as Entities);
+    const out = await ok(shop.cinema("show hook a --json"));
+    const shown = ['"410"', '"gone"', '"next"', "hush"].map((text) => out.includes(text));
+    assertEquals(shown, [true, options.data, options.data, false]);
+  }
 });

@@ -239,6 +239,8 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.workflow.ended": "{workflow}",
     "cinema.durable.actor.count": "{actor}",
     "cinema.queue.oldest_age": "s",
+    "cinema.queue.idle": "{workflow}",
+    "cinema.queue.running": "{workflow}",
     "cinema.queue.waiting": "{workflow}",
     "cinema.schedule.last_run": "s",
     "cinema.schedule.next_run": "s",
@@ -324,7 +326,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 20);
+  assertEquals(otel.callbacks, 22);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

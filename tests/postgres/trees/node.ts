@@ -8,10 +8,13 @@ import postgres from "postgres";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
+import { Backlog } from "../../../src/durable/workflow/run/backlog.ts";
 import { toLines } from "../../support/to_lines.ts";
 import { CHILDREN, GROUP_LIMIT, LIMIT, Trees } from "./trees.ts";
 
-const [url = "", schema = "", id = "", seed = ""] = Deno.args;
+const [url = "", schema = "", id = "", seed = "", bound = ""] = Deno.args;
+const hasConcurrency = bound === "concurrency";
+Backlog.isForced = hasConcurrency;
 const sql = postgres(url, { onnotice: () => {} });
 const work = sql(`${schema}.work`);
 const system = new ActorSystem({ onUnobservedFailure: () => {} });
@@ -20,6 +23,10 @@ await node.join([seed]);
 const entities = await Entities.open(system, { store: await PostgresStore.open(sql, { schema }), node });
 entities.host(Trees, async ({ tenant, isRoot }, { key, step, call }) => {
   const children = Array.from({ length: isRoot ? CHILDREN : 0 }, (_, n) => `${key}.${n}`);
+  if (hasConcurrency) {
+    // So the work that is noted comes after a return through the queue.
+    await step("retry", ({ attempt }) => attempt > 1 || Promise.reject(new Error("No answer")), { backoff: () => 50 });
+  }
   // A second row would show that the workflow has run twice; a step that is repeated has the same key.
   const id = await step("begin", async ({ idempotencyKey }) => {
     await sql`insert into ${work} values (${idempotencyKey}, ${key}, ${tenant}, clock_timestamp()) on conflict do nothing`;
@@ -32,7 +39,7 @@ entities.host(Trees, async ({ tenant, isRoot }, { key, step, call }) => {
   return sizes.reduce((sum, size) => sum + size, 1);
 }, {
   // Children first, so that few trees are open at a time.
-  queue: { limit: LIMIT, group: ({ tenant }) => tenant, groupLimit: GROUP_LIMIT, priority: ({ isRoot }) => +isRoot },
+  queue: { [bound]: LIMIT, group: ({ tenant }) => tenant, groupLimit: GROUP_LIMIT, priority: ({ isRoot }) => +isRoot },
 });
 console.log("ready");
 // The input ends with the process that started this one.

@@ -1,6 +1,7 @@
 /**
  * Three processes on PostgreSQL work off queued trees of workflows while one after the other is killed, every second
- * time the one that has the queue. Each workflow must run once, and never more of them than the limits allow.
+ * time the one that has the queue. Each workflow must run once, and never more of them than the limits allow. It runs
+ * with a `limit`, and then with a `concurrency`, under which each workflow is also retried and parked.
  *
  *     deno task soak queues [trees]
  *
@@ -20,9 +21,10 @@ import { CHILDREN, GROUP_LIMIT, LIMIT, Trees } from "./trees.ts";
 
 const url = Deno.args.at(-1)!;
 const TREES = Deno.args.length > 1 ? Number(Deno.args[0]) : 5_000;
-const TENANTS = 8;
+/** Enough to fill the slots. Idle workflows count for their tenants, but not for a concurrency. */
+const TENANTS = { limit: 8, concurrency: 32 };
 const KILLS = 8;
-const LONGEST_MS = 900_000;
+const LONGEST_MS = 2_700_000;
 const RUN = ["run", "--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
 
 const schema = `trees_${Date.now()}`;
@@ -54,7 +56,7 @@ async function kill(id: string): Promise<void> {
   await child.status;
 }
 
-try {
+async function soak(bound: keyof typeof TENANTS): Promise<void> {
   await using system = new ActorSystem({ askTimeout: 60_000 });
   await using store = await PostgresStore.open(sql, { schema });
   await sql`create table ${work} (id text primary key, key text, tenant int, began timestamptz, ended timestamptz)`;
@@ -64,7 +66,7 @@ try {
   let started = 0;
   const startNode = async (): Promise<void> => {
     const id = `node-${++started}`;
-    const args = [...RUN, "tests/postgres/trees/node.ts", url, schema, id, node.addr];
+    const args = [...RUN, "tests/postgres/trees/node.ts", url, schema, id, node.addr, bound];
     const child = new Deno.Command(Deno.execPath(), { args, stdin: "piped", stdout: "piped" }).spawn();
     nodes.set(id, child);
     child.status.then(({ code }) => nodes.has(id) && fail(`${id} has exited with ${code}`));
@@ -84,7 +86,7 @@ try {
   const starting = Promise.all(Array.from({ length: 100 }, async () => {
     while (next < TREES) {
       const n = next++;
-      await persist(() => entities.at(Trees, `${n}`).start({ tenant: n % TENANTS, isRoot: true }));
+      await persist(() => entities.at(Trees, `${n}`).start({ tenant: n % TENANTS[bound], isRoot: true }));
     }
   }));
   const total = TREES * (1 + CHILDREN);
@@ -107,15 +109,22 @@ try {
   assertLessOrEqual(most, LIMIT);
   assertLessOrEqual(mostOfTenant, GROUP_LIMIT);
   while ((await entities.queue(Trees)).groups.length > 0) await pause(100);
-  const { running, waiting } = await entities.queue(Trees);
-  assertEquals({ running, waiting }, { running: 0, waiting: 0 });
+  const { running, idle = 0, waiting } = await entities.queue(Trees);
+  assertEquals({ running, idle, waiting }, { running: 0, idle: 0, waiting: 0 });
   console.log(
     `${TREES} trees in ${((performance.now() - begin) / 1_000).toFixed(0)} s: each of ${total} workflows ran once, ` +
-      `at most ${most} at a time (limit ${LIMIT}) and ${mostOfTenant} of a tenant (limit ${GROUP_LIMIT}); no slot is lost`,
+      `at most ${most} at a time (${bound} ${LIMIT}) and ${mostOfTenant} of a tenant (limit ${GROUP_LIMIT}); no slot is lost`,
   );
-} finally {
-  clearTimeout(deadline);
+}
+
+async function cleanUp(): Promise<void> {
   await Promise.all([...nodes.keys()].map(kill));
   await sql`drop schema if exists ${sql(schema)} cascade`;
+}
+
+try {
+  for (const bound of ["limit", "concurrency"] as const) await soak(bound).finally(cleanUp);
+} finally {
+  clearTimeout(deadline);
   await sql.end();
 }

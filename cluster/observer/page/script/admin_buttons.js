@@ -81,7 +81,8 @@ export function backfillButton(kind, schedule) {
 const QUEUE_CHANGES = {
   pause: {
     verb: "Pause",
-    effect: "No further workflows begin, even after a restart. Running ones continue, and new ones wait.",
+    effect: "No further workflows begin, even after a restart. Running ones continue, and new ones wait. " +
+      "Under a concurrency, retries wait too.",
   },
   resume: { verb: "Resume", effect: "The waiting workflows begin, as fast as the limits of the queue allow." },
 };

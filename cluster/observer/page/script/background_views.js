@@ -4,7 +4,7 @@
  * @module
  */
 
-/** @import { ProjectionRow, QueueRow, SchedulesDocument } from "../../stored/documents.ts" */
+/** @import { ProjectionRow, QueueRow, SchedulesDocument, StoredKinds } from "../../stored/documents.ts" */
 /** @import { StoredView } from "./parts.js" */
 
 import { addressOf, addressWith } from "./address.js";
@@ -35,33 +35,45 @@ import { valueLine } from "./value_view.js";
 export async function queuesView(query, known) {
   /** @type {{ queues: QueueRow[] }} */
   const { queues } = await readRoute("queues", query);
-  const cards = queues.map(
-    ({ kind, limit, groupLimit, rate, groupRate, isPaused, running, waiting, oldestMs, runningKeys, groups = [] }) => {
-      const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
-      return card(
-        kind,
-        [isPaused && badge("paused"), known.admin && queueButton(isPaused ? "resume" : "pause", kind)],
-        facts({
-          "Running": limit === null ? count(running) : `${count(running)} of ${count(limit)}`,
-          "Waiting": count(waiting),
-          "Longest wait": waiting > 0 && duration(oldestMs),
-          "Limit per group": groupLimit !== null && count(groupLimit),
-          "Rate": rate && `${count(rate.count)} in ${duration(rate.per)}`,
-          "Rate per group": groupRate && `${count(groupRate.count)} in ${duration(groupRate.per)}`,
-        }),
-        links.length > 0 &&
-          box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),
-        links.length > 0 && box("ul", "key-list", ...links),
-        groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
-          Group: ({ name }) => html("bdi", {}, name),
-          Running: ({ running }) => count(running),
-          Waiting: ({ waiting }) => count(waiting),
-        }),
-      );
-    },
-  );
+  const cards = queues.map((queue) => queueCard(queue, known));
   const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
   return { title: "Queues", parts: [viewHead(["Queues"]), ...cards, empty] };
+}
+
+/**
+ * @param {QueueRow} queue
+ * @param {StoredKinds} known
+ */
+function queueCard(queue, known) {
+  const { kind, concurrency, limit, groupLimit, rate, groupRate, isPaused } = queue;
+  const { running, idle, waiting, oldestMs, runningKeys, groups = [] } = queue;
+  const slots = concurrency ?? limit;
+  const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
+  return card(
+    kind,
+    [isPaused && badge("paused"), known.admin && queueButton(isPaused ? "resume" : "pause", kind)],
+    facts({
+      "Running": slots === null ? count(running) : `${count(running)} of ${count(slots)}`,
+      "Idle": idle !== undefined && count(idle),
+      "Waiting": count(waiting),
+      "Longest wait": waiting > 0 && duration(oldestMs),
+      "Limit": concurrency !== undefined && limit !== null && count(limit),
+      "Limit per group": groupLimit !== null && count(groupLimit),
+      "Rate": rate && `${count(rate.count)} in ${duration(rate.per)}`,
+      "Rate per group": groupRate && `${count(groupRate.count)} in ${duration(groupRate.per)}`,
+    }),
+    Boolean(idle) &&
+      box("p", "empty", "Idle workflows hold no slot. They wait for a retry, a time, a message, a child or a repair."),
+    links.length > 0 &&
+      box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),
+    links.length > 0 && box("ul", "key-list", ...links),
+    groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
+      Group: ({ name }) => html("bdi", {}, name),
+      Running: ({ running }) => count(running),
+      Idle: idle !== undefined && (({ idle = 0 }) => count(idle)),
+      Waiting: ({ waiting }) => count(waiting),
+    }),
+  );
 }
 
 /** @type {StoredView} */

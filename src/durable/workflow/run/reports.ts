@@ -31,8 +31,9 @@ export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end:
 /** Writes a line of the context's `log`. */
 export function writeLine(workflow: string, key: string, { level, message, fields }: LogLine): void {
   const subject = `/${streamOf(workflow, key)}`;
+  const error = Object.values(fields ?? {}).find((value) => value instanceof Error);
   writeLog(
-    { level, code: "workflow", subject, message, ...fields && { fields } },
+    { level, code: "workflow", subject, message, ...fields && { fields }, ...error && { error } },
     `${oneLine(subject)}: ${message}`,
   );
 }

@@ -15,6 +15,7 @@ import { SAVED_COUNTS_MAX } from "../../common/limits.ts";
 import { type EntityRef, KeyedRef } from "../../host/entity_ref.ts";
 import type { Mailboxes, Routes } from "../../host/routes.ts";
 import { type AnsweredId, kindOf, streamOf } from "../../store/turn.ts";
+import { uncheckedText } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Tries } from "../history/tries.ts";
@@ -38,6 +39,8 @@ export interface Sender {
 /** How an attempt has ended, as far as that matters to its messages. */
 export type TryEnd = "succeeded" | "refused" | "other";
 
+type KeyedDelivery = Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
+
 /** The sends of one attempt. */
 export class Sends implements Mailboxes {
   readonly #routes: Routes;
@@ -49,6 +52,8 @@ export class Sends implements Mailboxes {
   readonly #names: Map<string, string> = new Map();
   /** The messages that have changed nothing. */
   #reads: { readonly name: string; readonly id: AnsweredId }[] = [];
+  /** In a retry: the content of each message, by its name. */
+  #contents: Map<string, string> | undefined;
   #hasChanged = false;
   /** Later messages wait for this, so that they keep their order. */
   #noting: Promise<unknown> | undefined;
@@ -81,7 +86,7 @@ export class Sends implements Mailboxes {
   /** What to report of an attempt that has ended in this way. A step that is `"refused"` will not be undone. */
   warningAt(end: TryEnd): Warning | undefined {
     if (end === "refused") return this.#changeBeforeRefusal ?? this.#deviation;
-    return this.#deviation ?? (end === "succeeded" ? this.#omission : undefined);
+    return this.#deviation ?? (end === "succeeded" ? this.#omission ?? this.#ambiguity : undefined);
   }
 
   /** The warning for a step that counts as having had no effect, although one of its attempts may have had one. */
@@ -106,6 +111,29 @@ export class Sends implements Mailboxes {
       "earlier attempt sent and which may have taken effect. If another message has replaced it, check that actor " +
       "for a double effect, and rename a message only when no step that sends it is being retried";
     return { text, topic: `omission of ${likeness}` };
+  }
+
+  /**
+   * The warning for a retry that has made identical changes to one actor. Only their positions tell those apart, so if
+   * the step has skipped work that was done, new messages were taken for repeats.
+   */
+  get #ambiguity(): Warning | undefined {
+    if (this.#contents === undefined) return undefined;
+    const { step, tries: { changes, restarts } } = this.#sender;
+    const [earlier, repeats] = [new Set(changes), new Set<string>()];
+    for (const name of this.#changes.filter((name) => this.#contents!.has(name))) {
+      const { type, stream, likeness } = partsOf(name);
+      const content = `${stream} ${this.#contents.get(name)}`;
+      if (repeats.has(content)) {
+        const text = `The step "${step}" was retried, and sent identical "${type}" messages to /${stream}. If it ` +
+          "skips work that an earlier attempt has done, new messages were taken for repeats and had no effect. " +
+          "Use a step for each item, or send through entities.at(kind, key, { idempotencyKey }) with its id";
+        return { text, topic: `identical ${likeness}`, isAdvice: true };
+      }
+      // Nobody knows what an interrupted attempt has sent.
+      if (earlier.has(name) || restarts !== undefined) repeats.add(content);
+    }
+    return undefined;
   }
 
   /** The name of the first change of an earlier attempt that this one has not sent again. */
@@ -174,6 +202,7 @@ export class Sends implements Mailboxes {
     const { sent = 0, changes, renewals } = this.#sender.tries;
     const done = new Set(this.#names.values());
     this.#names.clear();
+    this.#contents = undefined;
     this.#reads = [];
     this.#hasChanged = false;
     return {
@@ -185,8 +214,8 @@ export class Sends implements Mailboxes {
   }
 
   async send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
-    const { message: content, origin } = message as Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
-    const noting = this.#beforeSend();
+    const { message: content, origin } = message as KeyedDelivery;
+    const noting = this.#beforeSend(stream, message);
     if (noting !== undefined) await noting;
     const id = { stream, id: origin.id };
     // A save may come before the reply, and then the message is no longer of interest.
@@ -209,13 +238,13 @@ export class Sends implements Mailboxes {
   }
 
   async doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    const noting = this.#beforeSend();
+    const noting = this.#beforeSend(stream, message);
     if (noting !== undefined) await noting;
     return await this.#routes.to(stream).doSend(stream, message, options);
   }
 
   trySend(stream: string, message: AnyMessage): TrySendResult {
-    this.#beforeSend();
+    this.#beforeSend(stream, message);
     return this.#routes.to(stream).trySend(stream, message);
   }
 
@@ -223,12 +252,21 @@ export class Sends implements Mailboxes {
    * Stores that a message follows reads. If the process then dies, and the next attempt fails before it gets this far,
    * that attempt must not assume that the step has changed nothing.
    */
-  #beforeSend(): Promise<unknown> | undefined {
+  #beforeSend(stream: string, message: AnyMessage): Promise<unknown> | undefined {
+    this.#keepContent(stream, message as KeyedDelivery);
     const sent = this.#names.size;
     if (this.#reads.length > 0 && !this.#hasChanged && sent > (this.#sender.tries.sent ?? 0)) {
       this.#noting = this.#sender.note({ sent });
     }
     return this.#noting;
+  }
+
+  #keepContent(stream: string, { message, origin }: KeyedDelivery): void {
+    const { changes, restarts, counts } = this.#sender.tries;
+    // A step that saves its progress continues the count of its messages, and so may skip work.
+    if ((changes ?? restarts) === undefined || counts !== undefined) return;
+    const name = this.#names.get(`${origin.id} ${stream}`);
+    if (name !== undefined) (this.#contents ??= new Map()).set(name, uncheckedText(message));
   }
 
   /** The idempotency key for the next message of a type to an actor. */

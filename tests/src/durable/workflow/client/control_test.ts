@@ -247,6 +247,8 @@ test("timers that were already handled do not wait for steps, and so block no ot
     store.fault = () => void (store.pauseMs = 0);
     await clock.advance(10_000);
     assert(hasWoken);
+    // Closing stores which steps have not begun, and this store needs the clock for that.
+    await Promise.all([entities.close(), clock.advance(1_000)]);
   }, { store, clock });
 });
 

@@ -6,6 +6,7 @@ import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
 import { runInFile } from "../../sqlite_file.ts";
+import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
@@ -28,6 +29,12 @@ Deno.test("stored reruns and delays continue", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertRerunsContinue(store);
+  }));
+
+Deno.test("jobs under a concurrency continue in their order, and keep their failed runs", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertConcurrencyContinues(store);
   }));
 
 Deno.test("a paused queue keeps its pause and the rates of its groups", () =>

@@ -34,6 +34,8 @@ interface State {
   readonly then?: "calls a child" | "returns" | "leaves a step" | "leaves a child";
   /** Whether another workflow has the only slot of the queue, or has used up its rate. */
   readonly queue?: "full" | "rated";
+  /** Whether the queue has a `concurrency` in place of its `limit`. */
+  readonly hasConcurrency?: true;
   readonly isUnstarted?: true;
   readonly isDelayed?: true;
   readonly rerun?: Request["rerun"];
@@ -46,7 +48,9 @@ const pause = ({ order }: Scene) => order.pause();
 const terminate = ({ order }: Scene) => order.terminate("earlier terminate");
 const remove = ({ order }: Scene) => order.delete();
 const startNext = ({ order }: Scene) => order.start("next");
-const awaitRate = ({ clock }: Scene) => clock.advance(5 * MOMENT_MS);
+const pauseQueue = ({ entities }: Scene) => entities.pauseQueue(Orders);
+/** Waits for the rate, or for the end of a back-off. */
+const awaitNext = ({ clock }: Scene) => clock.advance(5 * MOMENT_MS);
 
 export const STATES: Record<string, State> = {
   "unstarted": { isUnstarted: true },
@@ -55,7 +59,7 @@ export const STATES: Record<string, State> = {
   "delayed, paused": { isDelayed: true, after: [pause] },
   "queued": { queue: "full" },
   "queued, paused": { queue: "full", after: [pause] },
-  "queued, paused when the rate allowed it": { queue: "rated", after: [pause, awaitRate] },
+  "queued, paused when the rate allowed it": { queue: "rated", after: [pause, awaitNext] },
   "queued, held": { troubles: { group: "throws" } },
   "running, waiting for a message": {},
   "running, waiting for a child": { then: "calls a child" },
@@ -67,6 +71,12 @@ export const STATES: Record<string, State> = {
   "running, held by its code": { troubles: { "after pay": "throws" } },
   "running, paused": { after: [pause] },
   "running, held and paused": { troubles: { "after pay": "throws" }, after: [pause] },
+  "running, idle under a concurrency": { hasConcurrency: true },
+  "running, with a retry in a paused queue": {
+    hasConcurrency: true,
+    troubles: { pay: "fails" },
+    after: [pauseQueue, awaitNext],
+  },
   "returned, retrying a step": { then: "leaves a step", troubles: { mail: "fails" } },
   "returned, waiting for a child": { then: "leaves a child" },
   "returned, held": { then: "leaves a step", troubles: { mail: "holds" } },
@@ -148,7 +158,13 @@ export class Scene {
     }, {
       rerun: state.rerun ?? rerun,
       delay: state.isDelayed && 5 * MOMENT_MS,
-      queue: { limit: rate ? 2 : 1, rate, group, groupLimit: 1, busy: "replace" },
+      queue: {
+        [state.hasConcurrency ? "concurrency" : "limit"]: rate ? 2 : 1,
+        rate,
+        group,
+        groupLimit: 1,
+        busy: "replace",
+      },
       timeout: timeoutOf("order"),
     });
     entities.host(Parents, (_, { call }) => call(Orders, "order", "ada"), { timeout: timeoutOf("parent") });
@@ -172,6 +188,7 @@ export class Scene {
   async repair(): Promise<void> {
     this.#isRepaired = true;
     this.#repaired.resolve();
+    if (this.#state.hasConcurrency) await this.entities.resumeQueue(Orders);
     const { kind, isPaused } = await this.order.status();
     if (kind === "none") await this.order.start("ada");
     if (isPaused) await this.order.resume();

@@ -281,6 +281,38 @@ const TABLE: Record<string, string> = {
     no change (false): start, pause, skip, rerun, skipping start
     no change: message
     no change (refused): fork, delete`,
+  "running, idle under a concurrency": `
+    nothing            |       | running         | done                 |
+    message            |       | done            | done                 |
+    cancel             | true  | undone          | by cancel            | tidy refund unbook
+    parent's cancel    |       | undone          | by parent's cancel   | tidy refund unbook
+    parent's timeout   |       | undone          | by timeout           | tidy refund unbook
+    parent's terminate |       | terminated      | by parent's end      |
+    timeout            |       | undone          | by timeout           | tidy refund unbook
+    replace            |       | undone          | by replace           | tidy refund unbook
+    terminate          | true  | terminated      | by terminate         |
+    pause              | true  | running, paused | done                 |
+    waiting start      | true  | running         | done                 | next
+    replacing start    | true  | done            | done                 | tidy refund unbook next
+    no change (false): start, resume, retry, skip, rerun, skipping start
+    no change (refused): fork, delete`,
+  "running, with a retry in a paused queue": `
+    nothing            |       | queued          | done                 | pay
+    cancel             | true  | undoing         | by cancel            | pay unbook refund
+    parent's cancel    |       | undoing         | by parent's cancel   | pay unbook refund
+    parent's timeout   |       | undoing         | by timeout           | refund unbook
+    parent's terminate |       | terminated      | by parent's end      |
+    timeout            |       | undoing         | by timeout           | refund unbook
+    replace            |       | undoing         | by replace           | pay unbook refund
+    terminate          | true  | terminated      | by terminate         |
+    pause              | true  | running, paused | done                 | pay
+    skip               | true  | running         | done                 |
+    waiting start      | true  | queued          | done                 | pay next
+    replacing start    | true  | undoing         | done                 | pay unbook refund next
+    no change (false): start, resume, rerun, skipping start
+    no change: message
+    no change (true): retry
+    no change (refused): fork, delete`,
   "returned, retrying a step": `
     nothing            |       | running         | done                 | mail
     parent's cancel    |       | done            | done                 |

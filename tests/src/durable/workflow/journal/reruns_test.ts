@@ -8,6 +8,7 @@ import type { Store } from "../../../../../src/durable/store/store.ts";
 import type { TellRow } from "../../../../../src/durable/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { killEverywhere } from "../../../../../src/testing/mod.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
 import { at, type Code, delay, Jobs, live, newWorld, type Note, test } from "../jobs.ts";
 import { alarmOf, sample } from "../stories.ts";
 
@@ -367,4 +368,73 @@ test("a batch that is handed to a job of its own outlasts its failure and the ne
       assertEquals([...inputs.join("")].sort().join(""), "abc");
     },
   }, sample());
+});
+
+test("a job whose last act starts its own key is not undone, wherever the process is killed", async () => {
+  const effects = new Set<string>();
+  await killEverywhere({
+    before: () => effects.clear(),
+    async run(entities) {
+      entities.host(Jobs, async (month, { step, start }) => {
+        await step("charge", () => void effects.add(`charge ${month}`), { undo: () => void effects.add("refund") });
+        if (month === 1) await start(Jobs, "a", 2);
+      }, { strict: true, rerun: "replace" });
+      await entities.at(Jobs, "a", { idempotencyKey: "first" }).start(1);
+      await alarmOf(entities)(1);
+    },
+    after: () => assertEquals([...effects], ["charge 1", "charge 2"]),
+  }, sample());
+});
+
+test("a start of its own key that is skipped, or that cancels the run, is warned of once", async () => {
+  for (const [rerun, ends, warnings] of [["skip", "11", 1], ["replace", "22", 1], ["wait", "1122", 0]] as const) {
+    using log = recordLog();
+    let ended = "";
+    await live(async (n, { key, start, sleep, step }) => {
+      if (n === 1) await start(Jobs, key, 2);
+      await sleep(100);
+      await step("end", () => ended += n);
+    }, async (_, clock, entities) => {
+      for (const key of "ab") await at(entities, key).start(1);
+      await clock.advance(1_000);
+    }, { options: { rerun } });
+    assertEquals([ended, log.records.length], [ends, warnings]);
+    for (const { message } of log.records) assertStringIncludes(message, 'use rerun: "wait"');
+  }
+});
+
+test("a start that an earlier cancel ends is warned of, if its kind has the option rerun", async () => {
+  for (const rerun of ["replace", undefined] as const) {
+    using log = recordLog();
+    await live((_, { cancel }) => cancel(Jobs, "b"), async (_, clock, entities) => {
+      for (const key of "ab") await at(entities, key).start(0).then(() => clock.advance(60_000));
+      assertEquals((await at(entities, "b").status()).kind, "undone");
+    }, { options: { rerun } });
+    assertEquals(log.records.map(({ message }) => message.includes("earlier cancel")), rerun ? [true] : []);
+  }
+});
+
+test("a delay that reads the clock is not early after its start has waited", async () => {
+  for (const rerun of ["wait", "replace", "send"] as const) {
+    const [world, began] = [newWorld(), [] as number[]];
+    const { clock } = world;
+    await live((_, { step }) => step("s", () => (began.push(clock.now()), delay(clock, 400))), async (job) => {
+      for (const time of ["0", "900"]) await job.start(note(time)).then(() => clock.advance(10));
+      await clock.advance(2_000);
+    }, { ...world, options: { rerun, delay: (input) => Number((input as Note).text) - clock.now() } });
+    assertEquals(began, [0, 900], rerun);
+  }
+});
+
+test("killEverywhere ends although a key is deleted twice", async () => {
+  await killEverywhere({
+    async run(entities) {
+      entities.host(Jobs, echo);
+      for (const n of [1, 2]) {
+        await at(entities).start(n);
+        await at(entities).result();
+        assertEquals(await at(entities).delete(), true);
+      }
+    },
+  }, sample(1));
 });

@@ -131,3 +131,14 @@ test("the report of a repeat says that the step may only have waited for room", 
   assertEquals(events.filter(({ kind }) => kind === "step-repeated").length, 2);
   assert(record!.message.includes("was running or waiting to begin"), record!.message);
 });
+
+test("an error that is logged, alone or among fields, is also the error of the record", async () => {
+  const error = new Error("down");
+  const code: Code = (_, { log }) => {
+    for (const fields of [error, { to: "ada", err: error }, { error: "a text" }]) log.error("Cannot send", fields);
+    return Promise.resolve();
+  };
+  const records = await logOf(() => live(code, (job) => job.start(0).then(() => job.result())));
+  assertEquals(records.map((record) => record.error), [error, error, undefined]);
+  assertEquals(records[1]!.fields, { to: "ada", err: error });
+});

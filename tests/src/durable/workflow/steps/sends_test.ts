@@ -3,6 +3,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { entity, type StepContext, type StepOptions } from "../../../../../src/durable/mod.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
 import { at, type Code, Counters, live, newWorld, test } from "../jobs.ts";
 
 const add = ({ at }: StepContext) => at(Counters, "a").send({ type: "add", n: 1 });
@@ -92,4 +93,21 @@ test("a stored rejection matches its class after the program is loaded anew in t
     await clock.settle();
     assertEquals(await job.result({ timeout: 0 }), [false, true]);
   }, world);
+});
+
+test("a retry whose identical changes cannot be told apart is warned of once, and no other step is", async () => {
+  const addTwo: Action = ({ at }) => at(Counters, "a").send({ type: "add", n: 2 });
+  const cases: [Action[][], number][] = [
+    [[[add, add, fail], [add, add, add]], 1],
+    [[[add, add]], 0],
+    [[[fail], [add, add]], 0],
+    [[[add, fail], [add, addTwo, addTwo]], 0],
+    [[[read, add, fail], [read, add, read]], 0],
+    [[[add, save, add, fail], [add, add]], 0],
+  ];
+  for (const [attempts, warnings] of cases) {
+    using log = recordLog();
+    assertEquals(await reportsOf(attempts), []);
+    assertEquals(log.records.filter(({ message }) => message.includes('identical "add"')).length, warnings);
+  }
 });

@@ -1,0 +1,41 @@
+/**
+ * What a key keeps of its failed runs when it runs again.
+ * @module
+ */
+
+import { FAILED_RUNS } from "../../common/limits.ts";
+import type { FailedRun } from "./history.ts";
+import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";
+import { textOfRefusal } from "./refusal.ts";
+
+/** What to keep of a run that has ended; undefined unless it has failed or timed out under the option `rerun`. */
+export function failedRunOf(history: HistoryView): FailedRun | undefined {
+  const cause = causeOfEnd(history, isDropped(history));
+  if (!history.mayRerun || cause === "done" || cause === "cancelled") return undefined;
+  const failure = { endedAt: history.endedAt!, error: textOfRefusal(outcomeOf(history)!.refusal!) };
+  const whole = { ...failure, input: history.input, messages: receivedBy(history) };
+  return lengthOf([whole]) <= FAILED_RUNS.length ? whole : failure;
+}
+
+/** The latest runs that have ended after `since`, as many as a key may keep; undefined if there are none. */
+export function latestOf(runs: readonly FailedRun[], since: number): FailedRun[] | undefined {
+  const kept = runs.filter(({ endedAt }) => endedAt > since).slice(-FAILED_RUNS.most);
+  while (lengthOf(kept) > FAILED_RUNS.length) kept.shift();
+  return kept.length === 0 ? undefined : kept;
+}
+
+/** The encoded messages that a run has received, other than questions. */
+export function receivedBy({ entries }: HistoryView): string[] {
+  const receives = new Set(
+    entries.flatMap((one) => "asked" in one && one.asked.kind === "receive" ? one.asked.name : []),
+  );
+  return entries.flatMap((entry) => {
+    if (!("settled" in entry) || !receives.has(entry.settled.name) || entry.settled.ticket !== undefined) return [];
+    return entry.settled.value ?? [];
+  });
+}
+
+function lengthOf(runs: readonly FailedRun[]): number {
+  const texts = runs.flatMap(({ error, input = "", messages = [] }) => [error, input, ...messages]);
+  return texts.reduce((sum, text) => sum + text.length, 0);
+}

@@ -1,0 +1,40 @@
+/**
+ * Decides whether a run that has nothing to do stays in memory. `backlog.ts` explains seats, and `run.ts` acts.
+ * @module
+ */
+
+import { PARKED_ENTRIES_MAX } from "../../common/limits.ts";
+import type { StepRunner } from "../steps/step_runner.ts";
+import type { Backlog } from "./backlog.ts";
+
+/** What the decision depends on. */
+export interface ParkingFacts {
+  /** The length of the history, which the run must replay if it is parked. */
+  readonly entries: number;
+  /** Set while the run has a seat. It gives that up when `steps.attempts` reaches this number. */
+  readonly seatEnd: number | undefined;
+  /** Whether a caller needs its tasks. */
+  readonly isPinned: boolean;
+  readonly isHeld: boolean;
+  /** `isResting` and `waiting` search all tasks, so they are read last. */
+  readonly steps: Pick<StepRunner, "attempts" | "isResting" | "waiting">;
+  readonly backlog: Pick<Backlog, "isLong" | "hasSpareSeat">;
+}
+
+/** Leaving a seat changes the backlog, so the run must then ask again. */
+export type ParkingDecision = "stay" | "take a seat" | "leave the seat" | "park";
+
+/** What a run does while it waits for its steps. */
+export function decideParking({ entries, seatEnd, isPinned, isHeld, steps, backlog }: ParkingFacts): ParkingDecision {
+  const isShort = entries <= PARKED_ENTRIES_MAX;
+  if (seatEnd !== undefined) {
+    const usesSeat = isShort && steps.attempts < seatEnd && !steps.isResting;
+    return usesSeat ? "stay" : "leave the seat";
+  }
+  if (isPinned || !backlog.isLong) return "stay";
+  // A long history is too costly to replay for each step.
+  if (!isShort) return isHeld && steps.waiting?.for === "operator" ? "park" : "stay";
+  const { waiting } = steps;
+  if (waiting === undefined) return "stay";
+  return waiting.for === "permit" && backlog.hasSpareSeat ? "take a seat" : "park";
+}

@@ -1,0 +1,41 @@
+// What a run does while it waits for its steps.
+
+import { assertEquals } from "@std/assert";
+import { PARKED_ENTRIES_MAX } from "../../../../../src/durable/common/limits.ts";
+import { decideParking } from "../../../../../src/durable/workflow/run/parking_rule.ts";
+
+/** The columns: a step runs, or all wait for a permit, a time, the queue or an operator. */
+const WAITS = [undefined, { for: "permit" }, { for: "time", at: 1 }, { for: "queue" }, { for: "operator" }] as const;
+
+/** Unless a row says otherwise, the history is short, the backlog is long, and there is no seat. */
+const TABLE = `
+  plain                | stay  | park  | park  | park  | park
+  short backlog        | stay  | stay  | stay  | stay  | stay
+  spare seat           | stay  | take  | park  | park  | park
+  pinned               | stay  | stay  | stay  | stay  | stay
+  long history         | stay  | stay  | stay  | stay  | stay
+  long history, held   | stay  | stay  | stay  | stay  | park
+  seated               | stay  | stay  | leave | leave | leave
+  seated, used up      | leave | leave | leave | leave | leave
+  seated, long history | leave | leave | leave | leave | leave`;
+
+Deno.test("a run stays, takes or leaves a seat, or is parked, as the table says", { permissions: "none" }, () => {
+  for (const row of TABLE.trim().split("\n")) {
+    const [facts = "", ...expected] = row.split("|").map((cell) => cell.trim());
+    const decisions = WAITS.map((waiting) =>
+      decideParking({
+        entries: PARKED_ENTRIES_MAX + Number(facts.includes("long history")),
+        seatEnd: facts.includes("seated") ? 5 : undefined,
+        isPinned: facts.includes("pinned"),
+        isHeld: facts.includes("held"),
+        steps: {
+          waiting,
+          attempts: facts.includes("used up") ? 5 : 4,
+          isResting: (waiting?.for ?? "permit") !== "permit",
+        },
+        backlog: { isLong: !facts.includes("short backlog"), hasSpareSeat: facts.includes("spare seat") },
+      })
+    );
+    assertEquals(decisions.map((decision) => decision.split(" ")[0]), expected, facts);
+  }
+});
