@@ -24,6 +24,12 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
   readonly outcome?: "not-delivered" | "unknown";
   /** Why there was no reply, if the state of a mailbox does not explain it. */
   readonly why?: string;
+  /**
+   * The message, which may have a field that was meant as an option.
+   *
+   * @ignore
+   */
+  readonly "~message"?: object | undefined;
 }
 
 /**
@@ -77,7 +83,8 @@ export class AskTimeoutError extends MessageError {
     const { target, messageType, timeoutMs, started, queued, busyMs } = options;
     const { outcome = started === false ? "not-delivered" : "unknown" } = options;
     const why = options.why ?? (started === undefined ? remoteStateOf(outcome, queued) : localStateOf(options));
-    super(`Cannot get a reply to "${messageType}" from ${target} within ${timeoutMs} ms: ${why}`, options);
+    const hint = optionHintOf(options);
+    super(`Cannot get a reply to "${messageType}" from ${target} within ${timeoutMs} ms: ${why}${hint}`, options);
     this.outcome = outcome;
     this.timeoutMs = timeoutMs;
     this.started = started;
@@ -99,6 +106,13 @@ function remoteStateOf(outcome: "not-delivered" | "unknown", queued: number | un
   const sent = outcome === "unknown" ? "it was sent" : "it was not sent";
   if (queued === undefined) return `${sent}, but the receiver did not answer in time`;
   return `${sent}, ${messagesAre(queued)} waiting to be sent`;
+}
+
+/** `report({ timeout })` compiles for a method without fields, and sends the timeout as a field. */
+function optionHintOf({ "~message": message = {}, messageType }: AskTimeoutErrorOptions): string {
+  if (!Object.hasOwn(message, "timeout")) return "";
+  return `. The message's field "timeout" does not set this limit. ` +
+    `Options come second, as in ${messageType}({}, { timeout })`;
 }
 
 function messagesAre(count: number): string {

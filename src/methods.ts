@@ -4,7 +4,7 @@
  */
 
 import { Actor, type ReservedType } from "./actor.ts";
-import type { SendOptions, SendResult } from "./addr.ts";
+import type { Addr, SendOptions, SendResult } from "./addr.ts";
 import type { Context } from "./context.ts";
 import { markTakesFields } from "./internal/running/dispatch.ts";
 import { MethodCaller } from "./internal/sending/method_caller.ts";
@@ -58,8 +58,17 @@ export abstract class MethodActor extends Actor {
 export interface ContextOf<A> extends Context<MethodMessages<A>> {}
 
 /**
+ * The address of a {@linkcode MethodActor}, as in `constructor(boss: AddrOf<Boss>)`. Two classes may name each other.
+ *
+ * @typeParam A The class of the actor.
+ */
+export interface AddrOf<A> extends Addr<MethodMessages<A>> {}
+
+/**
  * Lets you call an actor by its methods: `ask(addr).add({ n: 1 }, options)` is
  * `addr.send({ type: "add", n: 1 }, options)`. It works for every address: local, remote, durable, or of a pool.
+ *
+ * Options always come second: a method without fields takes them as `report({}, { timeout })`.
  *
  * A call rejects with a `TypeError` if its argument is not a plain object, or has a field named `type`.
  *

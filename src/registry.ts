@@ -10,6 +10,7 @@ import type { Cell } from "./internal/life/cell.ts";
 export class Registry {
   readonly #cells: Map<string, Cell> = new Map();
   readonly #names: Map<Cell, Set<string>> = new Map();
+  readonly #unregistered: WeakSet<Cell> = new WeakSet();
 
   /** Gives `cell` a name; throws when another living actor holds it. */
   register(name: string, cell: Cell): void {
@@ -30,11 +31,17 @@ export class Registry {
     return cell?.isAlive ? cell : undefined;
   }
 
+  /** Whether a living actor has or had any name. */
+  hasEverNamed(cell: Cell): boolean {
+    return this.#names.has(cell) || this.#unregistered.has(cell);
+  }
+
   /** Frees a name; false when nobody held it. */
   unregister(name: string): boolean {
     const cell = this.#cells.get(name);
     if (cell === undefined) return false;
     this.#cells.delete(name);
+    this.#unregistered.add(cell);
     const names = this.#names.get(cell)!;
     names.delete(name);
     if (names.size === 0) this.#names.delete(cell);

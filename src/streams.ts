@@ -79,6 +79,9 @@ export class StreamPump<T> implements Disposable {
 
   /** Starts to read; throws a `TypeError` when the stream is locked. */
   constructor(home: StreamHome, items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<T>) {
+    if (typeof handler === "function" && !("item" in handler)) {
+      throw new TypeError("Cannot attach a stream to a function: write addStream(stream, { item: (item) => ... })");
+    }
     this.#home = home;
     this.#reader = sourceOf(items);
     this.#handler = handler;

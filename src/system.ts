@@ -18,6 +18,8 @@ import { surviveRejections } from "./internal/platform/rejections.ts";
 import { Reports } from "./internal/reporting/reports.ts";
 import type { Runtime } from "./internal/life/runtime.ts";
 import { Scheduler } from "./internal/running/scheduler.ts";
+import { warnOnce } from "./log.ts";
+import { wrongAddressError } from "./internal/sending/method_caller.ts";
 import { cellOf, checkTimeout } from "./internal/sending/sending.ts";
 import { SharedClock } from "./internal/waiting/shared_clock.ts";
 import { checkStopOrder, spawnCell } from "./internal/life/spawn.ts";
@@ -181,6 +183,7 @@ export class ActorSystem implements AsyncDisposable {
    */
   lookup<M extends AnyMessage>(name: string, actor: ActorClass<M>): Addr<M> | undefined {
     const cell = this.#runtime.registry.lookup(name);
+    if (cell === undefined) this.#warnIfOnlySpawned(name);
     const matches = cell?.isInstanceOf(actor);
     if (cell === undefined || matches === undefined) return undefined;
     if (matches) return cell.addr;
@@ -242,9 +245,17 @@ export class ActorSystem implements AsyncDisposable {
     reports.close();
   }
 
+  #warnIfOnlySpawned(name: string): void {
+    const cell = this.#runtime.topLevel.named(name);
+    if (!cell?.isAlive || this.#runtime.registry.hasEverNamed(cell)) return;
+    const text = `lookup("${name}") finds nothing, because the name of spawn() only labels an actor. ` +
+      `Call system.register("${name}", address) too`;
+    warnOnce("name-not-registered", cell.id, text);
+  }
+
   #local(addr: AnyAddr, action: string): Cell {
     const cell = cellOf(addr);
     if (cell?.runtime === this.#runtime) return cell;
-    throw new TypeError(`Cannot ${action} ${addr?.id}: it is not an actor of this system`);
+    throw wrongAddressError(action, addr, "it is not an actor of this system");
   }
 }

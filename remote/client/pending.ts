@@ -3,7 +3,7 @@
  * @module
  */
 
-import { AskTimeoutError, type SendResult } from "../../mod.ts";
+import { AskTimeoutError, type AskTimeoutErrorOptions, type SendResult } from "../../mod.ts";
 import { Deadline, onAbort, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
@@ -150,7 +150,7 @@ export class PendingAsk extends PendingSend {
     this.close();
     if (envelope.fault !== undefined) {
       const fault = codecs.takesOnlyJson ? withoutValues(envelope.fault) : envelope.fault;
-      return this.#rejectWith(errorOf(fault, aboutOf(this.outgoing), this.timeoutMs));
+      return this.#rejectWith(errorOf(fault, this.#about, this.timeoutMs));
     }
     if (this.#isRaw) return this.#resolve(envelope);
     if (envelope.isVoid && codecs.hasReply) warnOfMissingReply(this.outgoing);
@@ -181,8 +181,13 @@ export class PendingAsk extends PendingSend {
     const outcome = this.#abandon(false);
     const { timeoutMs } = this;
     const queued = this.outgoing.target.waiting;
-    const about = aboutOf(this.outgoing);
-    this.#fail(new AskTimeoutError({ ...about, timeoutMs, started: undefined, queued, busyMs: undefined, outcome }));
+    const known = { timeoutMs, started: undefined, queued, busyMs: undefined, outcome };
+    this.#fail(new AskTimeoutError({ ...this.#about, ...known }));
+  }
+
+  /** What an error says of this ask, whichever side finds that its time has run out. */
+  get #about(): Pick<AskTimeoutErrorOptions, "target" | "messageType" | "~message"> {
+    return { ...aboutOf(this.outgoing), "~message": this.outgoing.message };
   }
 
   protected override aborted(reason: unknown): void {

@@ -84,8 +84,12 @@ export class RemoteServer implements AsyncDisposable {
   private constructor(
     listener: Listener,
     acceptor: Acceptor,
-    { events, server, routes }: Pick<AcceptorOptions, "events" | "server" | "routes">,
+    options: Pick<AcceptorOptions, "events" | "server" | "routes">,
   ) {
+    if (!(acceptor instanceof Acceptor)) {
+      throw new TypeError('Cannot create a RemoteServer with new: use await RemoteServer.bind("host:port")');
+    }
+    const { events, server, routes } = options;
     this.#listener = listener;
     this.#acceptor = acceptor;
     this.#events = events;

@@ -15,6 +15,7 @@ import type { Cell } from "./cell.ts";
 import { checkDelay, checkNumber } from "../options/check_number.ts";
 import type { Incarnation } from "./incarnation.ts";
 import { pipe } from "../running/pipe.ts";
+import { wrongAddressError } from "../sending/method_caller.ts";
 import { cellOf } from "../sending/sending.ts";
 import { spawnCell } from "./spawn.ts";
 import { type Watchable, watchableOf } from "./watchable.ts";
@@ -67,7 +68,7 @@ export class ActorContext implements Context<AnyMessage> {
   stopChild(addr: AnyAddr): void {
     this.#incarnation.check("stop a child");
     const child = cellOf(addr);
-    if (child?.parent !== this.#cell) throw new TypeError(`Cannot stop ${addr.id}: it is not a child of ${this.id}`);
+    if (child?.parent !== this.#cell) throw wrongAddressError("stop", addr, `it is not a child of ${this.id}`);
     child.requestStop("stopped");
   }
 
@@ -120,5 +121,5 @@ export class ActorContext implements Context<AnyMessage> {
 function remoteOf(ref: ActorRef<never>): Watchable {
   const watchable = watchableOf(ref);
   if (watchable !== undefined) return watchable;
-  throw new TypeError(`Cannot watch ${ref?.id}: it is not the address of a local actor or of an actor in a cluster`);
+  throw wrongAddressError("watch", ref, "it is not the address of a local actor or of an actor in a cluster");
 }

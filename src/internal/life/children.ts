@@ -28,10 +28,15 @@ export class Children {
     if (typeof name !== "string" || name === "" || name.includes("/")) {
       throw new TypeError(`Cannot use "${name}" as a name: it must be a non-empty string without "/"`);
     }
-    const sibling = this.#names?.get(name);
+    const sibling = this.named(name);
     if (sibling === undefined) return;
     const holder = sibling.isAlive ? "a running sibling" : "a sibling that is still stopping";
     throw new NameTakenError(`Cannot spawn "${name}": ${holder} has that name`);
+  }
+
+  /** The cell with this label. */
+  named(name: string): Cell | undefined {
+    return this.#names?.get(name);
   }
 
   /** Appends a cell. */

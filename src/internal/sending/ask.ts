@@ -167,7 +167,8 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   expire(): void {
     const { to, messageType, timeoutMs } = this;
     const { id: target, queued, busyMs } = to;
-    const facts = { target, messageType, timeoutMs, started: this.#isStarted && !isPreparedFor(this), queued, busyMs };
+    const started = this.#isStarted && !isPreparedFor(this);
+    const facts = { target, messageType, timeoutMs, started, queued, busyMs, "~message": this.message };
     const cause = causeOfDelay(to);
     this.fail(new AskTimeoutError(cause === undefined ? facts : { ...facts, why: `${localStateOf(facts)}. ${cause}` }));
   }

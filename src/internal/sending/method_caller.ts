@@ -35,3 +35,9 @@ export class MethodCaller {
     this.#to = to;
   }
 }
+
+/** The error for a wrong address. The `id` of a {@linkcode MethodCaller} is a method, so its error names the remedy. */
+export function wrongAddressError(action: string, given: { readonly id: string }, why: string): TypeError {
+  if (!(given instanceof MethodCaller)) return new TypeError(`Cannot ${action} ${given?.id}: ${why}`);
+  return new TypeError(`Cannot ${action} what ask() or tell() returns: ${why}. Pass the address that spawn() returned`);
+}

@@ -22,6 +22,7 @@ export function methodOf(to: Sender, type: string): (fields?: object, options?: 
     const isPlain = prototype === Object.prototype || !prototype || !Object.getPrototypeOf(prototype);
     if (isPlain && !("type" in fields)) return to.send({ type, ...fields }, options);
     const not = isPlain || fields === null ? "" : `, not an instance of ${fields.constructor?.name}`;
-    return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"${not}`));
+    const hint = /^(send|doSend|trySend)$/.test(type) ? ". Use the address, not what ask() or tell() returns" : "";
+    return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"${not}${hint}`));
   };
 }
