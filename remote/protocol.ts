@@ -9,7 +9,7 @@ import { encodeWith, isChecked, json } from "./json.ts";
 import { integerCheckOf } from "./protobuf_integers.ts";
 import { NAME_BYTES_MAX } from "./wire/envelope.ts";
 import { NOTHING } from "./wire/frame.ts";
-import { type EncodedRoute, encodeRoute } from "./wire/frame_writer.ts";
+import { type WireRoute, wireRoute } from "./wire/frame_writer.ts";
 import { finishWriter } from "./wire/slab.ts";
 
 /** The result of `encode`: bytes, or a protobufjs-style writer whose `finish()` returns them. */
@@ -255,9 +255,9 @@ export class MessageCodecs {
     this.#checkReply = integerCheckOf(reply);
   }
 
-  /** Its route to an actor, encoded once. */
-  routeTo(target: string): EncodedRoute {
-    return encodeRoute(this.name, target);
+  /** Its route to an actor. */
+  routeTo(target: string): WireRoute {
+    return wireRoute(this.name, target);
   }
 
   /** Encodes a message; rethrows the codec's errors. */

@@ -96,6 +96,12 @@ export const SLOW_TESTS: Choices = {
       `${TEST} tests/security/`,
     ],
   },
+  "protobufjs": {
+    description: "The wire with the newest protobufjs that our range allows, instead of the locked one; in a minute",
+    commands: [
+      `${TEST} --no-lock --reload=npm:protobufjs tests/remote/wire/ tests/cluster/wire/ tests/cluster/compat/cluster_frame_test.ts`,
+    ],
+  },
   "kills": {
     description:
       "The tests of workflows, queues and schedules with a kill at every commit, where the gate tries a few; in a few minutes",

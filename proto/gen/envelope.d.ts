@@ -1,39 +1,41 @@
 // Generated from proto/envelope.proto by `deno task generate proto`. Do not edit.
 import type { Reader, Writer } from "protobufjs";
 
+type Uint64 = number | bigint;
+
 /** The messages of the wire. */
 export namespace cinema {
   /** What Envelope is made from. */
   interface IEnvelope {
-    messageType?: string | null;
-    payload?: Uint8Array | null;
-    correlationId?: unknown | null;
-    senderNode?: string | null;
-    targetActor?: string | null;
-    isResponse?: boolean | null;
-    fault?: IFault | null;
-    credit?: ICredit | null;
-    deadlineMs?: number | null;
-    traceparent?: string | null;
-    handshake?: IHandshake | null;
-    control?: Control | null;
-    key?: string | null;
-    isVoid?: boolean | null;
+    messageType?: string | null | undefined;
+    payload?: Uint8Array | null | undefined;
+    correlationId?: Uint64 | null | undefined;
+    senderNode?: string | null | undefined;
+    targetActor?: string | null | undefined;
+    isResponse?: boolean | null | undefined;
+    fault?: IFault | null | undefined;
+    credit?: ICredit | null | undefined;
+    deadlineMs?: number | null | undefined;
+    traceparent?: string | null | undefined;
+    handshake?: Uint8Array | null | undefined;
+    control?: Control | null | undefined;
+    key?: string | null | undefined;
+    isVoid?: boolean | null | undefined;
   }
   /** A message: see the schema. */
   class Envelope implements IEnvelope {
     constructor(properties?: IEnvelope);
     messageType: string;
     payload: Uint8Array;
-    correlationId: unknown;
+    correlationId: Uint64;
     senderNode: string;
     targetActor: string;
     isResponse: boolean;
-    fault: Fault;
-    credit: Credit;
+    fault: Fault | null;
+    credit: Credit | null;
     deadlineMs: number;
     traceparent: string;
-    handshake: Handshake;
+    handshake: Uint8Array | null;
     control: Control;
     key: string;
     isVoid: boolean;
@@ -50,13 +52,13 @@ export namespace cinema {
   }
   /** What Fault is made from. */
   interface IFault {
-    code?: Fault.Code | null;
-    message?: string | null;
-    name?: string | null;
-    detail?: string | null;
-    sequence?: unknown | null;
-    value?: string | null;
-    cause?: string | null;
+    code?: Fault.Code | null | undefined;
+    message?: string | null | undefined;
+    name?: string | null | undefined;
+    detail?: string | null | undefined;
+    sequence?: Uint64 | null | undefined;
+    value?: string | null | undefined;
+    cause?: string | null | undefined;
   }
   /** A message: see the schema. */
   class Fault implements IFault {
@@ -65,7 +67,7 @@ export namespace cinema {
     message: string;
     name: string;
     detail: string;
-    sequence: unknown;
+    sequence: Uint64;
     value: string;
     cause: string;
     static encode(message: IFault, writer?: Writer): Writer;
@@ -92,50 +94,49 @@ export namespace cinema {
   }
   /** What Credit is made from. */
   interface ICredit {
-    accepted?: unknown | null;
-    messages?: unknown | null;
-    bytes?: unknown | null;
+    accepted?: Uint64 | null | undefined;
+    messages?: Uint64 | null | undefined;
+    bytes?: Uint64 | null | undefined;
   }
   /** A message: see the schema. */
   class Credit implements ICredit {
     constructor(properties?: ICredit);
-    accepted: unknown;
-    messages: unknown;
-    bytes: unknown;
+    accepted: Uint64;
+    messages: Uint64;
+    bytes: Uint64;
     static encode(message: ICredit, writer?: Writer): Writer;
     static decode(reader: Reader | Uint8Array, length?: number): Credit;
   }
   /** What Handshake is made from. */
   interface IHandshake {
-    hello?: IHello | null;
-    challenge?: IChallenge | null;
-    proof?: IProof | null;
-    welcome?: IWelcome | null;
-    refusal?: IRefusal | null;
+    hello?: IHello | null | undefined;
+    challenge?: IChallenge | null | undefined;
+    proof?: IProof | null | undefined;
+    welcome?: IWelcome | null | undefined;
+    refusal?: IRefusal | null | undefined;
   }
   /** A message: see the schema. */
   class Handshake implements IHandshake {
     constructor(properties?: IHandshake);
-    hello: Hello;
-    challenge: Challenge;
-    proof: Proof;
-    welcome: Welcome;
-    refusal: Refusal;
-    step?: "hello" | "challenge" | "proof" | "welcome" | "refusal";
+    hello: Hello | null;
+    challenge: Challenge | null;
+    proof: Proof | null;
+    welcome: Welcome | null;
+    refusal: Refusal | null;
     static encode(message: IHandshake, writer?: Writer): Writer;
     static decode(reader: Reader | Uint8Array, length?: number): Handshake;
   }
   /** What Hello is made from. */
   interface IHello {
-    versionMin?: number | null;
-    versionMax?: number | null;
-    node?: string | null;
-    uid?: string | null;
-    epoch?: number | null;
-    frameBytesMax?: number | null;
-    nonce?: Uint8Array | null;
-    keyIds?: Uint8Array[] | null;
-    renewsKeys?: boolean | null;
+    versionMin?: number | null | undefined;
+    versionMax?: number | null | undefined;
+    node?: string | null | undefined;
+    uid?: string | null | undefined;
+    epoch?: number | null | undefined;
+    frameBytesMax?: number | null | undefined;
+    nonce?: Uint8Array | null | undefined;
+    keyIds?: readonly Uint8Array[] | null | undefined;
+    renewsKeys?: boolean | null | undefined;
   }
   /** A message: see the schema. */
   class Hello implements IHello {
@@ -147,19 +148,19 @@ export namespace cinema {
     epoch: number;
     frameBytesMax: number;
     nonce: Uint8Array;
-    keyIds: Uint8Array[];
+    keyIds: readonly Uint8Array[];
     renewsKeys: boolean;
     static encode(message: IHello, writer?: Writer): Writer;
     static decode(reader: Reader | Uint8Array, length?: number): Hello;
   }
   /** What Challenge is made from. */
   interface IChallenge {
-    version?: number | null;
-    node?: string | null;
-    uid?: string | null;
-    nonce?: Uint8Array | null;
-    keyId?: Uint8Array | null;
-    proof?: Uint8Array | null;
+    version?: number | null | undefined;
+    node?: string | null | undefined;
+    uid?: string | null | undefined;
+    nonce?: Uint8Array | null | undefined;
+    keyId?: Uint8Array | null | undefined;
+    proof?: Uint8Array | null | undefined;
   }
   /** A message: see the schema. */
   class Challenge implements IChallenge {
@@ -175,7 +176,7 @@ export namespace cinema {
   }
   /** What Proof is made from. */
   interface IProof {
-    proof?: Uint8Array | null;
+    proof?: Uint8Array | null | undefined;
   }
   /** A message: see the schema. */
   class Proof implements IProof {
@@ -186,13 +187,13 @@ export namespace cinema {
   }
   /** What Welcome is made from. */
   interface IWelcome {
-    version?: number | null;
-    node?: string | null;
-    uid?: string | null;
-    frameBytesMax?: number | null;
-    windowMessages?: number | null;
-    windowBytes?: number | null;
-    renewsKeys?: boolean | null;
+    version?: number | null | undefined;
+    node?: string | null | undefined;
+    uid?: string | null | undefined;
+    frameBytesMax?: number | null | undefined;
+    windowMessages?: number | null | undefined;
+    windowBytes?: number | null | undefined;
+    renewsKeys?: boolean | null | undefined;
   }
   /** A message: see the schema. */
   class Welcome implements IWelcome {
@@ -209,8 +210,8 @@ export namespace cinema {
   }
   /** What Refusal is made from. */
   interface IRefusal {
-    code?: Refusal.Code | null;
-    message?: string | null;
+    code?: Refusal.Code | null | undefined;
+    message?: string | null | undefined;
   }
   /** A message: see the schema. */
   class Refusal implements IRefusal {

@@ -6,7 +6,7 @@ import $protobuf from "protobufjs/minimal.js";
 const $Reader = $protobuf.Reader, $Writer = $protobuf.Writer, $util = $protobuf.util;
 const $Object = $util.global.Object, $undefined = $util.global.undefined, $Error = $util.global.Error, $RangeError = $util.global.RangeError;
 
-const $root = $protobuf.roots["cinema"] || ($protobuf.roots["cinema"] = {});
+const $root = {};
 
 export const cinema = $root.cinema = (() => {
 
@@ -23,7 +23,7 @@ export const cinema = $root.cinema = (() => {
 
         Envelope.prototype.messageType = "";
         Envelope.prototype.payload = $util.newBuffer([]);
-        Envelope.prototype.correlationId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Envelope.prototype.correlationId = 0;
         Envelope.prototype.senderNode = "";
         Envelope.prototype.targetActor = "";
         Envelope.prototype.isResponse = false;
@@ -35,6 +35,14 @@ export const cinema = $root.cinema = (() => {
         Envelope.prototype.control = 0;
         Envelope.prototype.key = "";
         Envelope.prototype.isVoid = false;
+
+        let $oneOfFields;
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(Envelope.prototype, "_handshake", {
+            get: $util.oneOfGetter($oneOfFields = ["handshake"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
 
         Envelope.encode = function (message, writer, _depth) {
             if (!writer)
@@ -64,7 +72,7 @@ export const cinema = $root.cinema = (() => {
             if (message.traceparent != null && $Object.hasOwnProperty.call(message, "traceparent") && message.traceparent !== "")
                 writer.uint32(154).string(message.traceparent);
             if (message.handshake != null && $Object.hasOwnProperty.call(message, "handshake"))
-                $root.cinema.Handshake.encode(message.handshake, writer.uint32(162).fork(), _depth + 1).ldelim();
+                writer.uint32(162).bytes(message.handshake);
             if (message.control != null && $Object.hasOwnProperty.call(message, "control") && message.control !== 0)
                 writer.uint32(168).int32(message.control);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
@@ -191,7 +199,8 @@ export const cinema = $root.cinema = (() => {
                 case 20: {
                         if (wireType !== 2)
                             break;
-                        message.handshake = $root.cinema.Handshake.decode(reader, reader.size(), $undefined, _depth + 1, message.handshake);
+                        message.handshake = reader.bytes();
+                        message._handshake = "handshake";
                         continue;
                     }
                 case 21: {
@@ -264,7 +273,7 @@ export const cinema = $root.cinema = (() => {
         Fault.prototype.message = "";
         Fault.prototype.name = "";
         Fault.prototype.detail = "";
-        Fault.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Fault.prototype.sequence = 0;
         Fault.prototype.value = "";
         Fault.prototype.cause = "";
 
@@ -432,9 +441,9 @@ export const cinema = $root.cinema = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Credit.prototype.accepted = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Credit.prototype.messages = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Credit.prototype.bytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Credit.prototype.accepted = 0;
+        Credit.prototype.messages = 0;
+        Credit.prototype.bytes = 0;
 
         Credit.encode = function (message, writer, _depth) {
             if (!writer)

@@ -6,7 +6,7 @@
 import type { AnyMessage, MessageErrorOptions, SendOptions } from "../../mod.ts";
 import type { MessageCodecs } from "../protocol.ts";
 import type { ClientSession, Extras } from "../wire/client_session.ts";
-import type { EncodedRoute } from "../wire/frame_writer.ts";
+import type { WireRoute } from "../wire/frame_writer.ts";
 import type { PendingAsk } from "./pending.ts";
 import type { Target } from "./target.ts";
 import { StreamedTell } from "./writable.ts";
@@ -41,8 +41,8 @@ export interface OutgoingMessage extends Extras {
   readonly target: Target;
   /** The codecs of the message. */
   readonly codecs: MessageCodecs;
-  /** The names of the message and of the actor, encoded. */
-  readonly route: EncodedRoute;
+  /** The names of the message and of the actor. */
+  readonly route: WireRoute;
   /** The encoded message. */
   readonly payload: Uint8Array;
   /** See {@linkcode KeyedSendOptions.about}. */

@@ -17,7 +17,7 @@ import { refusedMessage } from "../faults.ts";
 import { LARGE_BYTES } from "../limits.ts";
 import type { MessageCodecs } from "../protocol.ts";
 import { KEY_BYTES_MAX } from "../wire/envelope.ts";
-import type { EncodedRoute } from "../wire/frame_writer.ts";
+import type { WireRoute } from "../wire/frame_writer.ts";
 import type { Outbox } from "./outbox.ts";
 import type { KeyedSendOptions, OutgoingMessage } from "./outgoing.ts";
 import type { Target } from "./target.ts";
@@ -99,7 +99,7 @@ export interface ClientContext {
 /** The codecs and the pre-encoded route for one message type. */
 interface MessageRoute {
   readonly codecs: MessageCodecs;
-  readonly route: EncodedRoute;
+  readonly route: WireRoute;
 }
 
 /** Bytes that a frame needs besides its payload and route: length, tags, correlation id and deadline. */

@@ -6,7 +6,7 @@
 
 import { type ClientEffects, ClientSession, type ClientSessionOptions } from "../wire/client_session.ts";
 import { Envelope } from "../wire/envelope.ts";
-import type { EncodedRoute, FrameWriter, MessageWriter } from "../wire/frame_writer.ts";
+import type { FrameWriter, MessageWriter, WireRoute } from "../wire/frame_writer.ts";
 
 /** Writes messages with only the fields that Cinema-rs knows, and drops all other frames. */
 class CinemaRsWriter implements MessageWriter {
@@ -27,7 +27,7 @@ class CinemaRsWriter implements MessageWriter {
 
   append(): void {}
 
-  appendMessage({ messageType, targetActor }: EncodedRoute, payload: Uint8Array, correlationId: number): void {
+  appendMessage({ messageType, targetActor }: WireRoute, payload: Uint8Array, correlationId: number): void {
     this.#writer.append({ messageType, payload, correlationId, senderNode: this.#node, targetActor });
     const count = (this.#counts.get(targetActor) ?? 0) + 1;
     this.#counts.set(targetActor, count);

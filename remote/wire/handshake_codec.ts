@@ -134,26 +134,19 @@ export function decodeHandshake(bytes: Uint8Array): HandshakeMessage {
   } catch (cause) {
     throw new WireError("malformed", "Cannot decode a handshake message", { cause });
   }
-  switch (decoded.step) {
-    case "hello":
-      return decodeHello(decoded.hello);
-    case "challenge":
-      return decodeChallenge(decoded.challenge);
-    case "proof":
-      return { step: "proof", proof: sized("proof", decoded.proof.proof, PROOF_BYTES) };
-    case "welcome":
-      return decodeWelcome(decoded.welcome);
-    case "refusal":
-      return decodeRefusal(decoded.refusal);
-    default:
-      throw malformed("its type is unknown");
-  }
+  const { hello, challenge, proof, welcome, refusal } = decoded;
+  if (hello) return decodeHello(hello);
+  if (challenge) return decodeChallenge(challenge);
+  if (proof) return { step: "proof", proof: sized("proof", proof.proof, PROOF_BYTES) };
+  if (welcome) return decodeWelcome(welcome);
+  if (refusal) return decodeRefusal(refusal);
+  throw malformed("its type is unknown");
 }
 
 function fieldsOf(message: HandshakeMessage): cinema.IHandshake {
   switch (message.step) {
     case "hello":
-      return { hello: { ...message, keyIds: [...message.keyIds] } };
+      return { hello: message };
     case "challenge":
       return { challenge: message };
     case "proof":

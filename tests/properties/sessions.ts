@@ -4,7 +4,7 @@ import { Budget } from "../../remote/wire/receive_window.ts";
 import { type Inbound, ServerSession } from "../../remote/wire/server_session.ts";
 import { ClientSession, type LostOutcome } from "../../remote/wire/client_session.ts";
 import type { Envelope } from "../../remote/wire/envelope.ts";
-import { encodeRoute, FrameWriter } from "../../remote/wire/frame_writer.ts";
+import { FrameWriter, wireRoute } from "../../remote/wire/frame_writer.ts";
 import { WireError } from "../../remote/wire/wire_error.ts";
 import { readFrames } from "../support/frames.ts";
 import { ClientStage, ServerStage } from "../support/sessions.ts";
@@ -182,7 +182,7 @@ class Trial {
     if (!(isAsk ? this.#client.canAsk(window) : this.#client.canTell(window))) return;
     const sent: Sent = { target, isAsk, n: this.#sent.length, served: "", heard: [] };
     this.#sent.push(sent);
-    const route = encodeRoute(`m${sent.n}`, target);
+    const route = wireRoute(`m${sent.n}`, target);
     const payload = new Uint8Array(bytes);
     if (isAsk) this.#asks.set(this.#client.ask(window, route, payload, 0, sent), sent);
     else this.#client.tell(window, route, payload, sent);

@@ -3,7 +3,7 @@ import { type ClientEffects, ClientSession, type ClientSessionOptions } from "..
 import { Budget } from "../../remote/wire/receive_window.ts";
 import { type Inbound, ServerSession, type ServerSessionOptions } from "../../remote/wire/server_session.ts";
 import type { Envelope } from "../../remote/wire/envelope.ts";
-import { encodeRoute, FrameWriter } from "../../remote/wire/frame_writer.ts";
+import { FrameWriter, wireRoute } from "../../remote/wire/frame_writer.ts";
 import { envelopeOf, readFrames } from "./frames.ts";
 
 /** A client's session whose callers are texts, and what it told of them. */
@@ -35,13 +35,13 @@ export class ClientStage {
   /** Asks, and returns the number of the ask. */
   ask(text: string, target = "a"): number {
     const { session } = this;
-    return session.ask(session.windowOf(target), encodeRoute("Ask", target), new TextEncoder().encode(text), 0, text);
+    return session.ask(session.windowOf(target), wireRoute("Ask", target), new TextEncoder().encode(text), 0, text);
   }
 
   /** Tells. */
   tell(text: string, target = "a"): void {
     const { session } = this;
-    session.tell(session.windowOf(target), encodeRoute("Tell", target), new TextEncoder().encode(text), text);
+    session.tell(session.windowOf(target), wireRoute("Tell", target), new TextEncoder().encode(text), text);
   }
 
   /** Hands over what was written. */
