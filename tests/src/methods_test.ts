@@ -12,6 +12,7 @@ import {
   tell,
   UnhandledMessageError,
 } from "../../mod.ts";
+import { ManualClock } from "../../src/testing/mod.ts";
 
 class Pet extends MethodActor {
   readonly #fields = { type: "dog" };
@@ -131,4 +132,31 @@ Deno.test("a wrapper that names its first parameter gets an object, and one that
   await using system = new ActorSystem();
   const wrapped = ask(system.spawn(() => new Wrapped()));
   assertEquals([await wrapped.named(), await wrapped.spread()], [10, 5]);
+});
+
+Deno.test("what ask() returns, used as an address, names the remedy", async () => {
+  await using system = new ActorSystem();
+  const pet = ask(system.spawn(() => new Pet())) as never;
+  const remedy = "Pass the address that spawn() returned";
+  class Keeper extends MethodActor {
+    keep(_: object, ctx: ContextOf<Keeper>): void {
+      assertThrows(() => ctx.watch(pet), TypeError, remedy);
+      assertThrows(() => ctx.stopChild(pet), TypeError, remedy);
+    }
+  }
+  await ask(system.spawn(() => new Keeper())).keep();
+  await assertRejects(() => system.stop(pet), TypeError, remedy);
+  assertThrows(() => system.register("pet", pet), TypeError, remedy);
+  await assertRejects(() => tell<Message & { type: "tick" }>(pet).tick(), TypeError, "Use the address, not what ask()");
+});
+
+Deno.test("a timeout's error shows where options go, if the message has a field of that name", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  const pet = ask(system.spawn(() => new Pet(), { stopTimeout: 0 }));
+  const calls = [pet.hang({ timeout: 60_000 }), pet.hang({}, { timeout: 10 })];
+  const hints = calls.map((call) => call.catch(({ message }) => message.endsWith("hang({}, { timeout })")));
+  await clock.advance(6_000);
+  assertEquals(await Promise.all(hints), [true, false]);
+  await Promise.all([system.shutdown(), clock.advance(1)]);
 });

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "@std/assert";
 import { Actor, type ActorClass, ActorSystem, type Addr, type Message, NameTakenError } from "../../mod.ts";
 import { SupervisorStrategy } from "../../mod.ts";
+import { recordLog } from "../support/recorded_log.ts";
 import { act, boom, type Do, Scripted, Stage } from "../support/scripted.ts";
 
 interface Ping extends Message<string> {
@@ -157,4 +158,20 @@ Deno.test("two systems have a name space each", async () => {
   await using two = new ActorSystem();
   one.register("server", one.spawn(() => new Server()));
   assertEquals(two.lookup("server", Server), undefined);
+});
+
+Deno.test("a lookup warns once of a name that was only given to spawn, and of no other", async () => {
+  class Idle extends Actor {}
+  using log = recordLog();
+  const system = new ActorSystem();
+  const spawn = (name: string) => system.spawn(() => new Idle(), { name });
+  spawn("audit");
+  system.register("freed", spawn("freed"));
+  system.unregister("freed");
+  system.stop(spawn("stopping"));
+  for (const name of ["audit", "audit", "freed", "stopping", "unknown"]) {
+    assertEquals(system.lookup(name, Idle), undefined);
+  }
+  await system.shutdown();
+  assertEquals(log.records.map(({ code, subject }) => [code, subject]), [["name-not-registered", "/audit"]]);
 });

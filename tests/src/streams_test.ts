@@ -1,5 +1,13 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
-import { type Addr, type Context, type StreamHandler, SupervisorStrategy } from "../../mod.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import {
+  ActorSystem,
+  type Addr,
+  ask,
+  type Context,
+  MethodActor,
+  type StreamHandler,
+  SupervisorStrategy,
+} from "../../mod.ts";
 import { recordEvents } from "../support/record.ts";
 import { act, boom, type Do, hang, Stage } from "../support/scripted.ts";
 
@@ -350,4 +358,16 @@ Deno.test("the error of a generator that broke just before the actor ended is re
   }));
   await stage.clock.advance(10);
   assertEquals(stage.unobserved.map(({ error }) => (error as Error).message), ["cut"]);
+});
+
+Deno.test("a function in place of the handler is refused before the stream is touched", async () => {
+  const stream = ReadableStream.from([1]);
+  class Reader extends MethodActor {
+    attach(_: object, ctx: Context<never>): void {
+      assertThrows(() => ctx.addStream(stream, (() => {}) as never), TypeError, "addStream(stream, { item:");
+    }
+  }
+  await using system = new ActorSystem();
+  await ask(system.spawn(() => new Reader())).attach();
+  assertEquals(stream.locked, false);
 });

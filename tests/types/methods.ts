@@ -5,7 +5,16 @@
  * @module
  */
 
-import { type ActorSystem, ask, type ContextOf, LateReply, type Message, MethodActor, pool } from "@cinema/cinema";
+import {
+  type ActorSystem,
+  type AddrOf,
+  ask,
+  type ContextOf,
+  LateReply,
+  type Message,
+  MethodActor,
+  pool,
+} from "@cinema/cinema";
 import {
   type DurableContextOf,
   DurableMethodActor,
@@ -191,4 +200,34 @@ types("a declared workflow takes messages, calls its own kind, and shares helper
   same<typeof Trees, WorkflowWithCode<number, number>>(true);
   const Rounds = workflow("rounds", async (round: number, { again }) => round < 3 ? await again(round + 1) : "done");
   entities.host(Rounds);
+});
+
+types("a parent and its child hold each other's address", async (system: ActorSystem) => {
+  class Boss extends MethodActor {
+    hands: AddrOf<Hand>[] = [];
+    hire(_: object, ctx: ContextOf<Boss>): AddrOf<Hand> {
+      return ctx.spawnChild(() => new Hand(ctx.address));
+    }
+  }
+  class Hand extends MethodActor {
+    readonly boss: AddrOf<Boss>;
+    constructor(boss: AddrOf<Boss>) {
+      super();
+      this.boss = boss;
+    }
+    work(): number {
+      return 1;
+    }
+  }
+  const hand = await ask(system.spawn(() => new Boss())).hire();
+  const done = await ask(hand).work();
+  same<typeof done, number>(true);
+  // @ts-expect-error: That is the address of another class.
+  new Hand(hand);
+});
+
+types("retry() may be returned as a promise of nothing, or of a boolean", (entities: Entities) => {
+  const order = entities.at(workflow("order", (_, { sleep }) => sleep(1)), "a");
+  order.retry() satisfies Promise<void>;
+  order.retry() satisfies Promise<boolean>;
 });

@@ -1,7 +1,8 @@
 // Common mistakes in a durable actor lead to their fix.
 
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { ask } from "../../../../src/durable/mod.ts";
+import { Rejection } from "../../../../mod.ts";
+import { ask, Collection, type DurableContextOf, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
 import { hostTea, logOf, script, Stock, Stocks } from "../stock.ts";
 
 const causeOf = async (sent: Promise<unknown>) => `${(await assertRejects(() => sent, Error)).cause}`;
@@ -36,4 +37,49 @@ Deno.test("a change outside a turn is reported at the unload, unless a later tur
   assertEquals(await saveLater("left"), "");
   // What a failed turn leaves behind is no such change.
   assertEquals((await saveLater("replace")).includes("lost-change"), false);
+});
+
+type Hold = { seats: number[]; name?: string; cancels?: boolean; rejects?: boolean };
+
+class Show extends DurableMethodActor<object> {
+  readonly guests = new Collection<string, boolean>(this, "guests");
+  hold({ seats, cancels, rejects, ...options }: Hold, ctx: DurableContextOf<Show>): void {
+    if (cancels) ctx.cancelLater("release");
+    for (const seat of seats) ctx.runLater(1_000, { type: "release", seat }, options);
+    if (rejects) throw new Rejection("No");
+  }
+  release({ seat }: { seat: number }, ctx: DurableContextOf<Show>): void {
+    if (seat > 0) ctx.runLater(1_000, { type: "release", seat: seat - 1 });
+  }
+  refuse({ writes }: { writes: boolean }): void {
+    if (writes) this.guests.set("ada", true);
+    throw new Rejection("No");
+  }
+}
+const Shows = entity<Show>("show");
+
+Deno.test("a timer without a name that replaces one with other fields is warned of once", async () => {
+  const hold = (...calls: Hold[]) =>
+    logOf(async (entities, clock) => {
+      entities.host(Shows, () => new Show({}));
+      for (const call of calls) await Promise.allSettled([ask(entities.at(Shows, "a")).hold(call)]);
+      await clock.advance(10_000);
+    });
+  const once = /^warn timer-replaced: The timer "release" of \/show\/a .*\{ name \}.*$/;
+  assertMatch(await hold({ seats: [1] }, { seats: [2] }, { seats: [3] }), once);
+  assertMatch(await hold({ seats: [1, 2] }), once);
+  assertEquals(await hold({ seats: [2] }, { seats: [2] }), "");
+  assertEquals(await hold({ seats: [1, 2], name: "last" }), "");
+  assertEquals(await hold({ seats: [1] }, { seats: [2], cancels: true }), "");
+  assertEquals(await hold({ seats: [1] }, { seats: [2], rejects: true }), "");
+});
+
+Deno.test("a Rejection is warned of once if it resets the fields by undoing rows", async () => {
+  const refuse = (writes: boolean) =>
+    logOf(async (entities) => {
+      entities.host(Shows, () => new Show({}));
+      for (const key of "ab") await assertRejects(() => ask(entities.at(Shows, key)).refuse({ writes }), Rejection);
+    });
+  assertMatch(await refuse(true), /^warn fields-reset: .*reject before you write$/);
+  assertEquals(await refuse(false), "");
 });

@@ -1,0 +1,8 @@
+import { assertThrows } from "@std/assert";
+import { RemoteServer } from "../../../remote/mod.ts";
+
+Deno.test("new RemoteServer() names the remedy", { permissions: "none" }, () => {
+  for (const args of [[], ["127.0.0.1:0"], ["127.0.0.1:0", {}, {}]]) {
+    assertThrows(() => Reflect.construct(RemoteServer, args), TypeError, "await RemoteServer.bind(");
+  }
+});
