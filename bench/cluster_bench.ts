@@ -6,8 +6,9 @@
  */
 
 import { type ActorRef, ActorSystem } from "@cinema/cinema";
-import { ClusterClient, type ClusterEvent, ClusterNode, type Preset } from "@cinema/cinema/cluster";
+import { ClusterClient, ClusterNode, type Preset } from "@cinema/cinema/cluster";
 import { LocalNode, MessageRouter, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
+import { startChain } from "./cluster_chain.ts";
 import { compare, expectHandled, type Side, times } from "./compare.ts";
 import { mayBench } from "./permissions.ts";
 import { type Count, Counter, CounterProtocol, type Ping, type Tick } from "./remote_counter.ts";
@@ -64,16 +65,7 @@ function chain(floor: Side, preset: Preset): void {
     median: true,
     floor,
     cinema: async (lap) => {
-      const nodes: ClusterNode[] = [];
-      const sights: Promise<void>[] = [];
-      for (let i = 1; i <= CHAIN; i++) {
-        const node = new ClusterNode(`node-${i}`, "127.0.0.1:0", { preset });
-        const before = nodes.at(-1);
-        nodes.push(node);
-        sights.push(seesUp(node.events, CHAIN - 1));
-        await node.join(before === undefined ? [] : [before.addr]);
-      }
-      await Promise.all(sights);
+      const nodes = await startChain(CHAIN, { preset });
       lap();
       for (const { members } of nodes) {
         expectHandled(members.filter(({ status }) => status === "up").length, CHAIN);
@@ -81,16 +73,6 @@ function chain(floor: Side, preset: Preset): void {
       await Promise.all(nodes.map((node) => node.leave()));
     },
   });
-}
-
-/** Resolves when so many others have been seen. */
-async function seesUp(events: ReadableStream<ClusterEvent>, others: number): Promise<void> {
-  const seen = new Set<string>();
-  for await (const event of events) {
-    if (event.kind === "up") seen.add(event.member.id);
-    if (seen.size === others) return;
-  }
-  throw new Error(`Cannot trust the run: a node has seen ${seen.size} of ${others} others`);
 }
 
 /** Calls to an actor of another node, beside a client of the remote layer; and to one of the own node. */

@@ -85,3 +85,18 @@ export function fetchAll(reader: Core, owner: Core): void {
 export function askFor(reader: Core, owner: Core): ClusterMessage[] {
   return sent(reader.receive(packetFrom(owner.self, { kind: "gossip" }), 0));
 }
+
+/** Wakes a node whenever it wants, and lets its members answer; returns how many pings they have answered. */
+export function live(core: Core, members: ReadonlyMap<string, MemberRecord>, untilMs: number): number {
+  let pings = 0;
+  for (let now = core.nextAt; now <= untilMs; now = core.nextAt) {
+    for (const effect of core.advance(now)) {
+      if (effect.kind !== "send" || effect.message.kind !== "packet") continue;
+      const { body } = effect.message.packet;
+      if (body.kind !== "ping") continue;
+      core.receive(packetFrom(members.get(effect.addr)!, { kind: "ack", sequence: body.sequence }), now);
+      pings++;
+    }
+  }
+  return pings;
+}

@@ -5,9 +5,8 @@
  * @module
  */
 
-import type { Core } from "../cluster/node/core.ts";
 import type { MemberRecord } from "../cluster/membership/member.ts";
-import { coreWith, packetFrom, recordsOf, SIZES } from "./cluster_cores.ts";
+import { coreWith, live, recordsOf, SIZES } from "./cluster_cores.ts";
 import { compare, expectHandled, times } from "./compare.ts";
 
 const SECONDS = times(20_000);
@@ -51,21 +50,6 @@ function seconds(records: readonly MemberRecord[]): void {
   const byAddr = new Map(records.map((record) => [record.addr, record]));
   expectHandled(live(core, byAddr, SECONDS * SECOND_MS), SECONDS);
   expectHandled(core.members.filter(({ status }) => status === "up").length, records.length);
-}
-
-/** Wakes a node whenever it wants, and lets its members answer; returns how many pings they have answered. */
-function live(core: Core, members: ReadonlyMap<string, MemberRecord>, untilMs: number): number {
-  let pings = 0;
-  for (let now = core.nextAt; now <= untilMs; now = core.nextAt) {
-    for (const effect of core.advance(now)) {
-      if (effect.kind !== "send" || effect.message.kind !== "packet") continue;
-      const { body } = effect.message.packet;
-      if (body.kind !== "ping") continue;
-      core.receive(packetFrom(members.get(effect.addr)!, { kind: "ack", sequence: body.sequence }), now);
-      pings++;
-    }
-  }
-  return pings;
 }
 
 /** When a driver must wake the node: it asks after every packet. */

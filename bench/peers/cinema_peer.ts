@@ -72,7 +72,8 @@ class Holder extends Actor<Hold> {
 }
 
 class CinemaStage implements Stage {
-  readonly #system = new ActorSystem();
+  // The other libraries log no failures either.
+  readonly #system = new ActorSystem({ onUnobservedFailure: () => {} });
   readonly #addr: Addr<Tick | Count> = this.#system.spawn(() => new Counter());
 
   async tell(count: number): Promise<number> {
