@@ -20,77 +20,54 @@
  * @module
  */
 
-import { Actor, ActorSystem, type Message, Rejection } from "@cinema/cinema";
+import { ActorSystem, ask, MethodActor, Rejection } from "@cinema/cinema";
 
-interface CreateUser extends Message {
-  type: "createUser";
-  id: number;
-  name: string;
-}
-
-interface GetUser extends Message<string | undefined> {
-  type: "getUser";
-  id: number;
-}
-
-interface UpdateUser extends Message<boolean> {
-  type: "updateUser";
-  id: number;
-  name: string;
-}
-
-interface DeleteUser extends Message<boolean> {
-  type: "deleteUser";
-  id: number;
-}
-
-class UserStore extends Actor<CreateUser | GetUser | UpdateUser | DeleteUser> {
+class UserStore extends MethodActor {
   readonly #users = new Map<number, string>();
 
-  createUser({ id, name }: CreateUser): void {
+  createUser({ id, name }: { id: number; name: string }): void {
     // A Rejection is a reply, not a failure: the caller gets it, and the actor keeps running.
     if (this.#users.has(id)) throw new Rejection(`There is a user ${id} already`);
     this.#users.set(id, name);
   }
 
-  getUser({ id }: GetUser): string | undefined {
+  getUser({ id }: { id: number }): string | undefined {
     return this.#users.get(id);
   }
 
-  updateUser({ id, name }: UpdateUser): boolean {
+  updateUser({ id, name }: { id: number; name: string }): boolean {
     if (!this.#users.has(id)) return false;
     this.#users.set(id, name);
     return true;
   }
 
-  deleteUser({ id }: DeleteUser): boolean {
+  deleteUser({ id }: { id: number }): boolean {
     return this.#users.delete(id);
   }
 }
 
 await using system = new ActorSystem();
-const store = system.spawn(() => new UserStore());
+const store = ask(system.spawn(() => new UserStore()));
 
-await store.send({ type: "createUser", id: 1, name: "Alice" });
-await store.send({ type: "createUser", id: 2, name: "Bob" });
+await store.createUser({ id: 1, name: "Alice" });
+await store.createUser({ id: 2, name: "Bob" });
 console.log("created 1 and 2");
 
-const show = async (id: number) =>
-  console.log(`user ${id} is ${await store.send({ type: "getUser", id }) ?? "unknown"}`);
+const show = async (id: number) => console.log(`user ${id} is ${await store.getUser({ id }) ?? "unknown"}`);
 await show(1);
 await show(3);
 
-const updated = await store.send({ type: "updateUser", id: 1, name: "Alicia" });
-const missed = await store.send({ type: "updateUser", id: 3, name: "Nobody" });
+const updated = await store.updateUser({ id: 1, name: "Alicia" });
+const missed = await store.updateUser({ id: 3, name: "Nobody" });
 console.log(`update 1: ${updated}, update 3: ${missed}`);
 await show(1);
 
-const deleted = await store.send({ type: "deleteUser", id: 2 });
-const again = await store.send({ type: "deleteUser", id: 2 });
+const deleted = await store.deleteUser({ id: 2 });
+const again = await store.deleteUser({ id: 2 });
 console.log(`delete 2: ${deleted}, delete 2 again: ${again}`);
 
-await store.send({ type: "createUser", id: 1, name: "Eve" }).catch((error) => console.log(`refused: ${error.message}`));
+await store.createUser({ id: 1, name: "Eve" }).catch((error) => console.log(`refused: ${error.message}`));
 
-const race = Array.from({ length: 100 }, (_, i) => store.send({ type: "createUser", id: 7, name: `User ${i}` }));
+const race = Array.from({ length: 100 }, (_, i) => store.createUser({ id: 7, name: `User ${i}` }));
 const won = (await Promise.allSettled(race)).filter(({ status }) => status === "fulfilled");
 console.log(`one of 100 at once got the id: ${won.length}`);

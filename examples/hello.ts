@@ -12,19 +12,13 @@
  * @module
  */
 
-import { Actor, ActorSystem, type Message } from "@cinema/cinema";
+import { ActorSystem, ask, MethodActor, tell } from "@cinema/cinema";
 
-/** A message declares the type of its reply, here a string. */
-interface Greet extends Message<string> {
-  type: "greet";
-  name: string;
-}
-
-/** An actor has one method for each message `type`. Only the actor uses its state, so it needs no locks. */
-class Greeter extends Actor<Greet> {
+/** Each public method is a message. Only the actor uses its state, so it needs no locks. */
+class Greeter extends MethodActor {
   #greeted = 0;
 
-  greet({ name }: Greet): string {
+  greet({ name }: { name: string }): string {
     this.#greeted++;
     return `Hello, ${name}! You are number ${this.#greeted}.`;
   }
@@ -34,8 +28,8 @@ await using system = new ActorSystem();
 const greeter = system.spawn(() => new Greeter());
 
 // Fire and forget: waits for room in the mailbox, not for the handler.
-await greeter.doSend({ type: "greet", name: "World" });
+await tell(greeter).greet({ name: "World" });
 
-// Request and response: the type of the reply follows from the message.
-const reply = await greeter.send({ type: "greet", name: "Cinema" });
+// Request and response: the type of the reply follows from the method.
+const reply = await ask(greeter).greet({ name: "Cinema" });
 console.log(reply);

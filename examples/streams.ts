@@ -17,7 +17,7 @@
  * @module
  */
 
-import { Actor, ActorSystem, type Context, MailboxClosedError, type Message } from "@cinema/cinema";
+import { ActorSystem, ask, type ContextOf, MailboxClosedError, MethodActor } from "@cinema/cinema";
 import { TextLineStream } from "@std/streams";
 
 /** Like `(await fetch(url)).body`: chunks of bytes that may split a line, or even a character. */
@@ -32,10 +32,10 @@ function linesOf(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): ReadableStream
 }
 
 /** Attaches a stream to itself. Each item is a turn of the actor, and the stream ends with the actor. */
-class Printer extends Actor {
+class Printer extends MethodActor {
   #lines = 0;
 
-  override started(ctx: Context<never>): void {
+  override started(ctx: ContextOf<Printer>): void {
     ctx.addStream(linesOf(download()), {
       item: (line) => {
         this.#lines++;
@@ -49,20 +49,11 @@ class Printer extends Actor {
   }
 }
 
-interface Line extends Message {
-  type: "line";
-  text: string;
-}
-
-interface Total extends Message<number> {
-  type: "total";
-}
-
 /** Knows nothing about streams. Other code pipes one into its mailbox. */
-class Adder extends Actor<Line | Total> {
+class Adder extends MethodActor {
   #total = 0;
 
-  line({ text }: Line): void {
+  line({ text }: { text: string }): void {
     this.#total += Number.parseInt(text);
   }
 
@@ -70,6 +61,9 @@ class Adder extends Actor<Line | Total> {
     return this.#total;
   }
 }
+
+/** The message that calls `line({ text })`. */
+type Line = { type: "line"; text: string };
 
 /** Turns lines into messages. */
 const toMessages = () =>
@@ -85,14 +79,14 @@ await system.spawn(() => new Printer()).closed;
 
 const adder = system.spawn(() => new Adder());
 await linesOf(download()).pipeThrough(toMessages()).pipeTo(adder.writable());
-console.log(`pipeTo: ${await adder.send({ type: "total" })} pieces of fruit`);
+console.log(`pipeTo: ${await ask(adder).total()} pieces of fruit`);
 
 /** Slower than its source: the pipe waits for room in its mailbox, and the source waits for the pipe. */
-class Slow extends Actor<Line> {
+class Slow extends MethodActor {
   #handled = 0;
   #mostAhead = 0;
 
-  async line(_: Line, ctx: Context<Line>): Promise<void> {
+  async line(_: object, ctx: ContextOf<Slow>): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 1));
     this.#mostAhead = Math.max(this.#mostAhead, read - ++this.#handled);
     if (this.#handled < 20) return;

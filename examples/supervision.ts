@@ -25,51 +25,38 @@
  * @module
  */
 
-import { Actor, ActorFailedError, ActorSystem, type Addr, type Context, type Message } from "@cinema/cinema";
+import { ActorFailedError, ActorSystem, type AddrOf, ask, type ContextOf, MethodActor } from "@cinema/cinema";
 import { SupervisorStrategy, type Terminated } from "@cinema/cinema";
 
-interface Work extends Message<number> {
-  type: "work";
-  isHard: boolean;
-}
-
 /** A crash discards its state, but keeps its address and its mailbox. */
-class Worker extends Actor<Work> {
+class Worker extends MethodActor {
   #done = 0;
 
   override started(): void {
     console.log("worker: started");
   }
 
-  work({ isHard }: Work): number {
+  work({ isHard }: { isHard: boolean }): number {
     if (isHard) throw new Error("Cannot do this job");
     return ++this.#done;
   }
 }
 
-interface Read extends Message {
-  type: "read";
-}
-
-class Ledger extends Actor<Read> {
+class Ledger extends MethodActor {
   read(): void {
     throw new Error("Cannot read the ledger");
   }
 }
 
 interface Staff {
-  readonly worker: Addr<Work>;
-  readonly ledger: Addr<Read>;
+  readonly worker: AddrOf<Worker>;
+  readonly ledger: AddrOf<Ledger>;
 }
 
-interface GetStaff extends Message<Staff> {
-  type: "getStaff";
-}
-
-class Office extends Actor<GetStaff> {
+class Office extends MethodActor {
   #staff!: Staff;
 
-  override started(ctx: Context<GetStaff>): void {
+  override started(ctx: ContextOf<Office>): void {
     console.log("office: opened");
     this.#staff = {
       // One restart within ten seconds; the second crash ends it.
@@ -97,14 +84,14 @@ function explain(who: string): (error: unknown) => void {
   };
 }
 
-async function give(worker: Addr<Work>, isHard: boolean): Promise<void> {
-  await worker.send({ type: "work", isHard }).then((job) => console.log(`worker did job ${job}`), explain("worker"));
+async function give(worker: AddrOf<Worker>, isHard: boolean): Promise<void> {
+  await ask(worker).work({ isHard }).then((job) => console.log(`worker did job ${job}`), explain("worker"));
 }
 
 await using system = new ActorSystem();
 const office = system.spawn(() => new Office(), { name: "office", strategy: SupervisorStrategy.restart(3, 10_000) });
 
-const { worker, ledger } = await office.send({ type: "getStaff" });
+const { worker, ledger } = await ask(office).getStaff();
 await give(worker, false);
 await give(worker, false);
 await give(worker, true);
@@ -112,9 +99,9 @@ await give(worker, false);
 await give(worker, true);
 await worker.closed;
 
-await ledger.send({ type: "read" }).catch(explain("ledger"));
+await ask(ledger).read().catch(explain("ledger"));
 await ledger.closed;
 
 // The office has kept its address, but its children are new.
-const { worker: newcomer } = await office.send({ type: "getStaff" });
+const { worker: newcomer } = await ask(office).getStaff();
 await give(newcomer, false);

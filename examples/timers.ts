@@ -15,47 +15,33 @@
  * @module
  */
 
-import { Actor, ActorSystem, type Context, type Message, type TimerHandle } from "@cinema/cinema";
+import { ActorSystem, type ContextOf, MethodActor, type TimerHandle } from "@cinema/cinema";
 
-interface Tick extends Message {
-  type: "tick";
-}
-
-interface LiftOff extends Message {
-  type: "liftOff";
-}
-
-interface CallOff extends Message {
-  type: "callOff";
-}
-
-type RocketMessage = Tick | LiftOff | CallOff;
-
-class Rocket extends Actor<RocketMessage> {
+class Rocket extends MethodActor {
   #count = 3;
   #ticks!: TimerHandle;
   #deadline!: TimerHandle;
 
-  override started(ctx: Context<RocketMessage>): void {
-    this.#ticks = ctx.runInterval(100, { type: "tick" });
+  override started(ctx: ContextOf<Rocket>): void {
+    this.#ticks = ctx.runInterval(100, { type: "tick" }); // calls tick()
     this.#deadline = ctx.runLater(60_000, { type: "callOff" });
   }
 
-  tick(_: Tick, ctx: Context<RocketMessage>): void {
+  tick(_: object, ctx: ContextOf<Rocket>): void {
     console.log(this.#count--);
     if (this.#count > 0) return;
     this.#ticks.cancel();
     ctx.runLater(100, { type: "liftOff" });
   }
 
-  liftOff(_: LiftOff, ctx: Context<RocketMessage>): void {
+  liftOff(_: object, ctx: ContextOf<Rocket>): void {
     // Timers end with their actor. This cancels one earlier.
     this.#deadline.cancel();
     console.log("lift-off");
     ctx.stop();
   }
 
-  callOff(_: CallOff, ctx: Context<RocketMessage>): void {
+  callOff(_: object, ctx: ContextOf<Rocket>): void {
     console.log("called off");
     ctx.stop();
   }

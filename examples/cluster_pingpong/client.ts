@@ -15,8 +15,9 @@
  */
 
 import process from "node:process";
+import { ask } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
-import { PingPongProtocol } from "./messages.ts";
+import { PingPongProtocol } from "./ping_pong.ts";
 import { oneLine } from "../one_line.ts";
 import { readPort } from "../read_port.ts";
 
@@ -32,12 +33,12 @@ try {
   const client = new ClusterClient(node);
   const pingpong = client.remoteAddr("pingpong", PingPongProtocol); // only a name, no network address
 
-  const { reply } = await pingpong.call({ type: "ping", msg: "hello" });
+  const reply = await ask(pingpong).ping({ text: "hello" });
   console.log(oneLine(reply)); // it comes from another process
 
   // Concurrent asks share one connection, and each gets its own reply.
-  const replies = await Promise.all(["1", "2", "3"].map((msg) => pingpong.call({ type: "ping", msg })));
-  console.log(oneLine(replies.map((pong) => pong.reply).join(", ")));
+  const replies = await Promise.all(["1", "2", "3"].map((text) => ask(pingpong).ping({ text })));
+  console.log(oneLine(replies.join(", ")));
 } catch (error) {
   if (!(error instanceof DOMException && error.name === "TimeoutError")) throw error;
   console.error(`Nobody answers at 127.0.0.1:${port}. Start deno run --allow-net examples/cluster_pingpong/server.ts`);
