@@ -78,8 +78,8 @@ export function writeLog(record: LogRecord, text: string = record.message): void
       console[record.level](`${text}\n  The logger failed on this: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`);
     }
   };
+  // A process that exits runs no more microtasks. This comes first, because Deno may run some while it loads `process`.
+  callAtExit(deliver);
   // The logger must not run as a part of an actor's turn, or draw the random numbers of a workflow.
   runOutside(() => queueRealMicrotask(() => callNow(deliver)));
-  // A process that exits runs no more microtasks.
-  callAtExit(deliver);
 }
