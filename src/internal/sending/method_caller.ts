@@ -10,20 +10,24 @@ import { isMethodName, methodOf, type Sender } from "./method_stub.ts";
 /** How many names get a getter: more than any program has, unless it takes them from its input. */
 const GETTERS_MAX = 10_000;
 
+/** Code that calls one of these with a message has taken the object for an address. */
+const ADDRESS_METHODS = ["send", "doSend", "trySend"];
+
 /** An object on which calling any method sends the message of that name. */
 export class MethodCaller {
   static {
     let getters = 0;
     const find = (base: object, name: string | symbol, caller: object): unknown => {
       if (!isMethodName(name) || !(#to in caller)) return Reflect.get(base, name);
+      const hint = ADDRESS_METHODS.includes(name) ? ". Use the address, not what ask() or tell() returns" : "";
       if (getters++ < GETTERS_MAX) {
         Object.defineProperty(this.prototype, name, {
           get(this: MethodCaller) {
-            return methodOf(this.#to, name);
+            return methodOf(this.#to, name, hint);
           },
         });
       }
-      return methodOf(caller.#to, name);
+      return methodOf(caller.#to, name, hint);
     };
     // deno-lint-ignore cinema/plain-language -- Nothing else can answer for names that are not known yet.
     Object.setPrototypeOf(this.prototype, new Proxy({}, { get: find }));

@@ -13,8 +13,12 @@ export function isMethodName(name: string | symbol): name is string {
   return typeof name === "string" && !(name in { then: 0, toJSON: 0 });
 }
 
-/** The function that sends its fields as a message of this type. */
-export function methodOf(to: Sender, type: string): (fields?: object, options?: unknown) => Promise<unknown> {
+/** The function that sends its fields as a message of this type. `hint` ends the error for wrong fields. */
+export function methodOf(
+  to: Sender,
+  type: string,
+  hint = "",
+): (fields?: object, options?: unknown) => Promise<unknown> {
   return (given, options) => {
     const fields = given === undefined ? {} : given;
     // A copy of anything but a plain object would lose something: a number its value, an instance its methods.
@@ -22,7 +26,6 @@ export function methodOf(to: Sender, type: string): (fields?: object, options?: 
     const isPlain = prototype === Object.prototype || !prototype || !Object.getPrototypeOf(prototype);
     if (isPlain && !("type" in fields)) return to.send({ type, ...fields }, options);
     const not = isPlain || fields === null ? "" : `, not an instance of ${fields.constructor?.name}`;
-    const hint = /^(send|doSend|trySend)$/.test(type) ? ". Use the address, not what ask() or tell() returns" : "";
     return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"${not}${hint}`));
   };
 }

@@ -123,7 +123,7 @@ Deno.test("bytes of a Cinema-rs node that make no sense are told of once, be it 
   await node.leave();
   const reasons: string[] = [];
   for await (const event of events) if (event.kind === "rejected") reasons.push(event.reason);
-  assertEquals(reasons.map((reason) => reason.split(": ")[1]), ["0 is not a valid tag", "a field is truncated"]);
+  assertEquals(reasons.map((reason) => reason.split(": ")[1]), ["illegal tag", "index out of range"]);
 });
 
 Deno.test("a Cinema-rs node that dies is suspect, then down: its actors are gone, and who watched one is told once", async () => {
