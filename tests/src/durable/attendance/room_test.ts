@@ -91,12 +91,12 @@ Deno.test("a notice does not follow a deletion that is not stored yet", async ()
   await run(slow, async ({ entities, clock, have, spy, keys }) => {
     const table = ask(entities.at(Tables, "t"));
     await Promise.all([table.open(), clock.advance(2_000)]);
-    // No notice stores a state, so the room is only seen to exist.
+    // The first notice stores nothing, so the room is only seen to exist.
     spy.act = (values) => {
-      if (values.length > 0) throw new Rejection("Not now");
+      if (values.length === 1) throw new Rejection("Not now");
     };
     await have(["ada"]);
-    await have([], 4_400);
+    await have(["ada", "bob"], 100); // its notice waits for its record
     await Promise.all([table.close(), clock.advance(5_000)]);
     assertEquals([spy.lists, await keys()], [["ada"], []]);
   });
