@@ -46,6 +46,10 @@ interface Load {
   readonly callers: number;
   /** Whether they are on a second replica. */
   readonly isRemote?: boolean;
+  /** How long the server takes for each row that it changes. */
+  readonly rowMs?: number;
+  /** How long it lasts, if it needs more than `LOAD_MS` to settle. */
+  readonly ms?: number;
   call(entities: Entities, n: number, options: { timeout: number }): Promise<unknown>;
 }
 
@@ -59,7 +63,19 @@ const LOADS: Record<string, Load> = {
   "cold-remote": { ...COLD, isRemote: true },
   "starts": { ...COLD, call: (at, n, options) => at.at(Jobs, `${n}`).start(undefined, options) },
   "cpu": { latencyMs: 0, callers: 200, call: (at, n, options) => counter(at, n % 100).compute({}, options) },
-  "commits": { latencyMs: 600, callers: 3_000, call: (at, _, options) => counter(at, 0).write({}, options) },
+  "commits": {
+    latencyMs: 600,
+    callers: 3_000,
+    ms: 60_000,
+    call: (at, _, options) => counter(at, 0).write({}, options),
+  },
+  "rows": {
+    latencyMs: 0,
+    callers: 200,
+    rowMs: 20,
+    ms: 60_000,
+    call: (at, n, options) => counter(at, n).add({}, options),
+  },
 };
 
 type Call = (timeout: number) => Promise<unknown>;
@@ -89,18 +105,28 @@ async function offer(perSecond: number, ms: number, call: () => void): Promise<v
   }
 }
 
-async function overload(call: Call, capacity: number, factor: number): Promise<string> {
-  const from = performance.now() + LOAD_MS - COUNTED_MS;
+async function overload(
+  call: Call,
+  capacity: number,
+  { factor, ms = LOAD_MS }: { factor: number; ms: number | undefined },
+): Promise<string> {
+  const from = performance.now() + ms - COUNTED_MS;
   let [answers, undelivered, unknown, lastFailedAt] = [0, 0, 0, 0];
+  let [answeredAt, silentMs] = [performance.now(), 0];
+  const answered = (): void => {
+    if (isCounted(from)) answers++;
+    silentMs = Math.max(silentMs, performance.now() - answeredAt);
+    answeredAt = performance.now();
+  };
   const callOnce = (): void => {
     const sentAt = performance.now();
-    call(TIMEOUT_MS).then(() => isCounted(from) && answers++, ({ outcome }: MessageError) => {
+    call(TIMEOUT_MS).then(answered, ({ outcome }: MessageError) => {
       lastFailedAt = Math.max(lastFailedAt, sentAt);
       if (outcome === "not-delivered") undelivered++;
       else unknown++;
     });
   };
-  await offer(factor * capacity, LOAD_MS, callOnce);
+  await offer(factor * capacity, ms, callOnce);
   const endedAt = performance.now();
   await offer(capacity / 10, TIMEOUT_MS, callOnce);
   await sleep(TIMEOUT_MS);
@@ -108,7 +134,13 @@ async function overload(call: Call, capacity: number, factor: number): Promise<s
   const share = (1_000 * answers / COUNTED_MS / capacity).toFixed(2);
   const after = (Math.max(0, lastFailedAt - endedAt) / 1_000).toFixed(1);
   return `answers ${share} of the capacity; ${undelivered} not delivered, ${unknown} unknown; ` +
-    `calls fail for ${after} of the next 5 s`;
+    `at most ${Math.round(silentMs / 1_000)} s between answers; calls fail for ${after} of the next 5 s`;
+}
+
+async function slowDown(server: PostgresServer, rowMs: number): Promise<void> {
+  await server.value(`create function slow() returns trigger language plpgsql as
+      $$ begin perform pg_sleep(${rowMs / 1_000}); return new; end $$`);
+  await server.value(`create trigger slow after insert or update on cinema.state for each row execute function slow()`);
 }
 
 async function measure(name: string, load: Load, factors: readonly number[]): Promise<void> {
@@ -124,9 +156,11 @@ async function measure(name: string, load: Load, factors: readonly number[]): Pr
   // These take the shards and open the connections.
   await Promise.all(Array.from({ length: load.callers }, () => call(PATIENT_MS)));
   relay.latencyMs = load.latencyMs;
+  if (load.rowMs !== undefined) await slowDown(server, load.rowMs);
   const capacity = await capacityOf(call, load.callers);
   for (const factor of factors) {
-    console.log(`${name}, ${factor} × ${Math.round(capacity)} a second: ${await overload(call, capacity, factor)}`);
+    const result = await overload(call, capacity, { factor, ms: load.ms });
+    console.log(`${name}, ${factor} × ${Math.round(capacity)} a second: ${result}`);
   }
   relay.latencyMs = 0;
 }

@@ -109,6 +109,10 @@ export const SLOW_TESTS: Choices = {
       "test --no-check --parallel --allow-read --allow-write tests/src/durable/workflow/ tests/src/durable/queue/ tests/src/durable/schedule/ -- --long",
     ],
   },
+  "alerts": {
+    description: "The alert rules of the manual, with the promtool of Prometheus; in seconds",
+    commands: ["test --no-check --allow-run=promtool --allow-read --allow-write tests/cluster/observer/alerts.ts"],
+  },
   "threads": {
     description: "64 threads, one that is silent for 30 s, and kills under load; in two minutes, with 2 GB",
     commands: ["test --allow-read tests/cluster/threads/long.ts"],

@@ -132,6 +132,7 @@ export class PrometheusText {
     yield metric("durable_waiting_calls", "Calls to workflows that wait to be sent.", sum("waitingCalls"));
     yield metric("durable_refused_calls_total", "Calls that were refused because of overload.", sum("refusedCalls"));
     yield metric("durable_troubles_total", "Events of entities that report a fault.", by("event", storeTroubles));
+    yield metric("aborted_steps_total", "Steps that were aborted, and run again.", sum("abortedSteps"));
     yield metric("held_workflows", "Workflows that wait for new code or a person.", workflows("held"));
     yield metric("unfinished_workflows", "Workflows that have started and not ended.", workflows("unfinished"));
     yield metric("backlog_workflows", "Workflows that only wait for a slot or a retry.", workflows("waiting"));

@@ -74,6 +74,8 @@ export interface DurableView<E = unknown> {
   readonly waitingCalls: number;
   /** Calls to actors and workflows that this process has refused so far because of overload. */
   readonly refusedCalls: number;
+  /** Steps that were aborted so far because their shard was lost or closed. */
+  readonly abortedSteps: number;
   /** Tells and due timers that are being delivered or are waiting for a retry. */
   readonly deliveries: number;
   /** How many shards this process has. */

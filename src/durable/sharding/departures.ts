@@ -5,16 +5,22 @@
 
 import type { Clock } from "../../clock.ts";
 import { addNew } from "../../internal/data/add_new.ts";
-import { warn } from "../../log.ts";
-import { STUCK_SHARD_MS } from "../common/limits.ts";
+import { writeLog } from "../../log.ts";
+import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "../common/limits.ts";
 import { nameSteps } from "../host/event_loop.ts";
 import type { ShardWorkflows } from "../host/features.ts";
+
+const STAGES = [{ afterMs: STUCK_SHARD_MS, level: "info" }, {
+  afterMs: STUCK_SHARD_WARNING_MS,
+  level: "warn",
+}] as const;
+type Stage = typeof STAGES[number];
 
 /** Knows which shards wait, and reports those that wait long. */
 export class Departures {
   readonly #clock: Clock;
   readonly #waiting: Set<ShardWorkflows | undefined> = new Set();
-  readonly #stuck: Set<ShardWorkflows> = new Set();
+  readonly #stuck: Map<ShardWorkflows, Stage> = new Map();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,25 +38,27 @@ export class Departures {
   /** Resolves with `true` when the caller must give the shard up. Only the first of several callers waits. */
   async prepare(workflows: ShardWorkflows, isWanted: () => boolean): Promise<boolean> {
     if (!addNew(this.#waiting, workflows)) return false;
-    const timer = this.#clock.schedule(STUCK_SHARD_MS, () => this.#report(workflows));
+    const timers = STAGES.map((stage) => this.#clock.schedule(stage.afterMs, () => this.#report(workflows, stage)));
     try {
       return await workflows.pause(isWanted);
     } finally {
-      timer.cancel();
+      for (const timer of timers) timer.cancel();
       this.#waiting.delete(workflows);
       this.#stuck.delete(workflows);
     }
   }
 
   /** Logs only the first shard of a kind, because the others usually have the same cause. */
-  #report(workflows: ShardWorkflows): void {
+  #report(workflows: ShardWorkflows, stage: Stage): void {
     const { kind: { name }, attempts: { running } } = workflows;
     if (running.size === 0) return;
-    const isFirst = this.#stuck.values().every(({ kind }) => kind.name !== name);
-    this.#stuck.add(workflows);
+    const isFirst = this.#stuck.entries().every(([{ kind }, { afterMs }]) =>
+      kind.name !== name || afterMs < stage.afterMs
+    );
+    this.#stuck.set(workflows, stage);
     if (!isFirst) return;
-    const text = `A shard of "${name}" has waited ${STUCK_SHARD_MS / 1_000} s to move to another replica. ` +
+    const message = `A shard of "${name}" has waited ${stage.afterMs / 1_000} s to move to another replica. ` +
       `It keeps working here until its steps have ended: ${nameSteps([...running])}`;
-    warn("shard-stuck", name, text);
+    writeLog({ level: stage.level, code: "shard-stuck", subject: name, message });
   }
 }

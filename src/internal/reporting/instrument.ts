@@ -109,6 +109,8 @@ export interface DurableCounts {
   readonly waitingCalls: number;
   /** Calls that were refused so far because of overload. */
   readonly refusedCalls: number;
+  /** Steps that were aborted so far because their shard was lost or closed. */
+  readonly abortedSteps: number;
   /** Shards that cannot move because of running steps. */
   readonly stuckShards: number;
   /** The longest recent delay of a timer. */

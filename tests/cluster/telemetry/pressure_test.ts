@@ -100,6 +100,21 @@ longTest("an operator sees calls wait for a slow store, and the count of refusal
   assertEquals(monitors.otel.metric("cinema.durable.refused_calls"), { "": [refused] });
 });
 
+Deno.test("an operator sees the steps that a lost store has aborted", async () => {
+  using monitors = new Monitors();
+  using _log = recordLog();
+  const store = new MemoryStore();
+  await using process = await Process.start(store);
+  const { entities, clock } = process;
+  entities.host(Jobs, (_, { step }) => step("work", () => sleep(clock, 60_000)));
+  await process.run(entities.at(Jobs, "a").start());
+  await using _successor = await Process.start(store);
+  await assertRejects(() => process.run(entities.at(Jobs, "b").start()));
+  assertEquals(await monitors.scrape(entities, "aborted_steps_total"), 1);
+  await process.run(entities.close());
+  assertEquals(monitors.otel.metric("cinema.workflow.aborted_steps"), { "": [1] });
+});
+
 Deno.test("an operator sees a timer that is being delivered", async () => {
   using monitors = new Monitors();
   await using process = await Process.start(new MemoryStore());

@@ -231,6 +231,7 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.pending_recoveries": "{actor}",
     "cinema.durable.pending_deliveries": "{delivery}",
     "cinema.durable.pending_calls": "{call}",
+    "cinema.workflow.aborted_steps": "{step}",
     "cinema.durable.refused_calls": "{call}",
     "cinema.durable.stuck_shards": "{shard}",
     "cinema.event_loop.lag.max": "s",
@@ -326,7 +327,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 22);
+  assertEquals(otel.callbacks, 23);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

@@ -1,5 +1,5 @@
 /**
- * Reports the ends of workflows, and the lines that their code logs.
+ * Reports the ends of workflows, their aborted steps, and the lines that their code logs.
  * @module
  */
 
@@ -8,6 +8,7 @@ import { lineOf } from "../../../internal/data/short_text.ts";
 import type { Reports } from "../../../internal/reporting/reports.ts";
 import { LOGGED_CHARS_MAX } from "../../../limits.ts";
 import { writeLog } from "../../../log.ts";
+import { nameSteps } from "../../host/event_loop.ts";
 import { streamOf } from "../../store/turn.ts";
 import type { LogLine } from "../code/notes.ts";
 import { type Refusal, rejectionFrom, textOfRefusal } from "../history/refusal.ts";
@@ -26,6 +27,20 @@ export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end:
   const subject = `/${streamOf(workflow, key)}`;
   const message = `Workflow ${oneLine(subject)} has failed: ${oneLine(textOfRefusal(refusal!))}`;
   reports.log({ level: "error", code: "entities.undone", subject, message, error }, `${workflow} ${cause}`);
+}
+
+/** Counts the steps that are running in a shard that stops, and logs them unless the program has asked for that. */
+export function reportAbortedSteps({ plan, shard, attempts: { running } }: RunHost, reports: Reports): void {
+  const { name, process } = plan;
+  shard.workload.abortedSteps += running.size;
+  if (running.size === 0 || process.isClosedAtOnce) return;
+  const error = shard.gate.closed?.cause;
+  process.eventLoop.explain(error);
+  const reason = error instanceof Error
+    ? error.message
+    : "They had not ended when this process gave up their shard. To wait longer, pass a timeout to entities.close()";
+  const message = `Steps were aborted, and will run again: ${oneLine(nameSteps([...running]))}. ${reason}`;
+  reports.log({ level: "warn", code: "steps-aborted", subject: name, message }, `${name} ${reason}`);
 }
 
 /** Writes a line of the context's `log`. */

@@ -12,6 +12,8 @@ export class WorkflowProcess {
   readonly quarantine: Semaphore = new Semaphore(1);
   /** Whether it is about to close, and only waits for the steps that are running. */
   isDraining = false;
+  /** Whether the program has closed it without giving its steps time to end. */
+  isClosedAtOnce = false;
   readonly eventLoop: EventLoop;
 
   constructor(eventLoop: EventLoop) {

@@ -1,12 +1,13 @@
-// The timer that notices a blocked event loop must not fail a test that checks for leaks.
-
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { backgroundClock, systemClock } from "../../../../src/clock.ts";
-import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
+import { EventLoop } from "../../../../src/durable/host/event_loop.ts";
+import { Entities, MemoryStore, StoreError } from "../../../../src/durable/mod.ts";
 import { LAG_TICK_MS } from "../../../../src/limits.ts";
 import { at, Jobs, test } from "../workflow/jobs.ts";
 
+// The timer that notices a blocked event loop must not fail a test that checks for leaks.
 test("the steps of a workflow share one timer for the event loop, which ends with them", async () => {
   const { schedule } = backgroundClock;
   const timers = { set: 0, cancelled: 0 };
@@ -28,4 +29,18 @@ test("the steps of a workflow share one timer for the event loop, which ends wit
   } finally {
     backgroundClock.schedule = schedule;
   }
+});
+
+test("an error that blames the store says once that the event loop has just been late", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const loop = await sim.start("a", ({ clock }) => new EventLoop(clock));
+  const textOf = (error: Error = new StoreError("unreachable", "Silent")) => loop.explain(loop.explain(error)).message;
+  loop.watchReplica();
+  assertEquals(textOf(), "Silent");
+  sim.pause("a", 4_000);
+  await sim.advance(8_000);
+  assertMatch(textOf(), /^Silent\. The cause may be this process, whose event loop was late by \d s$/);
+  assertEquals(textOf(new StoreError("full", "Full")), "Full");
+  await sim.advance(15_000);
+  assertEquals(textOf(), "Silent");
 });

@@ -48,7 +48,7 @@ class Replicas extends Simulation {
               system.clock.schedule(blocks ? 1 : ms, resolve);
               if (blocks) this.pause(host, ms);
             });
-          });
+          }, { timeout: Infinity });
         }
       });
       return entities;
@@ -83,11 +83,20 @@ Deno.test("a shard stays for a long step, is reported, keeps working, and moves 
   await sim.advance(75_000);
   await sim.runShort(b, keys("short"), 500, "upload");
   const { stuckShards } = viewOf(a);
-  assertEquals(log.records.map(({ code, subject }) => [code, subject]), [["shard-stuck", "job"]]);
+  assertEquals(log.records.map(({ level, code, subject }) => [level, code, subject]), [["info", "shard-stuck", "job"]]);
   assertMatch(log.records[0]!.message, /"upload" of \/job\/long-/);
   await sim.advance(20_000);
   assertEquals([viewOf(a).stuckShards, viewOf(b).shardCount], [0, stuckShards]);
   sim.assertNoneRepeated();
+});
+
+longTest("a shard that has waited for an hour is a warning", async () => {
+  using log = recordLog();
+  const sim = new Replicas();
+  await sim.startAll(await sim.host("a"), keys("long"), { steps: ["upload"], ms: 7_200_000 });
+  await sim.host("b");
+  await sim.advance(3_650_000);
+  assertEquals(log.records.map(({ level, code }) => [level, code]), [["info", "shard-stuck"], ["warn", "shard-stuck"]]);
 });
 
 for (const names of ["repeat", "all differ"]) {

@@ -103,10 +103,17 @@ Deno.test("a short timeout starts no refusals for callers with more time", async
 Deno.test("more loads than the store can serve are refused, and leave no actors behind", async () => {
   const begun: number[] = [];
   await using process = await start(1_000, begun);
-  const call = (id: number) => worker(process.entities, id).count({ id });
+  const isTold = (id: number) => id % 200 === 0;
+  const call = (id: number) => {
+    const reply = worker(process.entities, id).count({ id });
+    if (isTold(id)) process.entities.at(Workers, `${id}`).trySend({ type: "count", id: -1 });
+    return reply;
+  };
   const outcomes = await offer(process.clock, { rate: 1_000, seconds: 12 }, call);
   await process.clock.advance(5_000);
   assertShed(outcomes, begun, { calls: 3_000, capacity: 1_500 });
+  // Their actors must be loaded anyway.
+  assertEquals(countOf(outcomes.filter((_, id) => isTold(id)), "refused"), 0);
   const { loaded } = process.view.kinds.find(({ name }) => name === "worker")!;
   assert(loaded <= outcomes.length - countOf(outcomes, "refused"));
 });
