@@ -71,7 +71,7 @@ const LOADS: Record<string, Load> = {
   },
   "rows": {
     latencyMs: 0,
-    callers: 200,
+    callers: 400,
     rowMs: 20,
     ms: 60_000,
     call: (at, n, options) => counter(at, n).add({}, options),
@@ -129,7 +129,8 @@ async function overload(
   await offer(factor * capacity, ms, callOnce);
   const endedAt = performance.now();
   await offer(capacity / 10, TIMEOUT_MS, callOnce);
-  await sleep(TIMEOUT_MS);
+  // The next load must not find the process still throttled.
+  await sleep(2 * TIMEOUT_MS);
   await call(PATIENT_MS);
   const share = (1_000 * answers / COUNTED_MS / capacity).toFixed(2);
   const after = (Math.max(0, lastFailedAt - endedAt) / 1_000).toFixed(1);

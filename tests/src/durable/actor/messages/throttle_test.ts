@@ -4,6 +4,7 @@ import { DurableMethodActor, Entities, entity, MemoryStore, type Store } from ".
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { upTo, Worker, Workers } from "../../workers.ts";
 import { assertShed, countOf, offer, outcomeOf, worker } from "./loads.ts";
@@ -17,15 +18,20 @@ class Service implements AsyncDisposable {
   readonly begun: number[] = [];
   turnMs = 1_000 / CAPACITY;
   commitMs = 0;
+  isLost = false;
   entities!: Entities;
   #busyUntil = 0;
   readonly store: Store = interceptedStore(new MemoryStore({ shards: 1, forgets: false }), {
-    commit: (commit, { turns }) => this.sleep(this.commitMs + turns * this.turnMs).then(commit),
+    commit: async (commit, { turns }) => {
+      await this.sleep(this.commitMs + turns * this.turnMs);
+      if (this.isLost) throw new Error("The store is gone");
+      return await commit();
+    },
   });
 
   static async start(speed: { turnMs?: number; commitMs?: number } = {}): Promise<Service> {
     const service = Object.assign(new Service(), speed);
-    const system = new ActorSystem({ clock: service.#busyClock() });
+    const system = new ActorSystem({ clock: service.busyClock() });
     service.host(service.entities = await Entities.open(system, { store: service.store }));
     return service;
   }
@@ -61,7 +67,7 @@ class Service implements AsyncDisposable {
   }
 
   /** A clock that `compute` puts ahead, and whose next macrotask comes when the others have caught up. */
-  #busyClock(): Clock {
+  busyClock(): Clock {
     const { clock } = this;
     const aheadMs = () => Math.max(0, this.#busyUntil - clock.now());
     return {
@@ -89,9 +95,12 @@ class Sheet extends DurableMethodActor<{ edits: number }> {
   read(): number {
     return this.state.edits;
   }
-  compute({ id }: { id: number }): void {
+  render({ id }: { id: number }): void {
     this.#service.begun.push(id);
     this.#service.compute(1_000 / CAPACITY);
+  }
+  compute({ id }: { id: number }): void {
+    this.render({ id });
     this.state.edits++;
   }
   async fetch({ id }: { id: number }): Promise<void> {
@@ -117,9 +126,9 @@ for (const [factor, seconds, test] of [[1.2, 50, longTest], [2.4, 27, Deno.test]
   });
 }
 
-Deno.test("async handlers that overload the store are refused", async () => {
+longTest("async handlers that overload the store are refused", async () => {
   await using service = await Service.start();
-  assertShed(await service.offer(60, 35, (id) => service.sheet(id).fetch({ id })), service.begun, endOf(60));
+  assertShed(await service.offer(100, 45, (id) => service.sheet(id).fetch({ id })), service.begun, endOf(100));
 });
 
 Deno.test("callers on another node are refused when the store is overloaded", async () => {
@@ -157,6 +166,13 @@ Deno.test("handlers that overload the CPU are refused, and a burst right afterwa
   assertEquals(countOf(await service.offer(800, 0.1, compute), "ok"), 80);
 });
 
+Deno.test("reads that overload the CPU of a replica are refused", async () => {
+  const service = Object.assign(new Service(), { commitMs: 200 });
+  await using nodes = new Nodes(service.store, service.clock);
+  service.entities = await nodes.start("a", (entities) => service.host(entities), service.busyClock());
+  assertShed(await service.offer(60, 25, (id) => service.sheet(id % 10).render({ id })), service.begun, endOf(60));
+});
+
 Deno.test("a burst that the store can commit within its timeouts succeeds, also after a stall", async () => {
   await using service = await Service.start();
   assertEquals(countOf(await service.offer(950, 0.1), "ok"), 95);
@@ -165,10 +181,10 @@ Deno.test("a burst that the store can commit within its timeouts succeeds, also 
 });
 
 Deno.test("a store that is only far away takes its usual load again soon after a stall", async () => {
-  await using service = await Service.start({ turnMs: 0, commitMs: 1_000 });
+  await using service = await Service.start({ turnMs: 0, commitMs: 1_300 });
   service.clock.schedule(3_000, () => service.commitMs = 6_000);
-  service.clock.schedule(5_000, () => service.commitMs = 1_000);
-  assertEquals(countOf((await service.offer(20, 25)).slice(-200), "ok"), 200);
+  service.clock.schedule(5_000, () => service.commitMs = 1_300);
+  assertEquals(countOf((await service.offer(20, 30)).slice(-200), "ok"), 200);
 });
 
 Deno.test("a store that has become slow for any number of turns is not throttled for ever", async () => {
@@ -195,4 +211,43 @@ Deno.test("asks that time out in front of a stalled store are not delivered, and
   for (const id of [2, 3]) service.entities.at(Workers, `${id}`).trySend({ type: "count", id: -id });
   await service.clock.advance(5_000);
   assertEquals([await outcomes, service.begun], [["unknown", "not-delivered", "not-delivered"], [0, 1, -2, -3]]);
+});
+
+Deno.test("a caller on another node that gives up at the last moment throttles all but patient asks", async () => {
+  const service = new Service();
+  await using nodes = new Nodes(service.store, service.clock);
+  await nodes.start("a", (entities) => service.host(entities));
+  const caller = service.entities = await nodes.start("b", () => {});
+  await nodes.run(service.count(0));
+  service.commitMs = 8_000;
+  const leaving = new AbortController();
+  outcomeOf(worker(caller).count({ id: 1 }, { signal: leaving.signal }));
+  await nodes.clock.advance(4_900);
+  leaving.abort();
+  service.commitMs = 0;
+  for (const [id, timeout] of [[2, 5_000], [3, 5_000], [4, 6_000]] as const) {
+    await nodes.clock.advance(100);
+    outcomeOf(worker(caller, id).count({ id }, { timeout }));
+  }
+  await nodes.clock.advance(100);
+  assertEquals(service.begun, [0, 1, 2, 4]);
+  await nodes.clock.advance(5_000);
+});
+
+Deno.test("asks that wait for a store hear at once that it is lost", async () => {
+  using _log = recordLog();
+  await using service = await Service.start({ commitMs: 6_000 });
+  await service.offer(10, 0.1);
+  const outcomes = await offer(service.clock, { rate: 10, seconds: 0.3 }, service.count);
+  service.isLost = true;
+  await service.clock.advance(1_000);
+  assertEquals(outcomes, ["not-delivered", "not-delivered", "not-delivered"]);
+});
+
+Deno.test("throttled handlers do not block the event loop together", async () => {
+  await using service = await Service.start({ turnMs: 0 });
+  await service.stall();
+  for (const id of upTo(20)) outcomeOf(service.sheet(id).render({ id: id + 1 }));
+  await service.clock.advance(1);
+  assertEquals(service.begun.filter((id) => id > 0).length, 1);
 });

@@ -65,6 +65,8 @@ Deno.test("the event of a lost shard says that the event loop was late", async (
   using sim = new Importers({ seed: 1 });
   const a = await sim.host("a", "a");
   const events = Array.fromAsync(a.events);
+  await sim.startImports(a, 8);
+  await sim.advance(60_000);
   await sim.host("b", "a");
   await sim.advance(5_000);
   sim.pause("a", 30_000);
