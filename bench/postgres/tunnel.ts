@@ -109,7 +109,7 @@ if (Deno.args[0] === "host") {
   console.log("ready");
   await Array.fromAsync(Deno.stdin.readable);
 } else {
-  const settings = ["shared_preload_libraries=pg_stat_statements", "max_connections=300"];
+  const settings = ["fsync=on", "shared_preload_libraries=pg_stat_statements", "max_connections=300"];
   await using server = await PostgresServer.start({ settings });
   if (hasPgBouncer) await behindPgBouncer(server.url, (pooled) => measure(server, { direct: server.url, pooled }));
   else await measure(server, { direct: server.url });

@@ -5,15 +5,18 @@
  */
 
 import { type Clock, Delay } from "../../../src/spi.ts";
-import { NOTIFIED_POLL_MS, POLL_MS } from "../limits.ts";
+import { BUSY_MS, NOTIFIED_POLL_MS, POLL_MS } from "../limits.ts";
 
 /** The pauses between the statements of a tunnel. */
 export class Pace {
   readonly #clock: Clock;
+  /** When each connection has last sent a packet, if that was within `BUSY_MS`. */
+  readonly #sentAt: Map<string, number> = new Map();
   #pause: Delay | undefined;
   #isDue = false;
   #notifiedAt = -Infinity;
-  #sentAt = -Infinity;
+  /** When a busy connection has last sent a packet. */
+  #busyAt = -Infinity;
   #receivedAt: number;
 
   constructor(clock: Clock) {
@@ -39,16 +42,23 @@ export class Pace {
     this.wake();
   }
 
-  /** A statement has carried so many packets. */
-  exchanged({ sent, received }: { readonly sent: number; readonly received: number }): void {
-    if (sent > 0) this.#sentAt = this.#clock.now();
-    if (received > 0) this.#receivedAt = this.#clock.now();
+  /** A statement has sent a packet for each of these connections. */
+  sent(connections: readonly string[]): void {
+    const now = this.#clock.now();
+    for (const [connection, at] of this.#sentAt) if (now - at > BUSY_MS) this.#sentAt.delete(connection);
+    if (connections.some((connection) => this.#sentAt.has(connection))) this.#busyAt = now;
+    for (const connection of connections) this.#sentAt.set(connection, now);
+  }
+
+  /** A statement has found packets. */
+  received(): void {
+    this.#receivedAt = this.#clock.now();
   }
 
   #pollMs(): number {
     const wasLastPacketAnnounced = this.#receivedAt - this.#notifiedAt < NOTIFIED_POLL_MS;
     if (wasLastPacketAnnounced) return NOTIFIED_POLL_MS;
-    // An answer is most likely soon after a packet was sent, so the pauses begin short and then double.
-    return Math.min(POLL_MS.max, Math.max(POLL_MS.min, this.#clock.now() - this.#sentAt));
+    // An answer is found at most a quarter later than it has come.
+    return Math.min(POLL_MS.max, Math.max(POLL_MS.min, (this.#clock.now() - this.#busyAt) / 4));
   }
 }

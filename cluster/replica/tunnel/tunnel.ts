@@ -109,7 +109,8 @@ export class Tunnel implements AsyncDisposable {
     const incoming = await this.#packets.exchange(outgoing, this.#peers).catch((error) => this.#fail(outgoing, error));
     if (incoming === undefined || this.#closed.signal.aborted) return;
     for (const packet of incoming) this.#receive(packet);
-    this.#pace.exchanged({ sent: outgoing.length, received: incoming.length });
+    this.#pace.sent(outgoing.map(keyOf));
+    if (incoming.length > 0) this.#pace.received();
     this.#maintainIfDue();
   }
 

@@ -144,6 +144,15 @@ test("A replica polls from when a packet comes unannounced until notifications a
   assertEquals(await pair.statementsIn(5_000), 5_000 / NOTIFIED_POLL_MS);
 });
 
+test("Without notifications, only a busy connection is polled more often", async (pair) => {
+  pair.table.subscribe = () => Promise.resolve();
+  const [[client]] = await Promise.all([pair.connect(), pair.clock.advance(5_000)]);
+  await client.write(Uint8Array.of(1));
+  assertEquals(await pair.statementsIn(POLL_MS.max), 1);
+  await client.write(Uint8Array.of(2));
+  assertEquals(await pair.statementsIn(POLL_MS.max), 12);
+});
+
 test("Old rows are swept now and then, and a subscription that has failed is tried again", async (pair) => {
   let attempts = 0;
   pair.table.subscribe = () => ++attempts === 1 ? Promise.reject(new Error("Too many clients")) : Promise.resolve();
