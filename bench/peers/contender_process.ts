@@ -8,7 +8,7 @@ import type { Answer, Hello, Order } from "./contender.ts";
 import { linesOf } from "./lines.ts";
 
 const SCRIPT = new URL("./contender.ts", import.meta.url).href;
-const CONFIG = new URL("./deno.json", import.meta.url).pathname;
+const CONFIG = `${import.meta.dirname}/deno.json`;
 
 // Libraries made for Node.js look at their environment and their machine. The types are checked elsewhere.
 const ARGS = ["run", "--quiet", "--no-check", "--allow-env", "--allow-sys", "--allow-read", "--v8-flags=--expose-gc"];

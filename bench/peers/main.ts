@@ -17,7 +17,7 @@ import { type Cell, type Row, table } from "./table.ts";
 import { FULL, middle, SMOKE, WORKLOADS } from "./workloads.ts";
 
 /** Who takes part; the first two are what all others stand beside. */
-const FILES = ["floor", "cinema", "nact", "comedy", "xstate", "effect", "moleculer"];
+const FILES = ["floor", "cinema", "nact", "xstate", "effect"];
 const CINEMA = 1;
 
 const sizes = Deno.args.includes("--smoke") ? SMOKE : FULL;

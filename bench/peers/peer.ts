@@ -12,8 +12,6 @@ export interface Peer {
   readonly name: string;
   /** What of it is measured, in a few words. */
   readonly use: string;
-  /** At most so many actors at a time, where more would take minutes. */
-  readonly actorsMax?: number;
   /** Starts it, with one actor that counts what it handles. */
   open(): Promise<Stage>;
 }

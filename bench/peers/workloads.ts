@@ -101,8 +101,7 @@ async function send(running: Running, count: number, run: (running: Running) => 
   return tookMs * 1e6 / count;
 }
 
-async function spawn(running: Running, sizes: Sizes): Promise<number> {
-  const actors = actorsOf(running, sizes);
+async function spawn(running: Running, { actors }: Sizes): Promise<number> {
   const start = performance.now();
   const cast = await running.stage.spawn(actors);
   const tookMs = performance.now() - start;
@@ -111,8 +110,7 @@ async function spawn(running: Running, sizes: Sizes): Promise<number> {
   return tookMs * 1e6 / actors;
 }
 
-async function spawnToStop(running: Running, sizes: Sizes): Promise<number> {
-  const actors = actorsOf(running, sizes);
+async function spawnToStop(running: Running, { actors }: Sizes): Promise<number> {
   const start = performance.now();
   const cast = await running.stage.spawn(actors);
   const answers = await cast.askEach();
@@ -135,19 +133,14 @@ async function restart({ stage }: Running, { restarts }: Sizes): Promise<number 
   return middle(laps) * 1e6;
 }
 
-async function weigh(running: Running, sizes: Sizes): Promise<number | undefined> {
+async function weigh(running: Running, { actors }: Sizes): Promise<number | undefined> {
   if (gc === undefined) return undefined;
-  const actors = actorsOf(running, sizes);
   const before = await heapUsed();
   const cast = await running.stage.spawn(actors);
   const bytes = (await heapUsed() - before) / actors;
   expectHandled(await cast.askEach(), actors);
   await cast.stop();
   return bytes;
-}
-
-function actorsOf({ peer: { actorsMax = Infinity } }: Running, { actors }: Sizes): number {
-  return Math.min(actors, actorsMax);
 }
 
 /** The heap after actors have come to rest and garbage is gone. */

@@ -1,9 +1,8 @@
 /**
  * Twenty programs in which actors wake each other, after the Savina suite (Imam and Sarkar, AGERE 2014), as one table.
  * Each folder here has them for one contender. In each round every contender runs a program in a new process, and its
- * result is checked. `cinema/` awaits every send. `tuned/` has those programs that can be made faster by returning a
- * send from a handler that is not `async`. There are two floors: `floor/` has unbounded arrays and awaits no send, and
- * `queue.ts` runs the programs of `cinema/` on a bare bounded queue.
+ * result is checked. `cinema/` awaits every send. There are two floors: `floor/` has unbounded arrays and awaits no
+ * send, and `queue.ts` runs the programs of `cinema/` on a bare bounded queue.
  *
  *     deno task bench savina                      # everything; Erlang takes part where it is installed
  *     deno task bench savina --quick              # only Cinema beside the floors, in three rounds instead of five
@@ -20,10 +19,9 @@ import { EXPECTED, type Name, SIZES, SMOKE_SIZES } from "./suite.ts";
 const HERE = import.meta.dirname!;
 const NAMES = Object.keys(SIZES) as Name[];
 const FLOORS = ["floor", "queue"];
-const OWN = ["cinema", "tuned"];
+const OWN = ["cinema"];
 const PEERS = ["nact", "effect", "erlang"];
 const TITLES: Record<string, string> = { cinema: "Cinema", effect: "Effect", erlang: "Erlang" };
-const TUNED = [...Deno.readDirSync(`${HERE}/tuned`)].map(({ name }) => name.replace(".ts", ""));
 const isQuick = Deno.args.includes("--quick");
 const isSmoke = Deno.args.includes("--smoke");
 const ROUNDS = isQuick ? 3 : 5;
@@ -44,7 +42,7 @@ try {
     contenders.pop();
   }
   if (!isSmoke) await compare(contenders, chosen(NAMES));
-  else for (const each of contenders) await measure(each, chosen(NAMES).filter((name) => has(each, name)));
+  else for (const each of contenders) await measure(each, chosen(NAMES));
 } finally {
   await Deno.remove(beams, { recursive: true });
 }
@@ -53,11 +51,6 @@ try {
 function chosen<T extends string>(all: readonly T[]): readonly T[] {
   const named = all.filter((each) => Deno.args.includes(each));
   return named.length > 0 ? named : all;
-}
-
-/** Whether a contender has a version of its own of a program. */
-function has(contender: string, name: Name): boolean {
-  return contender !== "tuned" || TUNED.includes(name);
 }
 
 /**
@@ -72,16 +65,14 @@ async function compare(contenders: readonly string[], names: readonly Name[]): P
   const rows: { name: Name; floorMs: number; ratios: number[] }[] = [];
   for (const name of names) {
     console.error(`${rows.length + 1} of ${names.length}: ${name}`);
-    // Where there is nothing to tune, the plain program counts for both.
-    const folderOf = (contender: string) => has(contender, name) ? contender : "cinema";
-    const times = new Map(contenders.map((contender): [string, number[]] => [folderOf(contender), []]));
+    const times = new Map(contenders.map((contender): [string, number[]] => [contender, []]));
     for (let round = 0; round < ROUNDS; round++) {
       for (const [folder, own] of times) {
         if (!PEERS.includes(folder) || sum(own) < PEER_MS_MAX) own.push(...await measure(folder, [name]));
       }
     }
     const ratios = columns.map(({ contender, base }) =>
-      median(times.get(folderOf(contender))!.map((ms, round) => ms / times.get(base)![round]!))
+      median(times.get(contender)!.map((ms, round) => ms / times.get(base)![round]!))
     );
     rows.push({ name, floorMs: median(times.get("floor")!), ratios });
   }
@@ -90,10 +81,7 @@ async function compare(contenders: readonly string[], names: readonly Name[]): P
   console.log(table(["floor", ...columns.map(({ title }) => title)], [
     ...rows.map(({ name, floorMs, ratios }) => ({
       name: name.replaceAll("_", " "),
-      cells: [
-        `${floorMs.toFixed(0)} ms`,
-        ...ratios.map((ratio, n) => has(columns[n]!.contender, name) ? show(ratio) : ""),
-      ],
+      cells: [`${floorMs.toFixed(0)} ms`, ...ratios.map(show)],
     })),
     { name: "geometric mean", cells: ["", ...means.map(show)] },
   ]));
