@@ -1,7 +1,7 @@
 /**
  * Plays the same random scenes with the library of an earlier commit and with that of the working tree, and compares
- * all rows of their SQLite stores after each request. Random ids, stacks and the codes of errors may differ. Ends with
- * 1 if anything else does.
+ * all rows of their SQLite stores after each request. Random ids and stacks may differ. Ends with 1 if anything else
+ * does. The commit must be `4003dae1` or a later one, because the scenes use its options.
  *
  * ```sh
  * deno task test:slow stores <commit> [scenes = 100] [seed = 1] [the only scene to play]
@@ -76,6 +76,8 @@ for (const [n, written] of today.entries()) {
   if (only.length > 0) console.log(JSON.stringify(written.scene));
 }
 const stages = today.flatMap(({ stages }) => stages);
-const compared = `${today.length} scenes, ${stages.length} stages, ${stages.flat().length} rows`;
+const crashed = today.filter(({ scene }) => scene.incidents.some(({ request }) => request.is === "downtime"));
+const compared =
+  `${today.length} scenes, ${crashed.length} with a crash, ${stages.length} stages, ${stages.flat().length} rows`;
 console.log(`${compared}: ${differing} scenes differ from ${commit}`);
 if (differing > 0) Deno.exit(1);

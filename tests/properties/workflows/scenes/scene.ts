@@ -50,6 +50,8 @@ export interface KindRules {
   readonly keepMinutes: number | null;
   /** The code of a strict kind uses `race` of the context, and cleans up within a `shield`. */
   readonly isStrict: boolean;
+  readonly rerun: "skip" | "wait" | "replace" | null;
+  readonly delayMinutes: number | null;
 }
 
 export interface QueueRules {
@@ -99,6 +101,7 @@ export interface Scene {
 
 const minutes = oneOf(1, 2, 3, 5, 8, 0);
 const root = fc.nat(3);
+const downtime = record<Request>({ is: oneOf("downtime"), minutes: oneOf(0, 4, 30) });
 
 const step: fc.Arbitrary<Step> = record({
   is: oneOf("step"),
@@ -158,7 +161,7 @@ function orderOf(...names: Order["is"][]): fc.Arbitrary<Order> {
 
 function scenesOf(
   job: fc.Arbitrary<Job>,
-  { keepMinutes, isStrict }: { keepMinutes: fc.Arbitrary<number | null>; isStrict: fc.Arbitrary<boolean> },
+  options: { readonly [K in "keepMinutes" | "rerun" | "delayMinutes"]: fc.Arbitrary<KindRules[K]> },
   more: readonly fc.WeightedArbitrary<Request>[],
 ): fc.Arbitrary<Scene> {
   const start = record<Request>({ is: oneOf("start"), job });
@@ -166,15 +169,15 @@ function scenesOf(
     often(2, start),
     often(7, orderOf("pause", "pause", "pause", "resume", "resume", "fork", "fork", "fork")),
     often(7, orderOf("send", "cancel", "cancel", "terminate", "terminate", "retry", "skip")),
-    often<Request>(1, record({ is: oneOf("downtime"), minutes: oneOf(0, 4, 30) })),
+    often(1, downtime),
     ...more,
   );
   const rules = record<KindRules>({
     timeoutMinutes: oneOf(null, null, null, 4, 9, 20),
     queue,
     idleTimeout: oneOf(120_000, 120_000, 10),
-    keepMinutes,
-    isStrict,
+    isStrict: fc.boolean(),
+    ...options,
   });
   const starts = fc.array(record({ after: oneOf(0), request: start }), { minLength: 1, maxLength: 3 });
   const later = fc.array(record({ after: oneOf(0, 0, 1, 1, 2, 3, 8), request }), { maxLength: 14, size: "max" });
@@ -190,7 +193,8 @@ function scenesOf(
 /** The scenes that the laws are about. In them a key names one workflow, which has at most one parent. */
 export const SCENES: fc.Arbitrary<Scene> = scenesOf(jobOf(2, LEAVES), {
   keepMinutes: oneOf(null),
-  isStrict: fc.boolean(),
+  rerun: oneOf(null),
+  delayMinutes: oneOf(null),
 }, []);
 
 const wideJob = jobOf(2, [
@@ -198,13 +202,17 @@ const wideJob = jobOf(2, [
   often(7, record({ is: oneOf("tell", "cancel", "join", "label", "book", "save", "output"), root })),
 ]);
 
-/** Wide scenes also run on earlier commits, which have no strict kinds. */
-const WIDE_RULES = { keepMinutes: oneOf(null, null, null, 10), isStrict: fc.constant(false) };
+const WIDE_RULES = {
+  keepMinutes: oneOf(null, null, null, 10),
+  rerun: oneOf<KindRules["rerun"]>(null, null, "skip", "wait", "replace"),
+  delayMinutes: oneOf(null, null, null, 2),
+};
 
 /** Scenes with everything else that writes to a store: deletions, reused keys, schedules and durable actors. */
 export const WIDE_SCENES: fc.Arbitrary<Scene> = scenesOf(wideJob, WIDE_RULES, [
+  often(8, downtime),
   often(2, orderOf("ask", "delete", "delete")),
-  often(2, record({ is: oneOf("start again", "start by actor"), job: wideJob, root })),
+  often(5, record({ is: oneOf("start again", "start by actor"), job: wideJob, root })),
   often(2, record({ is: oneOf("early send", "early cancel", "book", "remind", "close ledger"), root })),
   often(
     1,

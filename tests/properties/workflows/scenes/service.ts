@@ -105,10 +105,12 @@ export class Service {
     this.running = new Set();
     entities.host(Ledgers, () => new Ledger({ count: 0 }));
     for (const kind of KINDS) {
-      const { timeoutMinutes, queue, idleTimeout, keepMinutes, isStrict } = this.#kinds[kind];
+      const { timeoutMinutes, queue, idleTimeout, keepMinutes, isStrict, rerun, delayMinutes } = this.#kinds[kind];
       entities.host(WORKFLOWS[kind], (job, ctx) => this.#run(job, { ...ctx, isStrict }, process), {
         ...isStrict && { strict: true },
         idleTimeout,
+        rerun: rerun ?? undefined,
+        delay: delayMinutes === null ? undefined : delayMinutes * MINUTE,
         timeout: timeoutOf(timeoutMinutes),
         keep: keepMinutes === null ? undefined : keepMinutes * MINUTE,
         queue: queue === null ? undefined : { ...queue, group: (job) => job.group, priority: (job) => job.priority },

@@ -10,6 +10,7 @@ import { DatabaseSync } from "node:sqlite";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { type Frame, Play } from "./play.ts";
 import { type Scene, WIDE_SCENES } from "./scene.ts";
+import { setLogger } from "../../../../mod.ts";
 
 /** What a scene has led to. */
 export interface Written {
@@ -34,10 +35,6 @@ async function contentsOf(folder: string): Promise<string[]> {
   for (const suffix of ["-wal", ""]) await Deno.copyFile(`${folder}/store.db${suffix}`, path + suffix);
   const database = new DatabaseSync(path);
   database.exec("pragma synchronous = off");
-  // It does not matter whose obsolete events are swept first.
-  database.exec(`delete from event where seq <= (select seq from obsolete where obsolete.stream = event.stream);
-    delete from state where text = '' and stream in (select stream from obsolete);
-    delete from obsolete`);
   const tables = database.prepare("select name from sqlite_schema where type = 'table'").all();
   const lines = tables.map(({ name }) => `${name}`).filter((table) => !OF_PROCESSES.includes(table)).flatMap((table) =>
     database.prepare(`select * from "${table}"`).all().map((row) => {
@@ -50,18 +47,14 @@ async function contentsOf(folder: string): Promise<string[]> {
   return lines;
 }
 
-/** Masks what may differ: random ids, the paths and lines in stacks, the codes of errors, and interrupted undos. */
+/** Masks what may differ: random ids, and the paths and lines in stacks. */
 function masked(line: string): string {
   return line
     .replaceAll(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, "<id>")
-    .replaceAll(/"stack":"(\\.|[^"\\])*"/g, '"stack":"<stack>"')
-    .replaceAll(/,"undoing":\[[^\]]*\]/g, "")
-    .replaceAll(/,(\\*)"code\1":\1"[\w.-]+\1"/g, "");
+    .replaceAll(/"stack":"(\\.|[^"\\])*"/g, '"stack":"<stack>"');
 }
 
 function happeningsOf({ at, sent, answer }: Frame): string {
-  // Earlier releases answer a retry with nothing.
-  if (sent?.is === "retry" && typeof answer === "boolean") answer = undefined;
   return `at ${at}: ${sent?.is ?? "request"} ${sent?.key ?? ""} gave ${answer}`;
 }
 
@@ -82,6 +75,9 @@ async function write(scene: Scene): Promise<Pick<Written, "stages" | "failure">>
     await Deno.remove(folder, { recursive: true });
   }
 }
+
+// Many workflows of a scene are meant to fail.
+setLogger(() => {});
 
 // The tickets of `ask` are random numbers. A constant makes them equal, however many numbers a library draws.
 Math.random = () => 0.5;
