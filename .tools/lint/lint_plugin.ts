@@ -8,6 +8,7 @@
  */
 
 import { DENO_ADAPTERS, ENTROPY_HOMES, importRefusal, isIn, LIBRARY, SANS_IO, TIME_HOMES } from "./layers.ts";
+import { fileURLToPath } from "node:url";
 
 type Context = Deno.lint.RuleContext;
 type Node = Deno.lint.Node;
@@ -210,7 +211,7 @@ export default plugin;
 
 /** The path of a linted file from the root of the repository; a path that is not below it is returned as it is. */
 function relativePath(filename: string): string {
-  const root = decodeURIComponent(new URL("../../", import.meta.url).pathname);
+  const root = fileURLToPath(new URL("../../", import.meta.url)).replaceAll("\\", "/");
   const path = filename.replaceAll("\\", "/");
   return path.startsWith(root) ? path.slice(root.length) : path;
 }

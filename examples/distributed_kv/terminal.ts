@@ -5,6 +5,7 @@
  */
 
 import { toLines } from "../to_lines.ts";
+import { kill } from "../kill.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 
@@ -74,8 +75,7 @@ export class Terminal {
   /** Ends the process with `kill -9`, so the node cannot tell the others. */
   async kill(): Promise<void> {
     console.log(`\n$ kill -9 ${this.id}`);
-    this.#child.kill("SIGKILL");
-    await this.#child.status;
+    await kill(this.#child);
   }
 
   /** Leaves, and waits for the end of the process. */

@@ -51,7 +51,16 @@ async function runOnDatabase(url: string): Promise<void> {
 }
 
 async function answerCommands(cache: Cache): Promise<void> {
-  for await (const line of toLines(Deno.stdin.readable)) console.log(await command(cache, line));
+  for await (const line of toLines(Deno.stdin.readable)) {
+    if (line === "freeze") freeze();
+    else console.log(await command(cache, line));
+  }
+}
+
+/** Blocks the process for a minute, as if it hung. */
+function freeze(): void {
+  console.log("frozen");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60_000);
 }
 
 function readIfAllowed(variable: string): string | undefined {

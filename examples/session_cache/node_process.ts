@@ -4,6 +4,7 @@
  */
 
 import { toLines } from "../to_lines.ts";
+import { kill } from "../kill.ts";
 
 /** The settings of a node. */
 export interface NodeOptions {
@@ -58,14 +59,15 @@ export class NodeProcess {
     await this.#process.status;
   }
 
-  /** Suspends it, with its connections still open. */
-  freeze(): void {
-    this.#process.kill("SIGSTOP");
+  /** Makes it hang, with its connections still open. */
+  async freeze(): Promise<void> {
+    await this.#input.write(new TextEncoder().encode("freeze\n"));
+    await this.#answer();
   }
 
   /** Ends it with `kill -9`. */
-  kill(): void {
-    this.#process.kill("SIGKILL");
+  async kill(): Promise<void> {
+    await kill(this.#process);
   }
 
   async #answer(): Promise<string> {

@@ -12,6 +12,7 @@
 import { delay } from "@std/async/delay";
 import { type Books, type Order, PRICES } from "./shop.ts";
 import { toLines } from "../to_lines.ts";
+import { kill } from "../kill.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 const CUSTOMERS = ["ada", "bob", "eve", "kim"];
@@ -29,12 +30,15 @@ let shop!: Deno.ChildProcess;
 const parcels = new Map<string, Order>();
 let calls = 0;
 let kills = 0;
+let isOpen = false;
+let reopened = Promise.resolve();
 await using service = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
   const order: Order = await request.json();
-  if (++calls % 15 === 0 && kills < KILLS) {
+  if (++calls % 15 === 0 && kills < KILLS && isOpen) {
+    isOpen = false;
     kills++;
     console.log("kill -9, between charging and shipping");
-    shop.kill("SIGKILL");
+    reopened = kill(shop).then(open);
   }
   // The service rejects kettles, so those orders are undone.
   if (order.items["kettle"] !== undefined) return new Response(null, { status: 409 });
@@ -53,6 +57,7 @@ async function open(): Promise<void> {
   shop = command.spawn();
   for await (const line of toLines(shop.stdout)) {
     port = Number(/port (\d+)/.exec(line)?.[1]);
+    isOpen = true;
     return;
   }
   throw new Error("The shop did not open");
@@ -86,13 +91,6 @@ async function buy(customer: string): Promise<void> {
 
 await open();
 console.log(`The shop is open, and ${CUSTOMERS.length} customers buy`);
-let isOpen = true;
-const reopening = (async () => {
-  while (isOpen) {
-    const { signal } = await shop.status;
-    if (signal === "SIGKILL") await open();
-  }
-})();
 await Promise.all(CUSTOMERS.map(buy));
 
 // ------------------------------------------------------------------------------------------------------- the books
@@ -120,8 +118,7 @@ console.log(`Money: ${cents} with customers + ${paid} for parcels = ${cents + pa
 console.log(`Things: ${things} on shelves + ${shipped} in parcels = ${things + shipped} of ${THINGS}`);
 const isBalanced = orders.done === parcels.size && cents + paid === money && things + shipped === THINGS;
 console.log(isBalanced ? "The books balance" : "The books do NOT balance");
-isOpen = false;
-shop.kill("SIGINT");
-await reopening;
+await reopened;
+await kill(shop);
 await Deno.remove(folder, { recursive: true });
 if (!isBalanced) Deno.exit(1);

@@ -8,7 +8,7 @@ await new Deno.Command("ip", { args: ["link", "set", "lo", "up"] }).output();
 
 // Their names do not end in "_test": `deno test` alone must not run them, because they need these namespaces.
 const names = Deno.args.length > 0 ? Deno.args : ["seeds", "addresses", "firewall"];
-const files = names.map((name) => new URL(`./${name}.ts`, import.meta.url).pathname);
+const files = names.map((name) => `${import.meta.dirname}/${name}.ts`);
 const tests = new Deno.Command(Deno.execPath(), {
   args: ["test", "--no-check", "--allow-all", "--parallel", ...files],
   // They mostly wait, for each other's time-outs and not for the processor.

@@ -17,7 +17,7 @@ const TOOLS: Readonly<Record<string, string>> = {
   nft: "nftables",
 };
 
-const inside = new URL("./inside.ts", import.meta.url).pathname;
+const inside = new URL("./inside.ts", import.meta.url).href;
 
 /** Opens the namespaces; whoever is not root becomes it in there, and only there. */
 const NAMESPACES = [

@@ -102,7 +102,7 @@ Deno.test("A script that does not close its caller exits once its calls have end
     const caller = await Caller.open(Deno.args[0], { schema: Deno.args[1] });
     for (const key of ["a", "b"]) await caller.start(workflow("echo"), key, 1);
     await caller.result(workflow("echo"), "a", { timeout: 200 }).catch(() => console.log("waited"));`;
-  const config = new URL("deno.json", import.meta.url).pathname;
+  const config = `${import.meta.dirname}/deno.json`;
   const args = ["eval", "--config", config, script, serverUrl(), shop.schema];
   const { code, stdout } = await new Deno.Command(Deno.execPath(), { args, signal: AbortSignal.timeout(40_000) })
     .output();

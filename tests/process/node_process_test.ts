@@ -3,6 +3,7 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { among, NodeProcess, startCluster } from "../support/node_process.ts";
 import { needs } from "../support/permissions.ts";
+import { isWindows } from "../support/posix.ts";
 
 needs("net", "run");
 
@@ -11,7 +12,7 @@ Deno.test("among ends every process of a test that fails, and the failure shows 
   const failing = among(startCluster(3), async (nodes) => {
     pids.push(...nodes.map(({ pid }) => pid));
     // One that stands still could not end by itself.
-    nodes[1]!.signal("SIGSTOP");
+    if (!isWindows) nodes[1]!.signal("SIGSTOP");
     // It asks one that has ended for something.
     await nodes[2]!.kill();
     await nodes[2]!.view();
@@ -20,7 +21,7 @@ Deno.test("among ends every process of a test that fails, and the failure shows 
   for (const id of ["node-1", "node-2", "node-3"]) assertStringIncludes(message, `${id}, process`);
   assertStringIncludes(message, `"kind":"listening"`);
   assertEquals(pids.length, 3);
-  for (const pid of pids) assertThrows(() => Deno.kill(pid, "SIGCONT"), Deno.errors.NotFound);
+  for (const pid of pids) assertThrows(() => Deno.kill(pid, 0), Deno.errors.NotFound);
 });
 
 Deno.test("NodeProcess.start tells why a node did not start, and leaves no process behind", async () => {
@@ -29,5 +30,5 @@ Deno.test("NodeProcess.start tells why a node did not start, and leaves no proce
   const { message } = await assertRejects(() => NodeProcess.start(setup), Error);
   assertStringIncludes(message, "BindError");
   const [, pid] = /process (\d+)/.exec(message)!;
-  assertThrows(() => Deno.kill(Number(pid), "SIGCONT"), Deno.errors.NotFound);
+  assertThrows(() => Deno.kill(Number(pid), 0), Deno.errors.NotFound);
 });

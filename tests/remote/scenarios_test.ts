@@ -11,6 +11,8 @@ import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Seeded } from "../support/seeded.ts";
+import { kill } from "../../examples/kill.ts";
+import { posixTest } from "../support/posix.ts";
 
 needs("net", "run");
 
@@ -159,7 +161,7 @@ async function givenUp(sendBytesMax: number): Promise<void> {
   peer.close();
 }
 
-Deno.test("a server that is stopped, as by SIGSTOP, fails asks in time and delays nobody else", async () => {
+posixTest("a server that is stopped fails asks in time and delays nobody else", "SIGSTOP", async () => {
   await using office = await Office.open();
   await using child = await DeskProcess.start();
   // Its time passes only when the other process is stopped: until then a busy machine may take as long as it likes.
@@ -217,12 +219,7 @@ class DeskProcess implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    try {
-      this.#process.kill("SIGKILL");
-    } catch {
-      // It was killed by the test.
-    }
-    await this.#process.status;
+    await kill(this.#process);
   }
 }
 

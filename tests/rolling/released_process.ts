@@ -5,11 +5,13 @@
 
 import { checkOut } from "../support/check_out.ts";
 import { toLines } from "../support/to_lines.ts";
+import { kill } from "../../examples/kill.ts";
 
 const PROGRAM = "tests/rolling/released.ts";
 const CONFIG = "tests/postgres/deno.json";
 /** What the programs import, and a released commit lacks. */
 const HELPERS = [
+  "examples/kill.ts",
   "tests/rolling/released_process.ts",
   "tests/support/check_out.ts",
   "tests/support/to_lines.ts",
@@ -41,7 +43,6 @@ export class ReleasedProcess implements AsyncDisposable {
   readonly #child: Deno.ChildProcess;
   readonly #lines: AsyncIterator<string>;
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
-  #hasEnded = false;
 
   constructor(place: string | { readonly cwd: string; readonly program: string }, ...args: readonly string[]) {
     const { cwd, program } = typeof place === "string" ? { cwd: place, program: PROGRAM } : place;
@@ -50,7 +51,7 @@ export class ReleasedProcess implements AsyncDisposable {
     this.#child = new Deno.Command(Deno.execPath(), { cwd, args: all, stdin: "piped", stdout: "piped" }).spawn();
     this.#lines = toLines(this.#child.stdout)[Symbol.asyncIterator]();
     this.#input = this.#child.stdin.getWriter();
-    this.status = this.#child.status.finally(() => this.#hasEnded = true);
+    this.status = this.#child.status;
   }
 
   /** The next line of its output. */
@@ -70,7 +71,6 @@ export class ReleasedProcess implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#hasEnded) this.#child.kill("SIGKILL");
-    await this.status;
+    await kill(this.#child);
   }
 }

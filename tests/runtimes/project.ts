@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { assert } from "@std/assert";
 import { writeAll } from "../support/pack.ts";
 import { toLines } from "../support/to_lines.ts";
+import { kill } from "../../examples/kill.ts";
 
 /** A runtime in one version. */
 export interface Runtime {
@@ -100,13 +101,10 @@ export class Project {
   async start(file: string): Promise<Running> {
     const child = this.#command(`exec ${this.runtime.run} ${file}`).spawn();
     const lines = toLines(child.stdout).getReader();
-    let hasEnded = false;
-    const ended = child.status.then(() => hasEnded = true);
     return {
       line: (await lines.read()).value ?? "",
       async [Symbol.asyncDispose](): Promise<void> {
-        if (!hasEnded) child.kill("SIGKILL");
-        await ended;
+        await kill(child);
         while (!(await lines.read()).done);
       },
     };

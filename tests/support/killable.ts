@@ -1,6 +1,7 @@
 // Processes that are killed while they work.
 
 import { assertEquals } from "@std/assert";
+import { kill } from "../../examples/kill.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
@@ -15,37 +16,40 @@ export interface KillableOptions {
   readonly argument: unknown;
   /** Whether it comes to its end by itself, and is killed only otherwise. */
   readonly isLast: boolean;
+  /** The lines that it may log. Any other fails the test. */
+  readonly expectedErrors?: ReadonlySet<string>;
 }
 
 /** Runs a process, and gives its lines to `heard` with a way to kill it. Resolves when it has ended as it should. */
 export async function runKillable(
-  { program, rights, argument, isLast }: KillableOptions,
+  { program, rights, argument, isLast, expectedErrors }: KillableOptions,
   heard: (line: string, kill: () => void) => void,
 ): Promise<void> {
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["run", "--quiet", "--no-check", ...rights, program.pathname, JSON.stringify(argument)],
+    args: ["run", "--quiet", "--no-check", ...rights, program.href, JSON.stringify(argument)],
     cwd: ROOT,
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
   }).spawn();
-  const kill = () => {
-    try {
-      child.kill("SIGKILL");
-    } catch {
-      // It has ended by itself, which the code below finds.
-    }
-  };
-  const watchdog = setTimeout(kill, LIFE_MAX_MS);
+  let killed: Promise<boolean> | undefined;
+  const end = () => void (killed ??= kill(child));
+  const watchdog = setTimeout(end, LIFE_MAX_MS);
   const errors = new Response(child.stderr).text();
   let rest = "";
   for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!;
-    for (const line of lines) heard(line, kill);
+    for (const line of lines) heard(line, end);
   }
   clearTimeout(watchdog);
-  // Some orders are meant to fail, which is logged.
-  const unexpected = (await errors).replaceAll(/^Workflow \/order\/\S+ has failed: .*\n/gm, "");
-  assertEquals([(await child.status).signal === null ? "" : "killed", unexpected], [isLast ? "" : "killed", ""]);
+  assertLogsOnly(await errors, expectedErrors);
+  const { success } = await child.status;
+  assertEquals({ success, wasKilled: await killed ?? false }, { success: isLast, wasKilled: !isLast });
+}
+
+/** Fails if the log of a process has a line that is not expected. A line may end with a count of its repeats. */
+export function assertLogsOnly(log: string, expected: ReadonlySet<string> = new Set()): void {
+  const lines = log.replaceAll(/ \[\d+ more like this, \d+ in all\]$/gm, "").split("\n");
+  assertEquals(lines.filter((line) => line !== "" && !expected.has(line)), []);
 }

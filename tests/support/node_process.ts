@@ -1,6 +1,7 @@
 import type { ClusterEvent } from "@cinema/cinema/cluster";
 import type { NodeCommand, NodeError, NodeLine, NodeSetup } from "./node_program.ts";
 import { toLines } from "./to_lines.ts";
+import { kill } from "../../examples/kill.ts";
 
 export type { NodeError, NodeLine } from "./node_program.ts";
 
@@ -202,14 +203,7 @@ export class NodeProcess implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#isOver) {
-      // One that is stopped would not hear of anything else.
-      try {
-        this.#child.kill("SIGKILL");
-      } catch {
-        // It has ended by itself.
-      }
-    }
+    await kill(this.#child);
     await this.#writer.close().catch(() => "It is gone already");
     await this.ended();
   }

@@ -25,6 +25,8 @@ export async function orderUnderKills({ folder, random, orders, kills, livesMs, 
   await using service = await Service.start(Math.floor(random.next() * 1e9));
   const { host } = new URL(service.address);
   const rights = [`--allow-read=${folder}`, `--allow-write=${folder}`, `--allow-net=${host}`];
+  const refused = Array.from({ length: orders }, (_, order) => order).filter(isRefused);
+  const expectedErrors = new Set(refused.map((n) => `Workflow /order/${n} has failed: Nobody can bring it there`));
   let ends: Ends | undefined;
   for (let life = 1; life <= kills + 1; life++) {
     const isLast = life > kills;
@@ -32,7 +34,7 @@ export async function orderUnderKills({ folder, random, orders, kills, livesMs, 
     const count = Math.ceil(orders * Math.min(1, life / kills));
     const argument: Shift = { path: `${folder}/store.db`, service: service.address, orders: count, isLast };
     const program = new URL("orders_process.ts", import.meta.url);
-    await runKillable({ program, rights, argument, isLast }, (line, kill) => {
+    await runKillable({ program, rights, argument, isLast, expectedErrors }, (line, kill) => {
       if (line === "open") {
         if (!isLast) setTimeout(kill, random.next() * livesMs);
       } else ends = JSON.parse(line);
@@ -70,7 +72,7 @@ class Service implements AsyncDisposable {
   }
 
   static async start(seed: number): Promise<Service> {
-    const program = new URL("orders_service.ts", import.meta.url).pathname;
+    const program = new URL("orders_service.ts", import.meta.url).href;
     const args = ["run", "--quiet", "--no-check", "--allow-net=127.0.0.1", program, `${seed}`];
     const child = new Deno.Command(Deno.execPath(), { args, stdin: "piped", stdout: "piped" }).spawn();
     const lines = toLines(child.stdout)[Symbol.asyncIterator]();

@@ -43,7 +43,7 @@ export class Consumer implements AsyncDisposable {
 
   /** Packs the package into `package/`, and writes `projects` beside it: texts by path, as `app/main.ts`. */
   static async create(projects: Readonly<Record<string, string>>): Promise<Consumer> {
-    const args = ["run", "--no-check", "--allow-read", "--allow-write", "--allow-run", SELF];
+    const args = ["run", "--no-check", "--allow-read", "--allow-write", "--allow-run", import.meta.url];
     const child = deno(ROOT, args, { stdin: "piped" }).spawn();
     const writer = child.stdin.getWriter();
     await writer.write(new TextEncoder().encode(`${JSON.stringify(projects)}\n`));
@@ -71,8 +71,6 @@ export class Consumer implements AsyncDisposable {
     if (code !== 0) throw new Error(`Cannot delete ${this.folder}:\n${stderr}`);
   }
 }
-
-const SELF = new URL(import.meta.url).pathname;
 
 function deno(cwd: URL | string, args: readonly string[], options: Deno.CommandOptions = {}): Deno.Command {
   const outputs = { stdin: "null", stdout: "piped", stderr: "piped" } as const;

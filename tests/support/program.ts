@@ -1,5 +1,6 @@
 import { toLines } from "./to_lines.ts";
 import { HANG_MS } from "./patience.ts";
+import { kill } from "../../examples/kill.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
@@ -76,13 +77,7 @@ export class Program implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#isOver) {
-      try {
-        this.#child.kill("SIGKILL");
-      } catch {
-        // It has just ended by itself.
-      }
-    }
+    await kill(this.#child);
     await this.#input.close().catch(() => "It is gone already");
     await this.ended();
   }

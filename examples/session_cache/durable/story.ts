@@ -61,8 +61,7 @@ export async function playOnDatabase(database: string, secret: string): Promise<
   await two.command("get bob");
 
   console.log("Two of four nodes die at once");
-  three.kill();
-  four.kill();
+  await Promise.all([three.kill(), four.kill()]);
   await two.command("get ada");
   await two.command("get bob");
   await five.command("get ann");

@@ -81,10 +81,10 @@ export async function playInMemory(secret: string): Promise<void> {
 
   if (three instanceof LocalNode) return await three.cache[Symbol.asyncDispose]();
   console.log("node-3 dies by kill -9, with a get on its way");
-  three.freeze();
+  await three.freeze();
   const asking = one.command("get sid");
   await delay(50); // long enough for the get to be sent
-  three.kill();
+  await three.kill();
   await asking;
   await one.command("get sid");
   await one.command("put sid rye");

@@ -7,6 +7,7 @@
 import { freePort } from "../../../.tools/postgres/server.ts";
 import { TcpProxy } from "../../../.tools/proxy.ts";
 import { toLines } from "../../to_lines.ts";
+import { kill } from "../../kill.ts";
 
 /** A node in its own process. `await using` kills it. */
 export class Machine implements AsyncDisposable {
@@ -43,7 +44,7 @@ export class Machine implements AsyncDisposable {
 
   /** `kill -9`. */
   async kill(): Promise<void> {
-    this.#process?.kill("SIGKILL");
+    if (this.#process !== undefined) await kill(this.#process);
     await this.#ended;
   }
 

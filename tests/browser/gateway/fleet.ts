@@ -58,7 +58,7 @@ export class Fleet implements AsyncDisposable {
 
   /** Starts a node. Once it serves, all connections are cut, so that it gets its share of them. */
   async start(id: string): Promise<void> {
-    const config = new URL("../deno.json", import.meta.url).pathname;
+    const config = `${import.meta.dirname}/../deno.json`;
     const seeds = [...this.#members.values()].map(({ addr }) => addr);
     const args = ["run", "--quiet", "--allow-all", "--config", config, import.meta.resolve("./node.ts")];
     const child = new Deno.Command(Deno.execPath(), {

@@ -5,6 +5,7 @@ import { Interruption } from "../../../cluster/cli/errors.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { fails, ok, serve, tempFolder, withEnv } from "./support.ts";
+import { isWindows } from "../../support/posix.ts";
 
 needs("net", "read", "write");
 
@@ -30,7 +31,8 @@ Deno.test("a backup replaces only an earlier backup, and only with --force", asy
     await ok(backup(`${name} --force`));
   }
   assertEquals(await Deno.readTextFile(`${folder.path}/a.jsonl`), WHOLE);
-  assertEquals((await Deno.stat(`${folder.path}/a.jsonl`)).mode! & 0o777, 0o600);
+  // Windows has no file modes.
+  if (!isWindows) assertEquals((await Deno.stat(`${folder.path}/a.jsonl`)).mode! & 0o777, 0o600);
   assertEquals(await ok(service.cinema("backup -")), WHOLE);
   await fails(backup("missing/a.jsonl"), /there is no folder/);
 

@@ -33,7 +33,7 @@ export class Replica implements AsyncDisposable {
     setup: Setup,
     onHost = (command: readonly string[]): readonly string[] => command,
   ): Promise<Replica> {
-    const [config, program] = ["../deno.json", "program.ts"].map((path) => new URL(path, import.meta.url).pathname);
+    const [config, program] = ["../deno.json", "program.ts"].map((path) => `${import.meta.dirname}/${path}`);
     const flags = ["--quiet", "--allow-net", "--allow-env", "--config", config!];
     const replica = new Replica(onHost([Deno.execPath(), "run", ...flags, program!, JSON.stringify(setup)]));
     const { addr, error } = await replica.#read<{ addr?: string; error?: string }>();

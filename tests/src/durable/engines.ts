@@ -23,7 +23,8 @@ export const onlyShared = (shared: SharedStore): Store => ({
 export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });
   try {
-    return await act(folder);
+    // Tests put the path into source text, where a backslash would begin an escape.
+    return await act(folder.replaceAll("\\", "/"));
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

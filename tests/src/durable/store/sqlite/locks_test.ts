@@ -12,6 +12,7 @@ import { forSeeds, type Seeded } from "../../../../support/seeded.ts";
 import { add, live, Plain, PlainAccount } from "../../accounts.ts";
 import { engineOf, inFolder, state, turn, Writer } from "../../engines.ts";
 import { addInSecondProcess, isLocked, Neighbour, shell, testWithShell } from "./neighbours.ts";
+import { posixTest, UNLINKING } from "../../../../support/posix.ts";
 
 needs("read", "write", "run");
 
@@ -86,47 +87,55 @@ Deno.test({
     }),
 });
 
-Deno.test("A program that reads its data folder lets no second process in; without a lock it answers nothing stale", () =>
-  inFolder(async (folder) => {
-    const path = `${folder}/store.db`;
-    await using store = await open(path);
-    await live(store, async (entities) => {
-      const ada = entities.at(Plain, "ada");
-      await ada.send(add(1));
-      for (const name of fs.readdirSync(folder)) fs.readFileSync(`${folder}/${name}`);
-      if (process.platform === "linux") assertEquals(await addInSecondProcess(path), "locked");
-      fs.rmSync(`${path}-lock`);
-      assertEquals([await ada.send({ type: "list" }), await ada.send(add(2))], [[1], 3]);
-      assertEquals(await addInSecondProcess(path), "total 4");
-      await assertRejects(() => ada.send({ type: "list" }), NotStoredError, "Another process has taken over");
-    });
-  }));
+posixTest(
+  "A program that reads its data folder lets no second process in; without a lock it answers nothing stale",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      const path = `${folder}/store.db`;
+      await using store = await open(path);
+      await live(store, async (entities) => {
+        const ada = entities.at(Plain, "ada");
+        await ada.send(add(1));
+        for (const name of fs.readdirSync(folder)) fs.readFileSync(`${folder}/${name}`);
+        if (process.platform === "linux") assertEquals(await addInSecondProcess(path), "locked");
+        fs.rmSync(`${path}-lock`);
+        assertEquals([await ada.send({ type: "list" }), await ada.send(add(2))], [[1], 3]);
+        assertEquals(await addInSecondProcess(path), "total 4");
+        await assertRejects(() => ada.send({ type: "list" }), NotStoredError, "Another process has taken over");
+      });
+    }),
+);
 
-Deno.test("A store whose -shm file is deleted refuses changes until the other connections have closed", () =>
-  inFolder(async (folder) => {
-    const path = `${folder}/store.db`;
-    const store = await open(path);
-    await live(store, async (entities) => {
-      const ada = entities.at(Plain, "ada");
-      await ada.send(add(1));
+posixTest(
+  "A store whose -shm file is deleted refuses changes until the other connections have closed",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      const path = `${folder}/store.db`;
+      const store = await open(path);
+      await live(store, async (entities) => {
+        const ada = entities.at(Plain, "ada");
+        await ada.send(add(1));
+        const reports = connect(path);
+        fs.rmSync(`${path}-shm`);
+        await assertRejects(() => store.backup(`${folder}/backup.db`), StoreError, "store.db-shm was deleted");
+        const error = await assertRejects(() => ada.send(add(2)), NotStoredError, "close all other connections");
+        assertEquals((error.cause as StoreError).reason, "locked");
+        reports.close();
+        assertEquals(await ada.send(add(3)), 4);
+      });
+      assert(fs.existsSync(`${path}-shm`));
       const reports = connect(path);
+      await store.close();
       fs.rmSync(`${path}-shm`);
-      await assertRejects(() => store.backup(`${folder}/backup.db`), StoreError, "store.db-shm was deleted");
-      const error = await assertRejects(() => ada.send(add(2)), NotStoredError, "close all other connections");
-      assertEquals((error.cause as StoreError).reason, "locked");
+      await assertRejects(() => open(path), StoreError, "store.db-shm was deleted");
       reports.close();
-      assertEquals(await ada.send(add(3)), 4);
-    });
-    assert(fs.existsSync(`${path}-shm`));
-    const reports = connect(path);
-    await store.close();
-    fs.rmSync(`${path}-shm`);
-    await assertRejects(() => open(path), StoreError, "store.db-shm was deleted");
-    reports.close();
-    assertEquals(await totalIn(path), 4);
-  }));
+      assertEquals(await totalIn(path), 4);
+    }),
+);
 
-Deno.test("close() reports commits that a reader keeps in a deleted log", () =>
+posixTest("close() reports commits that a reader keeps in a deleted log", UNLINKING, () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
     const store = await open(path);
@@ -138,36 +147,46 @@ Deno.test("close() reports commits that a reader keeps in a deleted log", () =>
     reports.close();
   }));
 
-Deno.test("A store stops when its file or log is replaced, and writes nothing into what has taken their place", () =>
-  inFolder(async (folder) => {
-    for (const [suffix, cause] of [["", "the file was deleted or replaced"], ["-wal", "-wal was replaced"]] as const) {
-      const path = `${folder}/store${suffix}.db`;
-      const store = await open(path);
-      await addTo(store, 1);
-      fs.writeFileSync(`${folder}/other`, "other bytes");
-      fs.renameSync(`${folder}/other`, path + suffix);
-      const error = await assertRejects(() => exportOf(store), StoreError, cause);
-      assertEquals(error.reason, "damaged");
-      await assertRejects(() => engineOf(store).load("plain/ada"), StoreError, cause);
-      await assertRejects(() => engineOf(store).claim(), StoreError, cause);
-      await store.close();
-      assertEquals(fs.readFileSync(path + suffix, "utf8"), "other bytes");
-    }
-  }));
+posixTest(
+  "A store stops when its file or log is replaced, and writes nothing into what has taken their place",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      for (
+        const [suffix, cause] of [["", "the file was deleted or replaced"], ["-wal", "-wal was replaced"]] as const
+      ) {
+        const path = `${folder}/store${suffix}.db`;
+        const store = await open(path);
+        await addTo(store, 1);
+        fs.writeFileSync(`${folder}/other`, "other bytes");
+        fs.renameSync(`${folder}/other`, path + suffix);
+        const error = await assertRejects(() => exportOf(store), StoreError, cause);
+        assertEquals(error.reason, "damaged");
+        await assertRejects(() => engineOf(store).load("plain/ada"), StoreError, cause);
+        await assertRejects(() => engineOf(store).claim(), StoreError, cause);
+        await store.close();
+        assertEquals(fs.readFileSync(path + suffix, "utf8"), "other bytes");
+      }
+    }),
+);
 
-Deno.test("A store goes on when its folder is moved; a file that is moved alone gets every change before it stops", () =>
-  inFolder(async (folder) => {
-    await using store = await open(`${folder}/old/store.db`);
-    await addTo(store, 1);
-    fs.renameSync(`${folder}/old`, `${folder}/new`);
-    assertEquals(await addTo(store, 2), 3);
-    await assertRejects(() => store.compact(), StoreError, "its folder was moved");
-    fs.renameSync(`${folder}/new`, `${folder}/old`);
-    fs.renameSync(`${folder}/old/store.db`, `${folder}/moved.db`);
-    await assertRejects(() => store.backup(`${folder}/backup.db`), StoreError, "deleted or replaced");
-    await store.close();
-    assertEquals(await totalIn(`${folder}/moved.db`), 3);
-  }));
+posixTest(
+  "A store goes on when its folder is moved; a file that is moved alone gets every change before it stops",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      await using store = await open(`${folder}/old/store.db`);
+      await addTo(store, 1);
+      fs.renameSync(`${folder}/old`, `${folder}/new`);
+      assertEquals(await addTo(store, 2), 3);
+      await assertRejects(() => store.compact(), StoreError, "its folder was moved");
+      fs.renameSync(`${folder}/new`, `${folder}/old`);
+      fs.renameSync(`${folder}/old/store.db`, `${folder}/moved.db`);
+      await assertRejects(() => store.backup(`${folder}/backup.db`), StoreError, "deleted or replaced");
+      await store.close();
+      assertEquals(await totalIn(`${folder}/moved.db`), 3);
+    }),
+);
 
 testWithShell("A file with a hard link opens, unless its other name is in use", () =>
   inFolder(async (folder) => {

@@ -3,10 +3,11 @@
 import { spawn } from "node:child_process";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { isWindows } from "../../../../support/posix.ts";
 
 const isDeno = "Deno" in globalThis;
 
-/** A process that reads lines from its input. Its errors are part of its output. */
+/** A process that reads lines from its input. Where there is `sh`, its errors are part of its output. */
 export class Neighbour {
   #output = "";
   #changed = Promise.withResolvers<void>();
@@ -16,18 +17,18 @@ export class Neighbour {
   readonly #ended: Promise<unknown>;
 
   constructor(...command: string[]) {
-    const args = ["-c", 'exec "$@" 2>&1', "sh", ...command];
+    const [program = "", ...args] = isWindows ? command : ["sh", "-c", 'exec "$@" 2>&1', "sh", ...command];
     let chunks: AsyncIterable<Uint8Array>;
     let exited: Promise<unknown>;
     // On Deno, `node:child_process` needs the permission to read the environment.
     if (isDeno) {
-      const child = new Deno.Command("sh", { args, stdin: "piped", stdout: "piped" }).spawn();
+      const child = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
       const writer = child.stdin.getWriter();
       this.#write = (text) => writer.write(new TextEncoder().encode(text));
       this.#close = () => writer.close();
       [chunks, exited] = [child.stdout, child.status];
     } else {
-      const child = spawn("sh", args, { stdio: ["pipe", "pipe", "inherit"] });
+      const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
       this.#write = (text) => child.stdin.write(text);
       this.#close = () => child.stdin.end();
       [chunks, exited] = [child.stdout, new Promise((resolve) => child.on("exit", resolve))];
@@ -86,10 +87,10 @@ const hasShell = await findShell();
 
 async function findShell(): Promise<boolean> {
   if (isDeno && Deno.permissions.querySync({ name: "run" }).state !== "granted") return false;
-  return await new Neighbour("sh", "-c", "command -v sqlite3").end() !== "";
+  return !isWindows && await new Neighbour("sh", "-c", "command -v sqlite3").end() !== "";
 }
 
 /** Registers a test that needs the sqlite3 shell. Without one it is skipped, and its name says why. */
 export function testWithShell(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name: hasShell ? name : `${name} (skipped: install the sqlite3 shell)`, ignore: !hasShell, fn });
+  Deno.test({ name: hasShell ? name : `${name} (skipped: needs sh and the sqlite3 shell)`, ignore: !hasShell, fn });
 }

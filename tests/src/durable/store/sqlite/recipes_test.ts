@@ -23,6 +23,7 @@ import { Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { ask, createTables, drain, Orders, Relay, Relays, Tallies, Tally } from "./outbox.ts";
 import { once } from "./once.ts";
+import { assertLogsOnly } from "../../../../support/killable.ts";
 
 const [folder, moment] = Deno.args;
 let passed = 0;
@@ -71,7 +72,8 @@ for (const { key, cents } of orders) {
 }
 let told;
 while ((told = await ask(entities.at(Tallies, "all")).add({ n: 0 })) < orders.length);
-console.log(JSON.stringify({ orders: orders.length, workflows: await entities.count(Orders), told, wrong }));
+const refused = orders.filter(({ cents }) => cents % 3 === 0).map(({ key }) => key);
+console.log(JSON.stringify({ orders: orders.length, refused, workflows: await entities.count(Orders), told, wrong }));
 Deno.exit();
 `;
 
@@ -96,9 +98,10 @@ Deno.test("the SQLite recipes start, tell and book each committed order once thr
     }
     await using program = start("count");
     const { stdout, stderr } = await program.ended();
-    // Some orders are meant to fail, which is logged.
-    assertEquals(stderr.replaceAll(/^Workflow \/order\/\S+ has failed: No\b.*\n/gm, ""), "");
-    const { orders, ...found } = JSON.parse(stdout);
+    assert(stdout !== "", stderr);
+    const { orders, refused, ...found } = JSON.parse(stdout);
+    const expected = new Set<string>(refused.map((key: string) => `Workflow /order/${key} has failed: No`));
+    assertLogsOnly(stderr, expected);
     assert(orders >= 3);
     assertEquals(found, { workflows: orders, told: orders, wrong: [] });
     if (isLong) console.log(stdout);

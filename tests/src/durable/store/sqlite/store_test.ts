@@ -9,6 +9,7 @@ import { longTest } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { add, live, Plain } from "../../accounts.ts";
 import { engineOf, inFolder, state, turn, Writer } from "../../engines.ts";
+import { isWindows, posixTest, UNLINKING } from "../../../../support/posix.ts";
 
 needs("read", "write");
 
@@ -96,18 +97,22 @@ Deno.test("SqliteStore refuses a name that would not mean what its author meant"
   }
 });
 
-Deno.test("SqliteStore follows a link to a new file, but not into a missing folder", () =>
-  inFolder(async (folder) => {
-    await Deno.mkdir(`${folder}/shared`);
-    await Deno.symlink("shared/store.db", `${folder}/link.db`);
-    {
-      await using store = await SqliteStore.open(`${folder}/link.db`);
-      assertEquals(await (await Writer.of(engineOf(store))).write(turn("k/a", { state: state("1") })), "stored");
-      assertEquals(await refusal(`${folder}/shared/store.db`), "locked");
-    }
-    await Deno.symlink("volume/store.db", `${folder}/unmounted.db`);
-    await assertRejects(() => SqliteStore.open(`${folder}/unmounted.db`), StoreError, "whose folder does not exist");
-  }));
+posixTest(
+  "SqliteStore follows a link to a new file, but not into a missing folder",
+  "symbolic links for ordinary users",
+  () =>
+    inFolder(async (folder) => {
+      await Deno.mkdir(`${folder}/shared`);
+      await Deno.symlink("shared/store.db", `${folder}/link.db`);
+      {
+        await using store = await SqliteStore.open(`${folder}/link.db`);
+        assertEquals(await (await Writer.of(engineOf(store))).write(turn("k/a", { state: state("1") })), "stored");
+        assertEquals(await refusal(`${folder}/shared/store.db`), "locked");
+      }
+      await Deno.symlink("volume/store.db", `${folder}/unmounted.db`);
+      await assertRejects(() => SqliteStore.open(`${folder}/unmounted.db`), StoreError, "whose folder does not exist");
+    }),
+);
 
 longTest("SqliteStore needs the permission for the folder of its file, and no other", () =>
   inFolder(async (folder) => {
@@ -139,13 +144,15 @@ longTest("SqliteStore needs the permission for the folder of its file, and no ot
 Deno.test("SqliteStore has its file to itself, by whatever name, also after the file was read", () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
-    await Deno.symlink(path, `${folder}/link.db`);
+    // Ordinary users of Windows cannot make links, but names ignore case there.
+    const alias = `${folder}/${isWindows ? "STORE.DB" : "link.db"}`;
+    if (!isWindows) await Deno.symlink(path, alias);
     const store = await SqliteStore.open(path);
     const writer = await Writer.of(engineOf(store));
     await writer.write(turn("k/a", { state: state("1") }));
     await Deno.copyFile(path, `${folder}/copy.db`);
     await Deno.readFile(path);
-    for (const name of [path, `${folder}/link.db`]) {
+    for (const name of [path, alias]) {
       assertEquals(await refusal(name), "locked");
       assertEquals(await inProcess(folder, opens(name)), "StoreError locked");
     }
@@ -154,54 +161,62 @@ Deno.test("SqliteStore has its file to itself, by whatever name, also after the 
     assertEquals(await inProcess(folder, opens(path)), "opened");
   }));
 
-Deno.test("SqliteStore loses nothing when another program has deleted its log", () =>
-  inFolder(async (folder) => {
-    const path = `${folder}/store.db`;
-    const look = `
+posixTest(
+  "SqliteStore loses nothing when another program has deleted its log",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      const path = `${folder}/store.db`;
+      const look = `
       import { DatabaseSync } from "node:sqlite";
       const database = new DatabaseSync("${path}");
       console.log(database.prepare("select text from state").get().text);
       database.close();`;
-    await using store = await SqliteStore.open(path);
-    const writer = await Writer.of(engineOf(store));
-    await writer.write(turn("k/a", { state: state("1") }));
-    for (let text = 2; text < 5; text++) {
-      // This ends the locks of SQLite, and the other program believes itself alone.
-      await Deno.readFile(path);
-      assertEquals(await inProcess(folder, look), `${text - 1}`);
-      assertEquals(await writer.write(turn("k/a", { state: state(`${text}`) })), "stored");
-      assertEquals(await engineOf(store).load("k/a").then((loaded) => loaded.state?.text), `${text}`);
-    }
-    // After two seconds without a change in the folder, the store checks the folder in place of the log.
-    for (const until = performance.now() + 2_200; performance.now() < until;) {
-      await writer.write(turn("k/a", { state: state("4") }));
-    }
-    await Deno.remove(`${path}-wal`);
-    await writer.write(turn("k/a", { state: state("5") }));
-    // What a crash would leave at this moment.
-    for (const part of ["", "-wal"]) await Deno.copyFile(path + part, `${folder}/copy.db${part}`);
-    using copy = new DatabaseSync(`${folder}/copy.db`);
-    assertEquals(copy.prepare("select text from state").get()!["text"], "5");
-    assertEquals(await inProcess(folder, look), "5");
-  }));
+      await using store = await SqliteStore.open(path);
+      const writer = await Writer.of(engineOf(store));
+      await writer.write(turn("k/a", { state: state("1") }));
+      for (let text = 2; text < 5; text++) {
+        // This ends the locks of SQLite, and the other program believes itself alone.
+        await Deno.readFile(path);
+        assertEquals(await inProcess(folder, look), `${text - 1}`);
+        assertEquals(await writer.write(turn("k/a", { state: state(`${text}`) })), "stored");
+        assertEquals(await engineOf(store).load("k/a").then((loaded) => loaded.state?.text), `${text}`);
+      }
+      // After two seconds without a change in the folder, the store checks the folder in place of the log.
+      for (const until = performance.now() + 2_200; performance.now() < until;) {
+        await writer.write(turn("k/a", { state: state("4") }));
+      }
+      await Deno.remove(`${path}-wal`);
+      await writer.write(turn("k/a", { state: state("5") }));
+      // What a crash would leave at this moment.
+      for (const part of ["", "-wal"]) await Deno.copyFile(path + part, `${folder}/copy.db${part}`);
+      using copy = new DatabaseSync(`${folder}/copy.db`);
+      assertEquals(copy.prepare("select text from state").get()!["text"], "5");
+      assertEquals(await inProcess(folder, look), "5");
+    }),
+);
 
-Deno.test("SqliteStore says that its file was deleted, and takes no more changes", () =>
-  inFolder(async (folder) => {
-    await using store = await SqliteStore.open(`${folder}/data/store.db`);
-    await live(store, async (entities) => {
-      const ada = entities.at(Plain, "ada");
-      assertEquals(await ada.send(add(1)), 1);
-      await Deno.remove(`${folder}/data`, { recursive: true });
-      // For a moment nobody knows.
-      const error = await assertRejects(async () => {
-        for (;;) await ada.send(add(1));
-      }, NotStoredError);
-      assertEquals((error.cause as StoreError).reason, "damaged");
-      assertStringIncludes(error.message, "was deleted or replaced");
-      await assertRejects(() => new Response(store.export()).text(), StoreError, "Cannot read");
-      await assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "Cannot write the backup");
-    });
-  }));
+posixTest(
+  "SqliteStore says that its file was deleted, and takes no more changes",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      await using store = await SqliteStore.open(`${folder}/data/store.db`);
+      await live(store, async (entities) => {
+        const ada = entities.at(Plain, "ada");
+        assertEquals(await ada.send(add(1)), 1);
+        await Deno.remove(`${folder}/data`, { recursive: true });
+        // For a moment nobody knows.
+        const error = await assertRejects(async () => {
+          for (;;) await ada.send(add(1));
+        }, NotStoredError);
+        assertEquals((error.cause as StoreError).reason, "damaged");
+        assertStringIncludes(error.message, "was deleted or replaced");
+        await assertRejects(() => new Response(store.export()).text(), StoreError, "Cannot read");
+        await assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "Cannot write the backup");
+      });
+    }),
+);
 
 Deno.test("SqliteStore.close() writes what was sent to it, once, and refuses what comes later", () =>
   inFolder(async (folder) => {
