@@ -32,7 +32,9 @@ export function fullNameOf(path: string): string {
   const [folder, name] = split(path);
   if (infoOf(path) === undefined) {
     files.makeFolders(folder);
-    return `${files.realPath(folder).replace(/[/\\]$/, "")}/${name}`;
+    const real = files.realPath(folder);
+    // The name must be the one that `realPath` gives once the file exists, which has backslashes on Windows.
+    return real.replace(/[/\\]?$/, real.startsWith("/") ? "/" : "\\") + name;
   }
   const link = files.readLink(path);
   const target = /^([/\\]|[a-z]:)/i.test(link) ? link : `${files.realPath(folder)}/${link}`;
@@ -44,7 +46,8 @@ export function fullNameOf(path: string): string {
 /** The folder that a path is in, and the last part of the path. */
 export function split(path: string): readonly [folder: string, name: string] {
   const [, folder = ".", name] = /^(?:(.*)[/\\])?([^/\\]*)$/s.exec(path)!;
-  return [folder || "/", name!];
+  // A root keeps its slash: "C:" alone is the current folder of that drive.
+  return [/^([a-z]:)?$/i.test(folder) ? `${folder}/` : folder, name!];
 }
 
 /** Whether the file at `path` has a log that is not empty. */
