@@ -20,37 +20,27 @@ jobs:
           node-version: 24
       - run: .ci/run
 
-  benchmarks-and-simulations:
-    runs-on: ubuntu-latest
-    timeout-minutes: 10
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-      - run: npx -y deno@2.9.6 task bench:smoke
-      - run: npx -y deno@2.9.6 task test:slow membership
-      - run: npx -y deno@2.9.6 task test:slow exhaustion
-
-  slow-tests:
+  slow:
+    strategy:
+      fail-fast: false
+      matrix:
+        task:
+          - bench:smoke
+          - test:slow browser
+          - test:slow examples
+          - test:slow long
+          - test:slow postgres
+          - test:slow protobufjs
+          - test:slow rolling
+          - test:slow runtimes
+          - test:slow types
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # Some tests check out earlier releases.
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      - run: npx -y deno@2.9.6 task test:slow types
-      - run: npx -y deno@2.9.6 task test:slow long
-      - run: npx -y deno@2.9.6 task test:slow postgres
-      - run: npx -y deno@2.9.6 task test:slow examples
-
-  runtimes:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-      - run: npx -y deno@2.9.6 task test:slow runtimes
+      - run: npx -y deno@2.9.6 task ${{ matrix.task }}

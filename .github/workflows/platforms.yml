@@ -1,0 +1,41 @@
+# A release does not wait for these jobs. Move one to ci.yml once it passes reliably.
+name: platforms
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npx -y deno@2.9.6 task demo
+      - run: npx -y deno@2.9.6 task test
+
+  real-std:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: denoland/setup-deno@v2
+        with:
+          deno-version: 2.9.6
+      - name: Take @std from JSR, in place of the stand-ins
+        run: |
+          jq 'del(.workspace, .lock)' deno.json > deno.tmp
+          mv deno.tmp deno.json
+      - run: deno check mod.ts src/ remote/ cluster/ examples/
+      - run: deno test --no-check --parallel --allow-net --allow-read --allow-write --allow-run tests/
