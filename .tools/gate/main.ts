@@ -25,13 +25,11 @@ const failures: string[] = [];
 
 /** Runs one step, prints what came of it, and returns what it counts for. */
 async function perform(step: Step): Promise<Tally> {
+  if (step.needsShell && Deno.build.os === "windows") return skip(step, "it needs a POSIX shell");
   const start = performance.now();
   const result = await runDeno(step.args.flatMap((arg) => step.modules?.[arg] ?? arg));
-  const skipped = result.success ? /^skipped: .*/m.exec(result.output)?.[0] : undefined;
-  if (skipped !== undefined) {
-    console.log(`${step.name}: ${skipped}`);
-    return { passed: 0, failed: 0 };
-  }
+  const skipped = result.success ? /^skipped: (.*)/m.exec(result.output)?.[1] : undefined;
+  if (skipped !== undefined) return skip(step, skipped);
   const problems = judge(step, result);
   const seconds = ((performance.now() - start) / 1000).toFixed(1);
   const tests = step.countsTests ? countTests(result.output) : undefined;
@@ -46,6 +44,11 @@ async function perform(step: Step): Promise<Tally> {
     console.log(indent(`To run this step alone: deno ${step.args.join(" ")}`));
   }
   return tally;
+}
+
+function skip(step: Step, why: string): Tally {
+  console.log(`${step.name}: skipped: ${why}`);
+  return { passed: 0, failed: 0 };
 }
 
 function judge(step: Step, { success, timedOut, output }: Result): string[] {

@@ -18,6 +18,8 @@ export interface Step {
   readonly inspect?: (output: string) => string[];
   /** Whether the tests that the command ran are counted, rather than the step. */
   readonly countsTests?: boolean;
+  /** Whether it runs scripts of a POSIX shell, and so is skipped on Windows. */
+  readonly needsShell?: boolean;
 }
 
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
@@ -74,6 +76,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
     {
       name: "npm, dry run, and Node.js",
       args: ["test", "--no-check", "--allow-all", "tests/runtimes/main.ts", "--", "--short"],
+      needsShell: true,
       countsTests: true,
     },
     // They need Linux, and tools of Debian; where there are none, the line says so.

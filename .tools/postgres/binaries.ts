@@ -15,13 +15,14 @@ const NOT_INSTALLED =
 
 /** Why no server can be started on this machine; undefined where one can. */
 export function whyNoServer(): string | undefined {
+  if (Deno.build.os === "windows") return "a server for tests is started by a POSIX shell, which Windows lacks";
   return installed() === undefined ? NOT_INSTALLED : undefined;
 }
 
 /** The folder with `initdb` and `postgres`. Throws if there is none. */
 export function binariesFolder(): string {
   const bin = installed();
-  if (bin === undefined) throw new Error(`Cannot start a server: ${NOT_INSTALLED}`);
+  if (bin === undefined) throw new Error(`Cannot start a server: ${whyNoServer()}`);
   return bin;
 }
 

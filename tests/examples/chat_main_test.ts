@@ -7,6 +7,7 @@ import { LineLimit, LineTooLongError } from "../../examples/chat/line_limit.ts";
 import { needs } from "../support/permissions.ts";
 import { toLines } from "../support/to_lines.ts";
 import { HANG_MS } from "../support/patience.ts";
+import { posixTest } from "../support/posix.ts";
 
 needs("net", "run");
 
@@ -50,10 +51,10 @@ Deno.test("chat/main.ts says that its port is in use, or that it cannot listen t
   assertMatch(elsewhere.stderr, /^Cannot listen on 192\.0\.2\.1:8080: .+\n$/);
 });
 
-Deno.test({
-  name: "chat/main.ts serves until Ctrl-C, and then says goodbye and exits with 0",
-  ignore: Deno.build.os === "windows",
-  async fn() {
+posixTest(
+  "chat/main.ts serves until Ctrl-C, and then says goodbye and exits with 0",
+  "signal that lets a process end in order",
+  async () => {
     const child = command("--port=0").spawn();
     const lines = toLines(child.stdout).getReader();
     const { value: greeting = "" } = await lines.read();
@@ -72,7 +73,7 @@ Deno.test({
     assertStringIncludes(log, "/chat/client-1/session failed: Error: Crashed by /crash\n");
     assertStringIncludes(log, "/chat/client-1/session was restarted\n");
   },
-});
+);
 
 Deno.test({
   name: "readCommandLine() understands both forms of a flag and refuses what it does not know",

@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
+import { posixTest } from "../support/posix.ts";
 
 needs("net", "read", "run");
 
@@ -14,11 +15,10 @@ async function promised(): Promise<string> {
   return block.replaceAll(/^ \* {5}/gm, "");
 }
 
-Deno.test({
-  name:
-    "cluster_pingpong/: a node calls an actor of another process by its name, twice, and both see who comes and goes",
-  ignore: Deno.build.os === "windows",
-  async fn() {
+posixTest(
+  "cluster_pingpong/: a node calls an actor of another process by its name, twice, and both see who comes and goes",
+  "signal that lets a process end in order",
+  async () => {
     await using server = new Program("--allow-net", SERVER, "0");
     const port = /:(\d+)$/.exec(await server.until("node-2 is listening on"))![1]!;
     const expected = { code: 0, stdout: await promised(), stderr: "" };
@@ -30,7 +30,7 @@ Deno.test({
     const { code, stderr } = await server.ended();
     assertEquals([code, stderr], [0, ""]);
   },
-});
+);
 
 Deno.test("cluster_pingpong/server.ts says that its port is in use", async () => {
   using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });

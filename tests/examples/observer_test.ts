@@ -5,6 +5,7 @@ import { readCommandLine, USAGE } from "../../examples/observer/command_line.ts"
 import { MemoryNetwork } from "@cinema/cinema/remote";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
+import { posixTest } from "../support/posix.ts";
 
 needs("run");
 
@@ -44,10 +45,10 @@ function everyActor(actors: readonly ActorState[]): ActorState[] {
   return actors.flatMap((actor) => [actor, ...everyActor(actor.children)]);
 }
 
-Deno.test({
-  name: "observer/main.ts serves a page and the state of a lively system with its cluster, until Ctrl-C",
-  ignore: Deno.build.os === "windows",
-  async fn() {
+posixTest(
+  "observer/main.ts serves a page and the state of a lively system with its cluster, until Ctrl-C",
+  "signal that lets a process end in order",
+  async () => {
     const { program, page } = await start();
     await using _ = program;
     const html = await fetch(page);
@@ -71,37 +72,29 @@ Deno.test({
     program.signal("SIGINT");
     assertEquals(await program.ended(), { code: 0, stdout: `Look at ${page}`, stderr: "" });
   },
+);
+
+Deno.test("observer/main.ts --cut takes a node away, which the state shows", async () => {
+  const { program, page } = await start("--cut", "0");
+  await using _ = program;
+  const isNode = (status: string) => (state: ObserverState) =>
+    state.cluster!.members.some((member) => member.id === "node-3" && member.status === status);
+  await waitFor(page, isNode("suspect"));
+  await waitFor(page, isNode("down"));
 });
 
-Deno.test({
-  name: "observer/main.ts --cut takes a node away, which the state shows",
-  ignore: Deno.build.os === "windows",
-  async fn() {
-    const { program, page } = await start("--cut", "0");
-    await using _ = program;
-    const isNode = (status: string) => (state: ObserverState) =>
-      state.cluster!.members.some((member) => member.id === "node-3" && member.status === status);
-    await waitFor(page, isNode("suspect"));
-    await waitFor(page, isNode("down"));
-  },
-});
-
-Deno.test({
-  name: "observer/main.ts --empty shows a system without actors, and says when its port is in use",
-  ignore: Deno.build.os === "windows",
-  async fn() {
-    const { program, page } = await start("--empty");
-    await using _ = program;
-    const { system, actors, cluster } = await read(page);
-    assertEquals({ name: system.name, actors, cluster }, { name: "Nothing yet", actors: [], cluster: null });
-    const { port } = new URL(page);
-    const other = await runProgram(...MAIN, "--empty", `--port=${port}`);
-    assertEquals(other.code, 1);
-    assertMatch(
-      other.stderr,
-      /^Cannot listen on 127\.0\.0\.1:\d+: the port is in use\. Choose another one with --port\n$/,
-    );
-  },
+Deno.test("observer/main.ts --empty shows a system without actors, and says when its port is in use", async () => {
+  const { program, page } = await start("--empty");
+  await using _ = program;
+  const { system, actors, cluster } = await read(page);
+  assertEquals({ name: system.name, actors, cluster }, { name: "Nothing yet", actors: [], cluster: null });
+  const { port } = new URL(page);
+  const other = await runProgram(...MAIN, "--empty", `--port=${port}`);
+  assertEquals(other.code, 1);
+  assertMatch(
+    other.stderr,
+    /^Cannot listen on 127\.0\.0\.1:\d+: the port is in use\. Choose another one with --port\n$/,
+  );
 });
 
 Deno.test("observer/main.ts --help shows how to use it, and a wrong argument is told", async () => {

@@ -3,6 +3,7 @@ import { deadline } from "@std/async";
 import { needs } from "../support/permissions.ts";
 import { toLines } from "../support/to_lines.ts";
 import { HANG_MS } from "../support/patience.ts";
+import { posixTest } from "../support/posix.ts";
 
 needs("net", "read", "run");
 
@@ -33,10 +34,10 @@ async function promised(): Promise<string> {
   return block.replaceAll(/^ \* {5}/gm, "");
 }
 
-Deno.test({
-  name: "remote_calculator/: a client in another process gets its answers, twice, and the server closes at Ctrl-C",
-  ignore: Deno.build.os === "windows",
-  async fn() {
+posixTest(
+  "remote_calculator/: a client in another process gets its answers, twice, and the server closes at Ctrl-C",
+  "signal that lets a process end in order",
+  async () => {
     const server = command("server.ts", "0").spawn();
     const lines = toLines(server.stdout).getReader();
     const { value: greeting = "" } = await lines.read();
@@ -50,7 +51,7 @@ Deno.test({
     assertEquals((await lines.read()).done, true);
     assertEquals(await new Response(server.stderr).text(), "");
   },
-});
+);
 
 Deno.test("remote_calculator/client.ts says that no server runs, and how to start one", async () => {
   const free = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -5,6 +5,7 @@ import { ManualClock } from "@cinema/cinema/testing";
 import { signUpWorkflow } from "../../examples/signup/sign_up.ts";
 import { needs } from "../support/permissions.ts";
 import { Program } from "../support/program.ts";
+import { isWindows } from "../support/posix.ts";
 
 needs("read", "write");
 
@@ -70,6 +71,7 @@ Deno.test("signup/main.ts: whoever opens the link is confirmed, and nobody else"
     assertEquals(await ask("/confirm/ada"), [404, "Not found\n"]);
     assertEquals(await ask(link), [200, "ada@example.com is confirmed\n"]);
     assertEquals(await ask(link), [200, "ada@example.com is confirmed\n"]);
+    if (isWindows) return; // It has no signal that lets a process end in order.
     server.signal("SIGINT");
     assertEquals((await server.ended()).code, 0);
   } finally {

@@ -11,7 +11,9 @@ Deno.test("a server that listens on 127.0.0.1 is reached there, and at no other 
   await using office = await Office.open();
   const desk = await office.desk();
   assertEquals(await desk.send({ type: "echo", text: "here" }), "here");
-  await assertRejects(() => RemoteClient.connect({ hostname: "127.0.0.2", port: office.port }), ConnectError);
+  // On macOS, 127.0.0.1 is the only loopback address of IPv4.
+  const hostname = Deno.build.os === "darwin" ? "::1" : "127.0.0.2";
+  await assertRejects(() => RemoteClient.connect({ hostname, port: office.port }), ConnectError);
 });
 
 Deno.test("eight echoes of 8 MiB at a time all come back on one connection: neither side waits for the other", async () => {

@@ -113,9 +113,8 @@ export class Project {
   /** Starts a server. `await using` kills it with all the processes that it has started. */
   serve(command: string): AsyncDisposable & { output(): string } {
     // The shell leads a group, which it kills when its input ends: also if the tests were killed.
-    const script = `${command} </dev/null & read -r _; kill -s KILL 0`;
-    this.env["SCRIPT"] = script;
-    const child = this.#command('exec setsid sh -c "$SCRIPT"', "piped").spawn();
+    const script = `${command} </dev/null & read -r _ || kill -s KILL 0`;
+    const child = this.#command(script, { stdin: "piped", detached: true }).spawn();
     let output = "";
     const read = child.stdout.pipeThrough(new TextDecoderStream()).pipeTo(
       new WritableStream({ write: (text) => void (output += text) }),
@@ -129,14 +128,15 @@ export class Project {
     };
   }
 
-  #command(script: string, stdin: "null" | "piped" = "null"): Deno.Command {
+  #command(script: string, options: Deno.CommandOptions = {}): Deno.Command {
     return new Deno.Command("sh", {
       args: ["-ec", `exec 2>&1\n${script}`],
       cwd: this.folder,
       env: this.env,
-      stdin,
+      stdin: "null",
       stdout: "piped",
       signal: AbortSignal.timeout(COMMAND_LIMIT_MS),
+      ...options,
     });
   }
 }

@@ -61,7 +61,8 @@ Deno.test("SqliteStore refuses what is no store of this version, and changes not
       assertEquals(await Deno.readFile(`${folder}/${name}`), before, name);
     }
     assertEquals(await refusal(`${folder}/folder`), "unreadable");
-    assertEquals(await refusal(`${folder}/text/store.db`), "unreadable");
+    // Windows answers that the name of the folder is taken.
+    assertEquals(await refusal(`${folder}/text/store.db`), isWindows ? "exists" : "unreadable");
   }));
 
 Deno.test("SqliteStore takes the name of a file as a path or a file: URL, and makes its folders", () =>
