@@ -2,6 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { snippetsOf } from "../../../../../.tools/gate/snippets.ts";
+import { assertLogsOnly } from "../../../../support/killable.ts";
 import { isLong } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Program } from "../../../../support/program.ts";
@@ -23,7 +24,6 @@ import { Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { ask, createTables, drain, Orders, Relay, Relays, Tallies, Tally } from "./outbox.ts";
 import { once } from "./once.ts";
-import { assertLogsOnly } from "../../../../support/killable.ts";
 
 const [folder, moment] = Deno.args;
 let passed = 0;

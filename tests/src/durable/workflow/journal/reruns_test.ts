@@ -11,6 +11,8 @@ import { killEverywhere } from "../../../../../src/testing/mod.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { at, type Code, delay, Jobs, live, newWorld, type Note, test } from "../jobs.ts";
 import { alarmOf, sample } from "../stories.ts";
+import { OUTPUTS } from "../../../../../src/durable/workflow/output/actor.ts";
+import { engineOf } from "../../engines.ts";
 
 const echo: Code = (input, { step }) => step("echo", () => input);
 const slow: Code = (input, { sleep }) => sleep(100).then(() => input);
@@ -58,6 +60,37 @@ test("a new run has its own history, tags, output and place in the list", async 
     assertEquals([input, round, startedAt, total], ["new", 0, 50, 2]);
     assertEquals((await output).flatMap((item) => item.type === "wrote" ? item.chunks : []), ["new"]);
   }, { options: { rerun: "replace", tags: (input) => ({ [`${input}`]: "yes" }) } });
+});
+
+test("a new run removes the output of the run before from the store, even if it writes none", async () => {
+  const world = newWorld();
+  const code: Code = (input, { step }) => step("s", ({ output }) => input && output.getWriter().write(input));
+  await live(code, async (job, clock) => {
+    for (const input of ["secret", ""]) {
+      await job.start(input);
+      await clock.advance(1_000);
+      const stored = await engineOf(world.store).load(`${OUTPUTS.name}/job/a`);
+      assertEquals(JSON.stringify(stored).includes("secret"), input === "secret");
+    }
+  }, { ...world, options: { rerun: "wait" } });
+});
+
+test("a new run keeps its history beyond the day on which that of the run before was to be removed", async () => {
+  let runs = 0;
+  await live(async (_, { step, receive }) => {
+    await step("count", () => ++runs);
+    await receive("note");
+  }, async (job, clock) => {
+    await job.start(0);
+    await clock.advance(1_000);
+    // One turn ends the first run, which sets that timer, and begins the second.
+    await job.start(0);
+    await job.send(note("go"));
+    await clock.advance(31 * 86_400_000);
+    await job.send(note("go"));
+    await job.result();
+    assertEquals([runs, (await job.history())!.isForgotten], [2, false]);
+  }, { options: { rerun: "wait" } });
 });
 
 test("a question to a run that is being replaced is answered by its successor", async () => {

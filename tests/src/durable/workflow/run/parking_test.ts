@@ -1,0 +1,75 @@
+// When workflows are parked, and when they are called back.
+
+import { assertEquals } from "@std/assert";
+import { SPARE_SEATS, STEP_PAUSE_MS, WAITING_RUNS } from "../../../../../src/durable/common/limits.ts";
+import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
+import { EventLoop } from "../../../../../src/durable/host/event_loop.ts";
+import { MemoryStore } from "../../../../../src/durable/mod.ts";
+import { Backlog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { Parking } from "../../../../../src/durable/workflow/run/parking.ts";
+import { Attempts } from "../../../../../src/durable/workflow/steps/attempts.ts";
+import { Semaphore } from "../../../../../src/internal/waiting/semaphore.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { at, type Code, delay, hang, live, test } from "../jobs.ts";
+
+/** Changes a setting of the library for the rest of a test. */
+function override<T extends object>(settings: T, name: keyof T, value: unknown): Disposable {
+  const before = settings[name];
+  Object.assign(settings, { [name]: value });
+  return { [Symbol.dispose]: () => void (settings[name] = before) };
+}
+
+Deno.test("a backlog is long while a workflow waits for a seat, so that no newcomer overtakes it", () => {
+  const backlog = new Backlog(new Semaphore(1), 1);
+  while (backlog.hasSpareSeat) backlog.takeSeat();
+  assertEquals(backlog.isLong, false);
+  backlog.awaitSeat({ offerSeat: () => true });
+  assertEquals(backlog.isLong, true);
+});
+
+test("a workflow whose turn comes while its shard prepares to move is called back if the shard stays", async () => {
+  const [clock, called] = [new ManualClock(), [] as string[]];
+  const attempts = new Attempts(clock, new EventLoop(clock));
+  const parking = new Parking({ clock, attempts }, new Backlog(new Semaphore(1), 1), (key) => called.push(key) > 0);
+  let isMoving = true;
+  const paused = attempts.pause(() => isMoving, () => delay(clock, 10));
+  parking.add("a", { waiting: { for: "permit" }, steps: undefined });
+  await clock.advance(0);
+  assertEquals(called, []);
+  isMoving = false;
+  await clock.advance(STEP_PAUSE_MS);
+  assertEquals([await paused, called], [false, ["a"]]);
+});
+
+test("workflows that have ended do not count towards a backlog", async () => {
+  using _runs = override(WAITING_RUNS, "most", 10);
+  using _seats = override(SPARE_SEATS, "most", 0);
+  await live((hangs, { step }) => step("s", () => hangs ? hang() : 0), async (_, clock, entities) => {
+    const parkedAfter = async (name: string, count: number, hangs: boolean) => {
+      for (let n = 0; n < count; n++) await at(entities, `${name} ${n}`).start(hangs).then(() => clock.advance(0));
+      return durableStoresOf(entities.system).views[0]!.kinds.some(({ parked = 0 }) => parked > 0);
+    };
+    assertEquals(await parkedAfter("ended", 20, false), false);
+    assertEquals(await parkedAfter("few", 5, true), false);
+    assertEquals(await parkedAfter("many", 20, true), true);
+  }, { store: new MemoryStore({ forgets: false }), options: { maxSteps: 1 } });
+});
+
+test("a workflow stays in memory while an attempt that has timed out runs, so its undo waits for that", async () => {
+  using _forced = override(Backlog, "isForced", true);
+  const [clock, log] = [new ManualClock(), [] as string[]];
+  const slowWrite = (signal: AbortSignal) =>
+    delay(clock, 1_500).then(() => void log.push(signal.aborted ? "late write" : "write"));
+  const code: Code = (_, { step }) =>
+    step("write", ({ attempt, signal }) => attempt === 1 ? slowWrite(signal) : Promise.reject(new Error("No answer")), {
+      timeout: 1_000,
+      tries: 2,
+      backoff: () => 100,
+      undo: () => void log.push("undo"),
+    });
+  await live(code, (job) => job.start(0).then(() => clock.advance(3_000)), {
+    clock,
+    store: new MemoryStore({ forgets: false }),
+  });
+  assertEquals(log, ["late write", "undo"]);
+});
