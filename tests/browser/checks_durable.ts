@@ -96,6 +96,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
         "/order/sleeps waiting sleep, 1 done",
       ]);
       assertEquals(await page.locator("#workflows-note").innerText(), "4 in progress, 1 held");
+      assertMatch(await page.locator("#figures").innerText(), /Actor failures\s+0\s+steps not counted/);
       // The projection is stuck too.
       await page.locator("#troubled-count", { hasText: /^3$/ }).waitFor();
       await page.getByRole("link", { name: "/order/fails" }).click();

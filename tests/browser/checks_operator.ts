@@ -40,7 +40,7 @@ export const OPERATOR_CHECKS: readonly Check[] = [
     name: "failures with one cause are one row, and a button shows them one by one",
     async run(world) {
       for (const n of [1, 2, 3]) await world.spawn(`order-${n}`).doSend({ type: "fail", text: `No order ${n}` });
-      const panel = (await world.look()).getByRole("region", { name: "Failures", exact: true });
+      const panel = (await world.look()).getByRole("region", { name: "Actor failures", exact: true });
       assertMatch(await panel.locator("tbody tr").innerText(), /order-3\s+Error: No order 3\s+3$/);
       await panel.getByRole("button", { name: "By cause" }).click();
       assertEquals(await panel.locator("tbody tr").count(), 3);

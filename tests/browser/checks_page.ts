@@ -80,7 +80,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       await fill(world);
       const page = await world.look();
       await world.row("/team-with-a-rather-long-name/stuck").waitFor();
-      for (const name of ["Failures", "Dead letters", "Cluster", "Directory", "Actors", "Key metrics"]) {
+      for (const name of ["Actor failures", "Dead letters", "Cluster", "Directory", "Actors", "Key metrics"]) {
         assertEquals(await page.getByRole("region", { name, exact: true }).count(), 1, name);
       }
       const grid = page.getByRole("treegrid", { name: "Actors" });
@@ -90,7 +90,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       assertEquals(await team.count(), 1);
       assertEquals(await grid.getByRole("row", { name: /stuck Worker/, level: 2 }).count(), 1);
       const tables = [
-        "Failures by cause, newest cause first",
+        "Actor failures by cause, newest cause first",
         "Dead letters by cause, newest cause first",
         "Members of the cluster",
       ];
@@ -227,7 +227,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     async run(world) {
       const page = await world.look();
       assertMatch(await page.locator("#tree-empty").innerText(), /^No actors\. /);
-      assertMatch(await page.locator("#failures-body").innerText(), /^No failures\. /);
+      assertMatch(await page.locator("#failures-body").innerText(), /^No actor has failed\. /);
       assertMatch(await page.locator("#letters-body").innerText(), /^No dead letters\. /);
       assertMatch(
         await page.locator("#cluster-body").innerText(),

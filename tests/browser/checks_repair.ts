@@ -119,7 +119,7 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await page.getByRole("link", { name: "Overview" }).click();
       await page.getByRole("heading", { name: "All clear" }).waitFor();
       await page.locator(".figure", { hasText: "none troubled" }).waitFor();
-      await page.locator('.figure[data-level="calm"]', { hasText: "Failures" }).waitFor();
+      await page.locator('.figure[data-level="calm"]', { hasText: "Actor failures" }).waitFor();
     },
   },
   {

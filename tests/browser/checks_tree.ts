@@ -45,7 +45,7 @@ export const TREE_CHECKS: readonly Check[] = [
       assertEquals(await world.row("/team/stuck").locator(".flag").isVisible(), true);
       assertEquals(await world.row("/team/calm").locator(".flag").isVisible(), false);
       const figures = await page.locator("#figures").innerText();
-      assertMatch(figures, /Actors\s+4\s[^]*Failures\s+1\s/);
+      assertMatch(figures, /Actors\s+4\s[^]*Actor failures\s+1\s/);
       until.resolve();
       assertEquals(await late, "sent");
     },

@@ -75,7 +75,7 @@ export class Figures {
   #sockets = new Figure("Sockets", 1);
   #queued = new Figure("Queued", 10);
   #lag = new Figure("Event-loop lag", 20);
-  #failures = new Figure("Failures", 1);
+  #failures = new Figure("Actor failures", 1);
   #letters = new Figure("Dead letters", 1);
   /** The oldest first. @type {readonly HistorySample[]} */
   #samples = [];
@@ -147,9 +147,10 @@ export class Figures {
     const lagNote = isSlow ? `blocked, peak ${peak}` : `peak ${peak} in 2 min`;
     this.#lag.show({ value, unit, note: lagNote, level: isSlow ? "alarming" : "calm" });
     const [failure] = state.failures;
+    const noFailure = state.durable === undefined ? "none" : "steps not counted";
     this.#failures.show({
       value: count(failures),
-      note: failure === undefined ? "none" : `latest: ${ago(state.at - failure.at)}`,
+      note: failure === undefined ? noFailure : `latest: ${ago(state.at - failure.at)}`,
       level: state.failures.some((one) => isRecent(one.id, one, state.at)) ? "alarming" : "calm",
     });
     const [letter] = state.deadLetters;

@@ -22,8 +22,8 @@ export class Logs {
   constructor(onActor) {
     this.#failures = new Log({
       name: "failures",
-      title: "Failures",
-      empty: "No failures. Errors that actors throw appear here.",
+      title: "Actor failures",
+      empty: "No actor has failed. Failing steps of workflows appear under “Needs attention”.",
       fields: { Error: ({ error }) => error },
       onActor,
     });
