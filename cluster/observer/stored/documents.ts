@@ -160,7 +160,7 @@ export interface TimelineEntry {
 }
 
 /** `workflow.json`: the fields of `status()` and `history()`. */
-export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt"> {
+export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "otherErrors"> {
   readonly kind: string;
   readonly step?: string | undefined;
   readonly done: number;

@@ -7,3 +7,6 @@
 export function optional<K extends string, V>(name: K, value: V | undefined): { readonly [P in K]?: V } {
   return value === undefined ? {} : { [name]: value } as { readonly [P in K]?: V };
 }
+
+/** `T` without optional fields, so that the compiler finds one that a copy has left out. */
+export type EveryField<T> = { readonly [K in keyof Required<T>]: T[K] };
