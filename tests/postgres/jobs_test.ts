@@ -1,11 +1,11 @@
-// Stored queues, and the hook around a transaction, on a real server.
+// Stored queues, a closing backlog, and the hook around a transaction, on a real server.
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, type StepDefaults } from "@cinema/cinema/durable";
 import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
-import { Jobs } from "../src/durable/workflow/jobs.ts";
+import { hang, Jobs } from "../src/durable/workflow/jobs.ts";
 import { resultOf, withBooks } from "./books.ts";
 import { inStore } from "./clients.ts";
 
@@ -14,6 +14,19 @@ Deno.test("A stored queue with a pause and group rates continues", () =>
 
 Deno.test("A stored queue with a concurrency continues", () =>
   inStore(({ store }) => assertConcurrencyContinues(store)));
+
+Deno.test("A plain close lets no waiting step begin, although its shards close one after the other", () =>
+  inStore(async ({ store }) => {
+    await using system = new ActorSystem();
+    const entities = await Entities.open(system, { store });
+    const [begun, first] = [[] as string[], Promise.withResolvers<void>()];
+    entities.host(Jobs, (_, { key, step }) => step("s", () => (begun.push(key), first.resolve(), hang())), {
+      maxSteps: 1,
+    });
+    await Promise.all([first.promise, ...Array.from({ length: 100 }, (_, n) => entities.at(Jobs, `${n}`).start(0))]);
+    await entities.close();
+    assertEquals(begun.length, 1);
+  }));
 
 Deno.test("A transaction has a result if and only if it has committed, whenever its hook throws", () =>
   withBooks(async ({ store, all: { postgres: { database, run } }, insert, rows }) => {

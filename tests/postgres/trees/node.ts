@@ -10,7 +10,7 @@ import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { Backlog } from "../../../src/durable/workflow/run/backlog.ts";
 import { toLines } from "../../support/to_lines.ts";
-import { CHILDREN, GROUP_LIMIT, LIMIT, Trees } from "./trees.ts";
+import { CHILDREN, GROUP_LIMIT, SLOTS, Trees } from "./trees.ts";
 
 const [url = "", schema = "", id = "", seed = "", bound = ""] = Deno.args;
 const hasConcurrency = bound === "concurrency";
@@ -39,7 +39,12 @@ entities.host(Trees, async ({ tenant, isRoot }, { key, step, call }) => {
   return sizes.reduce((sum, size) => sum + size, 1);
 }, {
   // Children first, so that few trees are open at a time.
-  queue: { [bound]: LIMIT, group: ({ tenant }) => tenant, groupLimit: GROUP_LIMIT, priority: ({ isRoot }) => +isRoot },
+  queue: {
+    [bound]: SLOTS[bound as keyof typeof SLOTS],
+    group: ({ tenant }) => tenant,
+    groupLimit: GROUP_LIMIT,
+    priority: ({ isRoot }) => +isRoot,
+  },
 });
 console.log("ready");
 // The input ends with the process that started this one.

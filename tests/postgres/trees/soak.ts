@@ -17,12 +17,11 @@ import { durableStoresOf } from "../../../src/durable/core/inspection.ts";
 import { QUEUE_KIND } from "../../../src/durable/queue/messages.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { toLines } from "../../support/to_lines.ts";
-import { CHILDREN, GROUP_LIMIT, LIMIT, Trees } from "./trees.ts";
+import { CHILDREN, GROUP_LIMIT, SLOTS, Trees } from "./trees.ts";
 
 const url = Deno.args.at(-1)!;
 const TREES = Deno.args.length > 1 ? Number(Deno.args[0]) : 5_000;
-/** Enough to fill the slots. Idle workflows count for their tenants, but not for a concurrency. */
-const TENANTS = { limit: 8, concurrency: 32 };
+const TENANTS = 8;
 const KILLS = 8;
 const LONGEST_MS = 2_700_000;
 const RUN = ["run", "--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
@@ -56,7 +55,8 @@ async function kill(id: string): Promise<void> {
   await child.status;
 }
 
-async function soak(bound: keyof typeof TENANTS): Promise<void> {
+async function soak(bound: keyof typeof SLOTS): Promise<void> {
+  const slots = SLOTS[bound];
   await using system = new ActorSystem({ askTimeout: 60_000 });
   await using store = await PostgresStore.open(sql, { schema });
   await sql`create table ${work} (id text primary key, key text, tenant int, began timestamptz, ended timestamptz)`;
@@ -86,7 +86,7 @@ async function soak(bound: keyof typeof TENANTS): Promise<void> {
   const starting = Promise.all(Array.from({ length: 100 }, async () => {
     while (next < TREES) {
       const n = next++;
-      await persist(() => entities.at(Trees, `${n}`).start({ tenant: n % TENANTS[bound], isRoot: true }));
+      await persist(() => entities.at(Trees, `${n}`).start({ tenant: n % TENANTS, isRoot: true }));
     }
   }));
   const total = TREES * (1 + CHILDREN);
@@ -106,14 +106,14 @@ async function soak(bound: keyof typeof TENANTS): Promise<void> {
   const [counts] = await sql`select count(*)::int as runs, count(distinct key)::int as keys from ${work}`;
   assertEquals({ ...counts }, { runs: total, keys: total });
   const [most, mostOfTenant] = [await mostAtOnce(false), await mostAtOnce(true)];
-  assertLessOrEqual(most, LIMIT);
+  assertLessOrEqual(most, slots);
   assertLessOrEqual(mostOfTenant, GROUP_LIMIT);
   while ((await entities.queue(Trees)).groups.length > 0) await pause(100);
   const { running, idle = 0, waiting } = await entities.queue(Trees);
   assertEquals({ running, idle, waiting }, { running: 0, idle: 0, waiting: 0 });
   console.log(
     `${TREES} trees in ${((performance.now() - begin) / 1_000).toFixed(0)} s: each of ${total} workflows ran once, ` +
-      `at most ${most} at a time (${bound} ${LIMIT}) and ${mostOfTenant} of a tenant (limit ${GROUP_LIMIT}); no slot is lost`,
+      `at most ${most} at a time (${bound} ${slots}) and ${mostOfTenant} of a tenant (limit ${GROUP_LIMIT}); no slot is lost`,
   );
 }
 

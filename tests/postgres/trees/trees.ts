@@ -6,7 +6,8 @@
 
 import { type Workflow, workflow } from "@cinema/cinema/durable";
 
-export const LIMIT = 40;
+/** The slots under each option, few enough to be filled. */
+export const SLOTS = { limit: 40, concurrency: 10 };
 export const GROUP_LIMIT = 6;
 /** How many children a root calls. */
 export const CHILDREN = 2;

@@ -2,10 +2,20 @@
 
 import { assertEquals, assertLess, assertThrows } from "@std/assert";
 import { ADMISSIONS_PER_TURN_MAX, PLACE_KEPT_MAX, STEPS_MAX } from "../../../../src/durable/common/limits.ts";
-import { type Entities, MemoryStore, type QueueOptions, workflow } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import {
+  DurableActor,
+  type DurableContext,
+  type Entities,
+  entity,
+  MemoryStore,
+  type QueueOptions,
+  workflow,
+} from "../../../../src/durable/mod.ts";
+import { QUEUE_KIND } from "../../../../src/durable/queue/messages.ts";
+import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
+import { alarmOf } from "../workflow/stories.ts";
 
 const HOUR = 3_600_000;
 const fail = () => Promise.reject(new Error("No answer"));
@@ -100,9 +110,50 @@ test("jobs return through the priorities and the turns of the groups", async () 
 });
 
 test("a rate holds up no job that returns, unless it counts retries", async () => {
-  const rate = { count: 1, per: HOUR };
-  assertEquals(await orderOf("retry", ["old"], ["new"], { rate }), "old");
-  assertEquals(await orderOf("retry", ["old"], ["new"], { rate: { ...rate, countRetries: true } }), "");
+  for (const countRetries of [false, true]) {
+    await live(
+      (_, { step }) => step("s", ({ attempt }) => attempt > 1 ? hang() : fail()),
+      async (_, clock, entities) => {
+        await start(entities, "a", "b");
+        await clock.advance(5_000);
+        assertEquals(
+          await countsOf(entities),
+          countRetries ? "0 running, 0 idle, 2 waiting" : "1 running, 0 idle, 1 waiting",
+        );
+      },
+      queued({ concurrency: 2, rate: { count: 1, per: HOUR, countRetries } }),
+    );
+  }
+});
+
+test("a report or an answer that comes late changes nothing", async () => {
+  class Straggler extends DurableActor<{ type: "go" }, object> {
+    go(_: unknown, ctx: DurableContext): void {
+      const work = { is: "idle", report: 1 };
+      ctx.tell({ name: QUEUE_KIND }, "job", { type: "changeWork", key: "a", startedAt: 0, work } as never);
+      ctx.tell({ name: "job" }, "a", { type: "allowWork", startedAt: 0, report: 0 } as never);
+    }
+  }
+  const Stragglers = entity<{ type: "go" }>("straggler");
+  await live((key, { step }) => step("s", key === "a" ? fail : hang), async (job, clock, entities) => {
+    entities.host(Stragglers, () => new Straggler({}));
+    await start(entities, "a", "b");
+    await clock.advance(5_000);
+    await entities.at(Stragglers, "1").send({ type: "go" });
+    await clock.advance(5_000);
+    assertEquals([await countsOf(entities), (await job.status()).tries], ["1 running, 0 idle, 1 waiting", 1]);
+  }, queued({ concurrency: 1 }));
+});
+
+test("a job that goes to sleep gives its slot up, wherever the process is killed", async () => {
+  await killEverywhere({
+    async run(entities) {
+      entities.host(Jobs, (_, { sleep }) => sleep(2 * HOUR), { queue: { concurrency: 1 } });
+      await start(entities, "a");
+      await alarmOf(entities)(1);
+      assertEquals((await entities.queue(Jobs)).running, 0);
+    },
+  });
 });
 
 test("jobs that poll starve no later one", async () => {

@@ -172,3 +172,12 @@ test("a step with one try is not reported as repeated because it was parked", as
   for (const key of keysUpTo(5)) assertEquals((await app.job(key).status()).kind, "done");
   assert(!kinds.includes("step-repeated"));
 });
+
+test("a workflow in a long back-off leaves memory, even without a backlog", async () => {
+  await using app = await open((_, { step }) => step("s", fail, { backoff: () => 600_000 }), { isForced: false });
+  await app.start("a");
+  await app.clock.advance(5_000);
+  assertEquals(app.counts().loaded, 0);
+  await app.clock.advance(600_000);
+  assertEquals((await app.job("a").status()).tries, 2);
+});

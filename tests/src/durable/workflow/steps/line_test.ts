@@ -101,6 +101,26 @@ test("a step that was stored as not begun, and then begins, is undone after a cr
   assertEquals(effects.filter((effect) => effect.startsWith("refund")).sort(), KEYS.map((key) => `refund ${key}`));
 });
 
+test("a step that gets its permit instead of being parked is undone after a crash", async () => {
+  const world = { ...newWorld(), options: { maxSteps: 2, strict: true, queue: { concurrency: 3 } } };
+  const [effects, others] = [[] as string[], Promise.withResolvers<void>()];
+  const codeWith = (work: () => Promise<void>): Code => (input, ctx) => {
+    if (ctx.key !== "a") return ctx.step("other", () => others.promise);
+    // The retry keeps the job in memory, and its back-off has stored that no later step has begun.
+    const retried = ctx.step("retried", ({ attempt }) => attempt > 1 ? work() : Promise.reject(new Error("No answer")));
+    return Promise.all([retried, ctx.sleep(6_000).then(() => billing(effects, work)(input, ctx))]);
+  };
+  Backlog.isForced = true;
+  await liveAndDie(codeWith(hang), async (job, clock, entities) => {
+    for (const key of KEYS) await at(entities, key).start(0).then(() => clock.advance(2_500));
+    others.resolve();
+    await clock.advance(10);
+    await job.cancel();
+  }, world).finally(() => Backlog.isForced = false);
+  await live(codeWith(() => Promise.resolve()), (_, clock) => clock.advance(1_000), world);
+  assertEquals(effects, ["charge a", "charge a", "refund a"]);
+});
+
 test("a cancel drops the steps that waited while their shards moved", async () => {
   const [sim, store] = [new Simulation({ seed: 1 }), new MemoryStore({ forgets: false })];
   const effects = { a: [] as string[], b: [] as string[] };
