@@ -11,6 +11,7 @@ import { ask, type MessageError, systemClock } from "@cinema/cinema";
 import { DurableMethodActor, Entities, entity, workflow } from "@cinema/cinema/durable";
 import { freePort, PostgresServer } from "../.tools/postgres/server.ts";
 import { Relay } from "../.tools/postgres/relay.ts";
+import { LANES } from "../src/durable/store/postgres/database.ts";
 
 /** At 1.2 times the capacity, the wait reaches the timeout after 25 s. */
 const LOAD_MS = 40_000;
@@ -71,7 +72,7 @@ const LOADS: Record<string, Load> = {
   },
   "rows": {
     latencyMs: 0,
-    callers: 400,
+    callers: 200,
     rowMs: 20,
     ms: 60_000,
     call: (at, n, options) => counter(at, n).add({}, options),
@@ -138,10 +139,12 @@ async function overload(
     `at most ${Math.round(silentMs / 1_000)} s between answers; calls fail for ${after} of the next 5 s`;
 }
 
-async function slowDown(server: PostgresServer, rowMs: number): Promise<void> {
+/** Returns how many rows a second the server can still change for one process. */
+async function slowDown(server: PostgresServer, rowMs: number): Promise<number> {
   await server.value(`create function slow() returns trigger language plpgsql as
       $$ begin perform pg_sleep(${rowMs / 1_000}); return new; end $$`);
   await server.value(`create trigger slow after insert or update on cinema.state for each row execute function slow()`);
+  return LANES.commits * 1_000 / rowMs;
 }
 
 async function measure(name: string, load: Load, factors: readonly number[]): Promise<void> {
@@ -157,8 +160,7 @@ async function measure(name: string, load: Load, factors: readonly number[]): Pr
   // These take the shards and open the connections.
   await Promise.all(Array.from({ length: load.callers }, () => call(PATIENT_MS)));
   relay.latencyMs = load.latencyMs;
-  if (load.rowMs !== undefined) await slowDown(server, load.rowMs);
-  const capacity = await capacityOf(call, load.callers);
+  const capacity = await (load.rowMs === undefined ? capacityOf(call, load.callers) : slowDown(server, load.rowMs));
   for (const factor of factors) {
     const result = await overload(call, capacity, { factor, ms: load.ms });
     console.log(`${name}, ${factor} × ${Math.round(capacity)} a second: ${result}`);

@@ -5,8 +5,8 @@
 
 /** The pace of the last two commits. One alone would mislead, because small and large commits often alternate. */
 export class CommitPace {
-  /** How long the quickest commit took, which is about the distance to the store. It is undefined before the first. */
-  quickestMs: number | undefined;
+  /** How long the quickest commit took. It is infinite before the first. */
+  quickestMs: number = Number.POSITIVE_INFINITY;
   #last = { turns: 0, ms: 0 };
   #previous = this.#last;
   /** When the commit in flight began. */
@@ -28,7 +28,7 @@ export class CommitPace {
     if (turns === 0) return;
     this.#previous = this.#last;
     this.#last = { turns, ms };
-    this.quickestMs = Math.min(ms, this.quickestMs ?? ms);
+    this.quickestMs = Math.min(ms, this.quickestMs);
   }
 
   /** The time that each turn takes. It grows while a commit is late. */

@@ -12,7 +12,7 @@ import type { Cell } from "../../../internal/life/cell.ts";
 import type { Ask } from "../../../internal/sending/ask.ts";
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../limits.ts";
-import { OVERLOAD } from "../../common/limits.ts";
+import { COMMITS_AHEAD_MIN, OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
 import { CommitLine } from "./commit_line.ts";
 import { Overload } from "./overload.ts";
@@ -42,6 +42,8 @@ export class Throttle {
   #waiting = 0;
   /** The timeout that has proved too short. Asks with more patience wait only for the CPU, like tells. */
   #timeoutMs = 0;
+  /** The quickest commit of any shard, which is about the distance to the store. */
+  #quickestMs = Infinity;
   #timedOutAt = 0;
   #delayedAt = 0;
   #yieldedAt = 0;
@@ -80,7 +82,7 @@ export class Throttle {
     let since = this.#clock.now() - earlierMs;
     if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
     const line = this.#writers.has(call.handler) ? this.#lineOf(call.gate) : undefined;
-    const isAtFront = await line?.enter(ask, this.#storingShare * ask.timeoutMs);
+    const isAtFront = await line?.enter(ask, this.#storingMs(ask, call.gate));
     since = Math.max(since, line?.waitedForOthersUntil(ask.to) ?? since);
     await this.#takeCpu();
     this.#waiting--;
@@ -94,9 +96,12 @@ export class Throttle {
     }
   }
 
-  /** It grows while no ask times out. Otherwise a store that is slow with any number of turns would stay throttled. */
-  get #storingShare(): number {
-    return OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
+  /** How long the turn of an ask may take to be stored. */
+  #storingMs(ask: Ask, { pace }: Gate): number {
+    this.#quickestMs = Math.min(this.#quickestMs, pace.quickestMs);
+    // Without this growth, a store that has become slow with any number of turns would stay throttled.
+    const share = OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
+    return Math.max(share * ask.timeoutMs, Math.min(COMMITS_AHEAD_MIN * this.#quickestMs, ask.timeoutMs));
   }
 
   #lineOf(gate: Gate): CommitLine {

@@ -181,9 +181,9 @@ Deno.test("a burst that the store can commit within its timeouts succeeds, also 
 });
 
 Deno.test("a store that is only far away takes its usual load again soon after a stall", async () => {
-  await using service = await Service.start({ turnMs: 0, commitMs: 1_300 });
+  await using service = await Service.start({ turnMs: 0, commitMs: 1_800 });
   service.clock.schedule(3_000, () => service.commitMs = 6_000);
-  service.clock.schedule(5_000, () => service.commitMs = 1_300);
+  service.clock.schedule(5_000, () => service.commitMs = 1_800);
   assertEquals(countOf((await service.offer(20, 30)).slice(-200), "ok"), 200);
 });
 

@@ -1,0 +1,24 @@
+import { assertEquals } from "@std/assert";
+import { CommitPace } from "../../../../../src/durable/actor/commit_pace.ts";
+import { CommitLine } from "../../../../../src/durable/actor/messages/commit_line.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { upTo } from "../../workers.ts";
+
+/** How many asks that may take 1.5 s pass after a commit of a second. */
+async function admittedAfter(turns: number): Promise<number> {
+  const [clock, gate] = [new ManualClock(), { waiting: 0, pace: new CommitPace() }];
+  gate.pace.ended(1_000, turns);
+  const line = new CommitLine(gate as never, clock);
+  for (const _ of upTo(2_100)) {
+    line.enter({ onFailure: () => {} } as never, 1_500).then(() => {
+      gate.waiting++;
+      line.leave();
+    });
+  }
+  await clock.settle();
+  return gate.waiting;
+}
+
+Deno.test("a line admits one turn without a known pace, otherwise what fits, or two full commits", async () => {
+  assertEquals(await Promise.all([0, 100, 1_000].map(admittedAfter)), [1, 150, 2_000]);
+});
