@@ -20,6 +20,8 @@ const KILLS = 3;
 const DEPOSIT = 10_000;
 const ORDERS = 20;
 const THINGS = 50 * Object.keys(PRICES).length;
+/** A request that meets a kill may get neither an answer nor an error. */
+const PATIENCE_MS = 5_000;
 
 const folder = await Deno.makeTempDir();
 let port = 0;
@@ -70,7 +72,7 @@ async function ask(path: string, body: object): Promise<void> {
   const headers = { "idempotency-key": crypto.randomUUID() };
   for (;;) {
     try {
-      const init = { method: "POST", headers, body: JSON.stringify(body) };
+      const init = { method: "POST", headers, body: JSON.stringify(body), signal: AbortSignal.timeout(PATIENCE_MS) };
       const response = await fetch(`http://127.0.0.1:${port}/${path}`, init);
       await response.body?.cancel();
       if (response.status !== 503) return;
@@ -101,7 +103,8 @@ function isShut(): undefined {}
 let books: Books | undefined;
 do {
   await delay(100);
-  books = await fetch(`http://127.0.0.1:${port}/books`).then((response) => response.json(), isShut);
+  const signal = AbortSignal.timeout(PATIENCE_MS);
+  books = await fetch(`http://127.0.0.1:${port}/books`, { signal }).then((response) => response.json()).catch(isShut);
 } while (books === undefined || books.orders.done + books.orders.undone < CUSTOMERS.length * ORDERS);
 let paid = 0;
 let shipped = 0;
