@@ -128,7 +128,7 @@ test("a rate holds up no job that returns, unless it counts retries", async () =
 
 test("a report or an answer that comes late changes nothing", async () => {
   class Straggler extends DurableActor<{ type: "go" }, object> {
-    go(_: unknown, ctx: DurableContext): void {
+    go(_: unknown, ctx: DurableContext<{ type: "go" }>): void {
       const work = { is: "idle", report: 1 };
       ctx.tell({ name: QUEUE_KIND }, "job", { type: "changeWork", key: "a", startedAt: 0, work } as never);
       ctx.tell({ name: "job" }, "a", { type: "allowWork", startedAt: 0, report: 0 } as never);
