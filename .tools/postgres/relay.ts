@@ -29,6 +29,7 @@ export class Relay implements AsyncDisposable {
   latencyMs: number;
   /** While set, new connections are accepted and never answered, even after it is unset. */
   hangsConnects = false;
+  #isCut = false;
   readonly #listener: Deno.TcpListener;
   readonly #links: Set<Link> = new Set();
   readonly #running: Set<Promise<void>> = new Set();
@@ -56,6 +57,13 @@ export class Relay implements AsyncDisposable {
     this.#links.clear();
   }
 
+  /** Closes all connections, new ones too, until `meanwhile` has settled. */
+  async cut(meanwhile: () => Promise<unknown>): Promise<void> {
+    this.#isCut = true;
+    this.disconnect();
+    await meanwhile().finally(() => this.#isCut = false);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#listener.close();
     await this.#accepting;
@@ -71,6 +79,7 @@ export class Relay implements AsyncDisposable {
   }
 
   async #serve(client: Deno.TcpConn): Promise<void> {
+    if (this.#isCut) return close(client);
     const link: Link = { sockets: [client], isSilent: this.hangsConnects };
     this.#links.add(link);
     if (link.isSilent) return;

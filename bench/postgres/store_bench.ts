@@ -10,7 +10,7 @@ import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { compare, expectHandled, times } from "../compare.ts";
 import { columnsOf, type ListName } from "../../src/durable/store/postgres/commit_function.ts";
-import { SERVER_RUN } from "../../src/durable/store/postgres/sql.ts";
+import { TIMELINE } from "../../src/durable/store/postgres/sql.ts";
 import { commitOf } from "../../src/durable/store/postgres/statements.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
@@ -54,7 +54,7 @@ entities.host(Kept, () => new KeptCounter(new Total()));
 
 await raw.unsafe(PostgresStore.script({ schema: "raw" }));
 await raw.unsafe("insert into raw.shard select 'plain/' || i, 1, 'c', 0, 'raw' from generate_series(0, 63) as i");
-const timeline = (await raw.unsafe(`select ${SERVER_RUN}`).values())[0]![0];
+const timeline = (await raw.unsafe(`select ${TIMELINE}`).values())[0]![0];
 let written = 0;
 const positions = new Map<number, number>();
 

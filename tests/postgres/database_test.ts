@@ -31,7 +31,7 @@ async function withServer(
 
 const never = (): Promise<never> => new Promise(() => {});
 const isProbe = (text: string): boolean => text.includes("pg_stat_activity");
-const isHeartbeat = (text: string): boolean => text.includes("extract(epoch from heard_at)");
+const isHeartbeat = (text: string): boolean => text.includes("heard_at = now()");
 const LEASE: Row[] = [["1", "a", "timeline"]];
 const CLAIM = { epoch: 1, id: "c", position: 0 };
 

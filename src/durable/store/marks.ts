@@ -29,8 +29,6 @@ export const DECIDED = "decided";
 
 /** The marks of the workflows in one shard. */
 export interface Marks {
-  /** Changes with each restart of the server that the claim of the shard outlasts. */
-  readonly serverRun?: string | undefined;
   /**
    * Adds the mark within the transaction of an attempt, after any other attempt has ended. Returns nothing if the mark
    * exists already.

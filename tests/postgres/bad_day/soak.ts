@@ -1,10 +1,10 @@
 /**
  * Three replicas on PostgreSQL, with small heaps, go through an outage of the service that their jobs call, a burst, a
- * bad deployment and its repair. The database restarts and stops for 30 s before that, and again afterwards, when the
- * replicas reach it through PgBouncer. No process may die, no step may be aborted, and every accepted job must be done
+ * bad deployment and its repair. Before that, the database is out of reach for 30 s, restarts, and stops for 30 s; and
+ * again afterwards, behind PgBouncer. No process may die, no step may be aborted, and every accepted job must be done
  * once.
  *
- * With `LISTEN=false` the replicas cannot talk while the database is away, so the jobs of those times may be repeated.
+ * Only a new start of the database may repeat steps; with `LISTEN=false`, so may the time in which it is out of reach.
  *
  *     deno task soak bad-day [jobs = 30000]
  *
@@ -14,6 +14,7 @@
 import { assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { Entities, workflow } from "@cinema/cinema/durable";
+import { Relay } from "../../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { HEAP_MB, Replica } from "./replica.ts";
@@ -39,11 +40,13 @@ const heard: Map<string, number> = new Map();
 const failure: PromiseWithResolvers<never> = Promise.withResolvers();
 /** The keys of the jobs that may run twice. */
 const mayRepeat: Set<string> = new Set();
+let mayNewJobsRepeat = false;
 let isDown = false;
 /** Each tenth job runs until this resolves. */
 let databaseBack: Promise<void> | undefined;
 
 await using database = await PostgresServer.start();
+await using network = new Relay(database.url);
 await using service = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
   const key = new URL(request.url).pathname.slice(1);
   await request.text();
@@ -69,7 +72,7 @@ function hear(code: string, text: string): void {
   count(heard, code);
 }
 
-async function addReplica(release: "good" | "bad", url = database.url): Promise<void> {
+async function addReplica(release: "good" | "bad", url = network.url): Promise<void> {
   const replica = stack.use(new Replica([url, `http://127.0.0.1:${service.addr.port}`, release], hear));
   await replica.url;
   replicas.push(replica);
@@ -79,7 +82,7 @@ async function addReplica(release: "good" | "bad", url = database.url): Promise<
 async function offer(jobs: number): Promise<void> {
   await Promise.all(replicas.map(async (replica) => {
     const keys = Array.from({ length: Math.ceil(jobs / replicas.length) }, () => outcomes.push("unknown") - 1);
-    if (databaseBack !== undefined && !HAS_PORTS) keys.forEach((key) => mayRepeat.add(`${key}`));
+    if (mayNewJobsRepeat) keys.forEach((key) => mayRepeat.add(`${key}`));
     (await replica.start(keys.map(String))).forEach((outcome, i) => outcomes[keys[i]!] = outcome);
   }));
 }
@@ -131,20 +134,28 @@ async function drain(): Promise<void> {
   await report("drained");
 }
 
-/** Restarts the database and then stops it for a while, each time amid long steps, short ones and new jobs. */
+/** Takes the database away in three ways, each time amid long steps, short ones and new jobs. */
 async function interruptDatabase(): Promise<void> {
-  for (const ms of [0, STOP_MS]) {
+  const stopFor = (ms: number) => database.stop().then(() => delay(ms)).then(() => database.run());
+  const interruptions = [
+    { what: "is out of reach", repeatsSteps: !HAS_PORTS, happen: () => network.cut(() => delay(STOP_MS)) },
+    { what: "restarts", repeatsSteps: true, happen: () => stopFor(0) },
+    { what: "stops", repeatsSteps: true, happen: () => stopFor(STOP_MS) },
+  ];
+  for (const { what, repeatsSteps, happen } of interruptions) {
+    mayNewJobsRepeat = repeatsSteps;
     const back = Promise.withResolvers<void>();
     databaseBack = back.promise;
     await offerSteadily(3 * BATCH);
-    await report(`the database stops for ${ms} ms`);
+    await report(`the database ${what}`);
     await offer(BATCH);
-    await Promise.all([offerSteadily(2 * BATCH), database.stop().then(() => delay(ms)).then(() => database.run())]);
+    await Promise.all([offerSteadily(2 * BATCH), happen()]);
     await delay(SETTLE_MS);
     databaseBack = undefined;
     back.resolve();
     await drain();
   }
+  mayNewJobsRepeat = false;
 }
 
 /** The repaired replicas connect to `laterUrl`. */
@@ -179,11 +190,10 @@ async function check(): Promise<void> {
     repeated: [...delivered].filter(([key, times]) => times > 1 && !mayRepeat.has(key)).length,
     aborted: heard.get("aborted") ?? 0,
   }, { lost: 0, ranThoughRefused: 0, repeated: 0, aborted: 0 });
-  const when = HAS_PORTS ? "" : " while the database was there";
-  say(`No replica died with a heap of ${HEAP_MB} MB, and no step was aborted or delivered twice${when}.`);
+  say(`No replica died with a heap of ${HEAP_MB} MB, and no step was aborted or delivered twice without need.`);
 }
 
 stack.adopt(setTimeout(() => failure.reject(new Error(`Not done after ${LONGEST_MS} ms`)), LONGEST_MS), clearTimeout);
 const soak = (url: string) => Promise.race([liveTheDay(url).then(check), failure.promise]);
 if (!hasPgBouncer) say("PgBouncer is not installed, so all replicas connect directly");
-await (hasPgBouncer ? behindPgBouncer(database.url, soak) : soak(database.url));
+await (hasPgBouncer ? behindPgBouncer(network.url, soak) : soak(network.url));

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { DURABLY, FIXED_PLANS, LEASE, SERVER_RUN } from "./sql.ts";
+import { DURABLY, FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
 
 /** Stands for a time of a workflow that is to be looked up in its journal. */
 export const NO_TIME = -1;
@@ -265,7 +265,7 @@ declare
   later int[] := '{}';
   held int[];
   changed int;
-  this_timeline text := ${SERVER_RUN};
+  this_timeline text := ${TIMELINE};
   settings text := ${DURABLY};
 begin
   -- It changes no row where another owner has the shard. Until the end nobody else can change the row.

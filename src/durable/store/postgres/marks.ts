@@ -2,7 +2,7 @@
  * The marks of `transaction` steps in PostgreSQL. An attempt holds an advisory lock until its transaction ends, so that
  * the store can tell without waiting whether one is open.
  *
- * A transaction is refused unless it is on the timeline on which the shard was taken. A failover therefore loses the
+ * A transaction is refused unless it is on the server on which the shard was taken. A failover therefore loses the
  * writes of a step only together with its result.
  * @module
  */
@@ -19,7 +19,7 @@ import {
   UNDECIDED,
 } from "../marks.ts";
 import type { PostgresEngine } from "./engine.ts";
-import { DURABLY, SERVER_RUN } from "./sql.ts";
+import { DURABLY, TIMELINE } from "./sql.ts";
 import { inSchema } from "./tables.ts";
 import { literal, noTransactionError, ProgramTransaction, withAdvice } from "./transaction.ts";
 
@@ -54,10 +54,6 @@ export class PostgresMarks implements Marks {
   constructor(engine: PostgresEngine, timeline: () => string | undefined) {
     this.#engine = engine;
     this.#timeline = timeline;
-  }
-
-  get serverRun(): string | undefined {
-    return this.#engine.timelines.runOf(this.#timeline());
   }
 
   async open(rows: MarkRows, attempt: MarkedAttempt): Promise<OpenMark | undefined> {
@@ -108,13 +104,13 @@ export class PostgresMarks implements Marks {
     const { schema } = this.#engine;
     const hasTables = `to_regclass(${literal(inSchema("cinema.answered", schema))}) is not null`;
     const limits = ["statement_timeout", "idle_in_transaction_session_timeout"].map((name) => atMost(name, limitMs));
-    const found = await tx.enter(`json_build_array(current_database(), ${hasTables}, ${SERVER_RUN}, ${limits})::text`);
-    const [database, isStore, run] = JSON.parse(found) as [string, boolean, string];
+    const found = await tx.enter(`json_build_array(current_database(), ${hasTables}, ${TIMELINE}, ${limits})::text`);
+    const [database, isStore, timeline] = JSON.parse(found) as [string, boolean, string];
     if (!isStore || database !== await this.#engine.databaseName()) {
       throw new ForeignDatabaseError(`its database "${database}" is not that of the store, ${this.#engine.name}`);
     }
     // After a failover, the store may reach the new server before or after the program does, so this is retried.
-    if (run === this.serverRun) return;
+    if (timeline === this.#timeline()) return;
     throw new Error(
       `The database of the transaction is not that of the store, ${this.#engine.name}: it is on another server, or ` +
         "the server has just restarted. Connect both to the same primary",

@@ -9,7 +9,7 @@ import { LEASE_MS } from "../../common/limits.ts";
 export const LEASE = `interval '${LEASE_MS} ms'` as string;
 
 /** Identifies this run of the server. A promoted replica or a restored backup is another one. */
-export const SERVER_RUN = "extract(epoch from pg_postmaster_start_time())::text";
+export const TIMELINE = "extract(epoch from pg_postmaster_start_time())::text";
 
 /** What the table `tag` has in place of a kind and a tag: in an index, they may not fit beside a long key. */
 export function tagHash(kind: string, tag: string): string {

@@ -79,10 +79,9 @@ export class Transactions {
   async attempt(work: Work, run: Step["run"], ctx: StepContext): Promise<unknown> {
     const { store } = this.#host.shard;
     const rows = markRowsOf(this.#stream, work.idempotencyKey);
-    const serverRun = store.marks?.serverRun;
     const failure = await this.#transact(work, run, ctx).then(() => undefined, (error) => ({ error }));
     // A commit can succeed although its answer is lost, and a function of the user can hide that it has failed.
-    const outcome = await this.#outcomeAfterOutage(rows, ctx.signal);
+    const { outcome, wasOutage } = await this.#outcomeAfterOutage(rows, ctx.signal);
     // Whoever has aborted the attempt reads the outcome too.
     ctx.signal.throwIfAborted();
     if (outcome !== undefined) this.#found.set(work.idempotencyKey, outcome);
@@ -94,8 +93,8 @@ export class Transactions {
         `"${work.step}" cannot run, because ${failure.error.message}: use step() for other databases`,
       );
     }
-    // A restart of the server has rolled it back, which must not cost the step one of its tries.
-    if (serverRun !== store.marks?.serverRun) return await this.attempt(work, run, ctx);
+    // An outage of the database has rolled it back, which must not cost the step one of its tries.
+    if (wasOutage) return await this.attempt(work, run, ctx);
     if (failure !== undefined) throw failure.error;
     throw new Error(
       `The transaction of "${work.step}" has not committed. A function that is given as its database must call its ` +
@@ -149,10 +148,13 @@ export class Transactions {
   }
 
   /** Reads the outcome, and waits for an unreachable store for as long as the attempt lasts. */
-  async #outcomeAfterOutage(rows: MarkRows, signal: AbortSignal): Promise<Outcome | undefined> {
+  async #outcomeAfterOutage(
+    rows: MarkRows,
+    signal: AbortSignal,
+  ): Promise<{ readonly outcome: Outcome | undefined; readonly wasOutage: boolean }> {
     for (let failures = 1;; failures++) {
       try {
-        return await this.#outcomeIn(rows);
+        return { outcome: await this.#outcomeIn(rows), wasOutage: failures > 1 };
       } catch (error) {
         if (signal.aborted || !(error instanceof StoreError && error.reason === "unreachable")) throw error;
       }
