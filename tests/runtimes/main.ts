@@ -419,3 +419,10 @@ Deno.test("the tutorial prints what it shows", async (t) => {
   await using server = await database();
   await testTutorial(t, await Project.create(DENO), server?.url);
 });
+
+long("the tutorial's files run unchanged on Node.js", async (t) => {
+  await archive();
+  const project = await follow(await Project.create(NODE, FIRST_FILES), "Node.js, from the archive");
+  await using server = await database();
+  await testTutorial(t, project, server?.url);
+});

@@ -4,7 +4,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { blocks, read } from "./pages.ts";
-import type { Project } from "./project.ts";
+import { NODE, type Project } from "./project.ts";
 
 /** Ms after which a program has hung. */
 const LIMIT_MS = 120_000;
@@ -93,12 +93,27 @@ class Reader implements AsyncDisposable {
   }
 }
 
-/** Follows the tutorial in an empty folder beside a clone. Its last stage needs the URL of a database. */
+/** Replaces Deno's commands with those that the page's table gives for Node.js. */
+function forNode(page: string): string {
+  const rows = page.matchAll(/^\| `deno (\w+).*\| `(.+)` +\|$/gm);
+  const table = Object.fromEntries(rows.map(([, verb, command]) => [verb, command]));
+  return page
+    .replaceAll(/deno run( -\w+)?/g, table.run)
+    .replaceAll(/(?<=^\$ )deno (\w+).*/gm, (_, verb) => table[verb])
+    .replace("ok | 1 passed | 0 failed ...", "... pass 1... fail 0...");
+}
+
+/**
+ * Follows the tutorial: on Deno in an empty folder beside a clone, and on Node.js in a folder that has the package. Its
+ * last stage needs the URL of a database.
+ */
 export async function testTutorial(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
   const [first, second] = [freePort(), freePort()];
   // The gate has no time to check the types of the library again.
   const isChecked = !Deno.args.includes("--short");
-  const page = (await read("examples/guide/tutorial.md"))
+  const isNode = project.runtime === NODE;
+  const written = await read("examples/guide/tutorial.md");
+  const page = (isNode ? forNode(written) : written)
     .replace("$ deno test", (command) => isChecked ? command : `${command} --no-check`)
     .replaceAll(/\b800[01]\b/g, (port) => `${port === "8000" ? first : second}`)
     .replace(/postgres:\/\/\S+/, `${database}?schema=tutorial`);
@@ -113,23 +128,25 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
   const edit = async (file: string, from: RegExp, to: string) =>
     await project.write({ [file]: (await Deno.readTextFile(`${project.folder}/${file}`)).replace(from, to) });
 
-  await project.sh(blocks(start!, "sh")[0]!.replace(/^mkdir.*\n/, ""));
+  if (isNode) await project.sh(/With Node\.js[^]*?`(npm install .*?)`/.exec(start!)![1]!);
+  else await project.sh(blocks(start!, "sh")[0]!.replace(/^mkdir.*/, ""));
   await project.write({ "visit.js": VISIT });
   assertEquals(stages.length, 8);
   for (const stage of stages.slice(0, 5)) await follow(stage);
   await follow(stages[5]!, () =>
     reader.order(first, async () => {
       await reader.servers.pop()![Symbol.asyncDispose]();
-      reader.servers.push(project.serve("deno run -A server.ts"));
+      reader.servers.push(project.serve(/^\$ (.* server\.ts)$/m.exec(stages[5]!)![1]!));
     }).finally(() => reader[Symbol.asyncDispose]()));
   await follow(stages[6]!, async () => {
-    if (isChecked) await project.sh("deno check --quiet *.ts");
+    if (isChecked && !isNode) await project.sh("deno check --quiet *.ts");
     await project.sh("cp orders.ts orders.kept");
     await edit("orders.ts", /undo: .*/, "");
-    await assertRejects(() => project.sh("deno test --no-check orders_test.ts"), Error, "1 failed");
+    const [test, failure] = isNode ? ["node --test", "fail 1"] : ["deno test --no-check", "1 failed"];
+    await assertRejects(() => project.sh(`${test} orders_test.ts`), Error, failure);
     await project.sh("mv orders.kept orders.ts");
   });
   if (database === undefined) return;
-  await edit("restock.ts", /"data\/shop.db"/, 'Deno.env.get("DATABASE_URL")!');
+  await edit("restock.ts", /"data\/shop.db"/, "process.env.DATABASE_URL!");
   await follow(stages[7]!, () => reader.order(second, () => reader.servers.shift()![Symbol.asyncDispose]()));
 }
