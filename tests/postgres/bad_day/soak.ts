@@ -131,6 +131,8 @@ function keysOf(outcome: string): string[] {
 
 async function drain(): Promise<void> {
   while ((await figures()).unfinished > 0 || keysOf("accepted").some((key) => !delivered.has(key))) await delay(1_000);
+  // The metrics leave out the shards that nobody has taken again after an outage.
+  while (await database.value("select exists (select from cinema.run where ended_at is null)")) await delay(1_000);
   await report("drained");
 }
 
