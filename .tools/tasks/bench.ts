@@ -78,8 +78,7 @@ export const BENCHMARKS: Choices = {
     commands: [`${POSTGRES} bench/postgres/hand_over.ts`, `${POSTGRES} bench/postgres/many_shards.ts`],
   },
   "tunnel": {
-    description:
-      "Replicas with listen: false beside those on TCP, also behind PgBouncer; the argument is their number; in two minutes",
+    description: "Replicas with listen: false beside those on TCP, also behind PgBouncer; in two minutes",
     commands: [`${POSTGRES} bench/postgres/tunnel.ts`],
   },
   "following": {

@@ -1,6 +1,6 @@
 /**
- * Replicas with `listen: false` beside those on TCP, with and without PgBouncer: `deno task bench tunnel [replicas]`.
- * This process calls, and the others host. The setups take turns, and each figure is the median of its rounds.
+ * Replicas with `listen: false` beside those on TCP, with and without PgBouncer: `deno task bench tunnel`.
+ * This process calls, and another one hosts. The setups take turns, and each figure is the median of its rounds.
  *
  * @module
  */
@@ -69,16 +69,13 @@ async function latencyOf(entities: Entities, pauseMs: number): Promise<number> {
 
 /** Each setup has a schema of its name, by which its statements are told apart. */
 async function measure(server: PostgresServer, urls: Readonly<Record<string, string>>): Promise<void> {
-  const replicas = Number(Deno.args[0] ?? 2);
   await using stack = new AsyncDisposableStack();
   const setups: { readonly name: string; readonly entities: Entities; readonly figures: Record<string, number> }[] = [];
   for (const [way, base] of Object.entries(urls)) {
     for (const route of ["tcp", "tunnel"]) {
       const name = `${way}_${route}`;
       const url = `${base}?schema=${name}`;
-      for (let n = 1; n < replicas; n++) {
-        await stack.use(new ReleasedProcess({ cwd: ".", program: import.meta.filename! }, "host", url, route)).read();
-      }
+      await stack.use(new ReleasedProcess({ cwd: ".", program: import.meta.filename! }, "host", url, route)).read();
       const entities = stack.use(await open(url, route));
       await rateOf(order, entities);
       setups.push({ name, entities, figures: {} });
@@ -94,8 +91,8 @@ async function measure(server: PostgresServer, urls: Readonly<Record<string, str
   await server.value("create extension pg_stat_statements; select pg_stat_statements_reset()");
   await delay(IDLE_MS);
   for (const { name, figures } of setups) {
-    figures["idle statements/s"] = Number(
-      await server.value(`select round(sum(calls) / extract(epoch from now() - min(stats_reset)) / ${replicas}, 1)
+    figures["idle statements/s each"] = Number(
+      await server.value(`select round(sum(calls) / extract(epoch from now() - min(stats_reset)) / 2, 1)
         from pg_stat_statements, pg_stat_statements_info where query like '%"${name}".%'`),
     );
   }
@@ -109,7 +106,7 @@ if (Deno.args[0] === "host") {
   console.log("ready");
   await Array.fromAsync(Deno.stdin.readable);
 } else {
-  const settings = ["fsync=on", "shared_preload_libraries=pg_stat_statements", "max_connections=300"];
+  const settings = ["fsync=on", "shared_preload_libraries=pg_stat_statements"];
   await using server = await PostgresServer.start({ settings });
   if (hasPgBouncer) await behindPgBouncer(server.url, (pooled) => measure(server, { direct: server.url, pooled }));
   else await measure(server, { direct: server.url });
