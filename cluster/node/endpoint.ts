@@ -124,7 +124,8 @@ export class Endpoint {
   }
 }
 
-function sharedOf({ key, tls, transport, frameBytesMax, clock, random, hasTimeouts = true }: EngineOptions): Shared {
+function sharedOf(options: EngineOptions): Shared {
+  const { key, tls, transport, frameBytesMax, clock, random, hasTimeouts = true, timeouts } = options;
   // Options that were left out stay left out: an `undefined` would replace a default.
   const given = Object.entries({
     key,
@@ -133,7 +134,7 @@ function sharedOf({ key, tls, transport, frameBytesMax, clock, random, hasTimeou
     frameBytesMax,
     clock,
     random,
-    ...hasTimeouts ? {} : NO_TIMEOUTS,
+    ...hasTimeouts ? timeouts : NO_TIMEOUTS,
   });
   return Object.fromEntries(given.filter(([, value]) => value !== undefined));
 }

@@ -66,10 +66,12 @@ export interface ClusterNodeOptions
   readonly lookup?: (hostname: string) => Promise<readonly string[]>;
 }
 
-/** Adds the internal options that only thread nodes set. */
+/** Adds the internal options that only thread nodes and replicas set. */
 export interface EngineOptions extends ClusterNodeOptions {
   /** With `false`, a connection waits for a busy peer however long that takes. */
   readonly hasTimeouts?: boolean;
+  /** Overrides the ms that a connection has to open. */
+  readonly timeouts?: { readonly connectTimeout: number; readonly handshakeTimeout: number };
   /** Overrides the delay before an unanswered directory request is retried. */
   readonly fetchRetryMs?: number;
   /** Carries gossip in place of the transport. What comes in is given to `NodeEngine.receiveGossip`. */

@@ -51,7 +51,7 @@ function remedyFor(pair: Pair): string {
   const [own, other] = [parseAddress(pair.own).hostname, parseAddress(pair.other).hostname];
   if (needTunnel(own, other)) {
     const silent = "It does not answer through the database";
-    if (isPortless(other)) return `${silent}. The log of either replica says if it cannot use the table "packet"`;
+    if (isPortless(other)) return `${silent}. It may be overloaded, or the log of either replica names the cause`;
     return `${silent}, so its version of Cinema is too old for listen: false, unless its log names another cause. ` +
       "Update it first; where instances cannot connect to each other, stop it before this one starts";
   }

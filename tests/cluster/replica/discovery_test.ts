@@ -72,6 +72,14 @@ for (const [what, members, remedy] of REFUSALS) {
   });
 }
 
+Deno.test("A busy replica without a port is waited for", { permissions: "none" }, async () => {
+  const busy = portless(2, { status: "suspect", accepts: false });
+  using replica = discover(portless(1), busy);
+  replica.clock.schedule(10_000, () => busy.status = "up");
+  await replica.joinAll();
+  assertEquals([replica.seen.joins[0], replica.seen.probes], [busy.addr, 0]);
+});
+
 Deno.test("Members are probed once, and only beside a replica without a port", { permissions: "none" }, async () => {
   for (const [other, probes] of [[withPort(2), 0], [portless(2), 1]] as const) {
     using replica = discover(withPort(1), other);
