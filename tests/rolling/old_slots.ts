@@ -1,6 +1,6 @@
 /**
- * A queue keeps its limit and finishes every job while two real nodes of `e1e60b14` are replaced: one is killed, and
- * the other closes. It is a part of `deno task test:slow rolling`, and runs itself in that commit.
+ * A queue keeps its limit and finishes every job while two real nodes of a released commit are replaced: one is killed,
+ * and the other closes. It is a part of `deno task test:slow rolling`, and runs itself in that commit.
  *
  * @module
  */
@@ -44,8 +44,8 @@ async function serve([id, url, log, ...seeds]: string[]): Promise<void> {
   await toLines(Deno.stdin.readable)[Symbol.asyncIterator]().next();
 }
 
-async function check(): Promise<void> {
-  await using release = await releaseOf("e1e60b14", PROGRAM);
+async function check(commit: string): Promise<void> {
+  await using release = await releaseOf(commit, PROGRAM);
   await using server = await PostgresServer.start();
   const [url, log, place] = [server.url, `${release.folder}/jobs.log`, { cwd: release.folder, program: PROGRAM }];
   await using killed = new ReleasedProcess(place, "old-1", url, log);
@@ -71,8 +71,9 @@ async function check(): Promise<void> {
     else if (working.delete(key)) ended.add(key);
   }
   assertEquals({ most, ended: ended.size, nodes: nodes.size }, { most: LIMIT, ended: JOBS, nodes: 4 });
-  console.log("ok: a queue keeps its limit and finishes every job while nodes of e1e60b14 are replaced");
+  console.log(`ok: a queue keeps its limit and finishes every job while nodes of ${commit} are replaced`);
 }
 
-await (Deno.args.length > 0 ? serve(Deno.args) : check());
+if (Deno.args.length > 0) await serve(Deno.args);
+else for (const commit of ["4003dae1", "e1e60b14"]) await check(commit);
 Deno.exit();
