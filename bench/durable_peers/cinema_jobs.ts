@@ -1,6 +1,6 @@
 /**
  * Jobs as workflows of one step, on a replica. The argument is the URL of a PostgreSQL. With `--no-queue` after it,
- * `maxSteps` limits them in this process alone, as the limits of the other systems do.
+ * `maxSteps` limits them in this process alone.
  *
  * @module
  */

@@ -75,7 +75,9 @@ async function whyNot({ id, isPeer, isOnPostgres }: System): Promise<string | un
   if (id === "temporal" && !hasMicromamba && await failureOf(["temporal", "--version"])) {
     return 'it needs "micromamba" on PATH, which installs its server from conda-forge, or "temporal" itself';
   }
-  if (id === "bullmq" && await failureOf(["redis-server", "--version"])) return 'it needs "redis-server" on PATH';
+  if (id.startsWith("bullmq") && await failureOf(["redis-server", "--version"])) {
+    return 'it needs "redis-server" on PATH';
+  }
   return isOnPostgres && whyNoServer();
 }
 

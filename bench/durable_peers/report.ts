@@ -24,6 +24,8 @@ const ROWS = {
   "distant workflows": "such workflows: per s",
   "50 jobs": "jobs, 50 at a time: per s",
   "5 jobs": "jobs, 5 at a time: per s",
+  "slow jobs": "jobs of 20 ms, 5 at a time, distant: per s",
+  "idle job": "from a start to its step, idle: ms",
   "restart": "restart to first answer: ms",
   "rest": "memory at rest: MB",
   "peak": "peak memory under load: MB",

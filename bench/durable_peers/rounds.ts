@@ -13,7 +13,7 @@ import { optionsOf } from "./options.ts";
 import { relayTo } from "./relay.ts";
 import { type Figure, report, type Samples } from "./report.ts";
 import { Running } from "./running.ts";
-import type { System } from "./systems.ts";
+import { REDIS_PORT, type System } from "./systems.ts";
 import { IS_SMOKE, JOB_LIMITS, Rooms, WORKLOADS } from "./workloads.ts";
 
 const ROUNDS = 3;
@@ -26,10 +26,13 @@ const LARGE_ROOM = IS_SMOKE ? 100 : 100_000;
 /** PostgreSQL's own defaults, which the tests change for speed. */
 const DURABLE = ["fsync=on", "full_page_writes=on", "max_wal_size=1GB"];
 
+type Distance = "near" | "distant";
+
 /** A system with its data. The small rooms warm up the code that loads and changes the large ones. */
 interface Contender {
   readonly system: System;
-  readonly place: string;
+  /** Its processes, with the database near or behind a relay. */
+  readonly commands: Readonly<Record<Distance, string[][]>>;
   readonly rooms: { readonly small: Rooms; readonly large: Rooms } | undefined;
   starts: number;
 }
@@ -50,8 +53,10 @@ try {
   const needsPostgres = systems.some(({ isOnPostgres }) => isOnPostgres);
   await using postgres = needsPostgres ? await PostgresServer.start({ settings: DURABLE }) : undefined;
   using relay = postgres && await relayTo(postgres.port);
+  using redisRelay = await relayTo(REDIS_PORT);
+  const relays = { postgres: relay?.port, redis: redisRelay.port };
   const contenders: Contender[] = [];
-  for (const system of systems) contenders.push(await contenderOf(system, postgres, relay?.port));
+  for (const system of systems) contenders.push(await contenderOf(system, postgres, relays));
 
   await inTurns("set-up", contenders, setUp);
   await inTurns("only round", contenders.filter(({ system }) => system.isSlow), measure);
@@ -68,15 +73,20 @@ try {
   await Deno.remove(root, { recursive: true });
 }
 
-async function contenderOf(system: System, postgres?: PostgresServer, relayPort?: number): Promise<Contender> {
+async function contenderOf(
+  system: System,
+  postgres: PostgresServer | undefined,
+  relays: { readonly postgres: number | undefined; readonly redis: number },
+): Promise<Contender> {
   const name = system.id.replaceAll("-", "_");
   const url = system.isOnPostgres && new URL(name, postgres!.url);
-  if (system.only === "distance") url!.port = `${relayPort}`;
   const place = url?.href ?? `${root}/${name}`;
+  if (url !== undefined) url.port = `${relays.postgres}`;
+  const commands = { near: system.commands(place), distant: system.commands(url?.href ?? place, relays.redis) };
   await (system.isOnPostgres ? postgres!.value(`create database ${name}`) : Deno.mkdir(place));
   const hasRooms = parts.includes("rooms") && system.only === undefined && !system.lacks?.includes("rooms");
   const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, LARGE_ROOM) } : undefined;
-  return { system, place, rooms, starts: 0 };
+  return { system, commands, rooms, starts: 0 };
 }
 
 /** Does the same with each contender that has not failed, and returns the ms that this took. */
@@ -101,11 +111,15 @@ async function inTurns(name: string, contenders: readonly Contender[], work: typ
 }
 
 /** Starts a system, waits for its first answer, lets `use` work with it, and ends it. */
-async function withRunning(contender: Contender, use?: (running: Running) => Promise<void>): Promise<void> {
-  const { system, place } = contender;
+async function withRunning(
+  contender: Contender,
+  use?: (running: Running) => Promise<void>,
+  distance: Distance = contender.system.only === "distance" ? "distant" : "near",
+): Promise<void> {
+  const { system, commands } = contender;
   interruption.signal.throwIfAborted();
   const signal = AbortSignal.any([interruption.signal, AbortSignal.timeout(ROUND_MS_MAX)]);
-  await using running = new Running(system, place, signal);
+  await using running = new Running(commands[distance], signal);
   try {
     if (contender.starts === 0 && system.register) await running.ready(system.register);
     const starts = ++contender.starts;
@@ -136,9 +150,7 @@ async function measure(contender: Contender): Promise<void> {
     for (let n = 1; n < STARTS_PER_ROUND; n++) await withRunning(contender);
   }
   await withRunning(contender, async (running) => {
-    // Cinema on PostgreSQL takes its shards a second after the start.
-    await delay(1_100);
-    await running.settle();
+    await rest(running);
     if (system.only !== undefined) return await measureInProcess(contender, running);
     const hasMemory = parts.includes("memory");
     if (hasMemory) record(system, "rest", running.megabytes().now);
@@ -161,14 +173,29 @@ async function measure(contender: Contender): Promise<void> {
     record(system, "cold room", ...coldMs);
     record(system, "warm room", warmMs);
   });
+  if (system.only !== "jobs") return;
+  await withRunning(contender, async (running) => {
+    await rest(running);
+    record(system, "slow jobs", await runInProcess(contender, running, "slow jobs"));
+  }, "distant");
+}
+
+/** Cinema on PostgreSQL takes its shards a second after the start. */
+async function rest(running: Running): Promise<void> {
+  await delay(1_100);
+  await running.settle();
+}
+
+function runInProcess({ starts }: Contender, { call }: Running, name: keyof typeof WORKLOADS): Promise<number> {
+  return call("local/run", `${name.replace(" ", "-")}-${starts}`, name) as Promise<number>;
 }
 
 /** Jobs run in their system's process. Beside a distant database, this process must be free to be the relay. */
-async function measureInProcess({ system, starts }: Contender, { call }: Running): Promise<void> {
-  const run = (name: keyof typeof WORKLOADS) =>
-    call("local/run", `${name.replace(" ", "-")}-${starts}`, name) as Promise<number>;
+async function measureInProcess(contender: Contender, running: Running): Promise<void> {
+  const { system } = contender;
+  const run = (name: keyof typeof WORKLOADS) => runInProcess(contender, running, name);
   if (system.only === "jobs") {
-    for (const name of ["50 jobs", "5 jobs"] as const) record(system, name, await run(name));
+    for (const name of ["50 jobs", "5 jobs", "idle job"] as const) record(system, name, await run(name));
   } else {
     for (const name of ["change", "workflow", "workflows"] as const) record(system, `distant ${name}`, await run(name));
   }

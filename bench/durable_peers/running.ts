@@ -7,7 +7,6 @@
 import { delay } from "@std/async";
 import { Client } from "./client.ts";
 import { PORT } from "./serve.ts";
-import type { System } from "./systems.ts";
 import type { Call } from "./workloads.ts";
 
 const START_MS_MAX = 60_000;
@@ -34,10 +33,10 @@ export class Running implements AsyncDisposable {
   readonly call: Call = (operation, key, body) => this.#client.post(`/${operation.replace("/", `/${key}/`)}`, body);
   readonly #disconnect = (): void => this.#client[Symbol.dispose]();
 
-  constructor(system: System, place: string, signal: AbortSignal) {
+  constructor(commands: readonly string[][], signal: AbortSignal) {
     // Throws if another program has the port, and would get the load.
     Deno.listen({ hostname: "127.0.0.1", port: PORT }).close();
-    this.#children = system.commands(place).map(([command, ...args]) => {
+    this.#children = commands.map(([command, ...args]) => {
       const child = new Deno.Command(command!, { args, env: ENV, stdout: "piped", stderr: "piped" }).spawn();
       this.#living.add(child);
       child.status.then(() => this.#living.delete(child));

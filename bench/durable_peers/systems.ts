@@ -28,8 +28,8 @@ export interface System {
   readonly isSlow?: true;
   /** What it cannot do, or is not asked to. Only a library can run a workload in its own process. */
   readonly lacks?: readonly ("workflows" | "rooms" | "in process")[];
-  /** Its processes, given the URL of its database or its folder. */
-  readonly commands: (place: string) => string[][];
+  /** Its processes, given the URL of its database or its folder, and the port of a relay to use for Redis. */
+  readonly commands: (place: string, redisRelay?: number) => string[][];
   /** Completes the first start. Rejects while the processes are not ready. */
   readonly register?: () => Promise<unknown>;
 }
@@ -37,7 +37,8 @@ export interface System {
 /** An `async` handler differs only in how a change is stored. */
 const ALL_BUT_CHANGES = ["workflows", "rooms", "in process"] as const;
 
-const REDIS_PORT = "25008";
+/** Where the Redis of BullMQ listens. */
+export const REDIS_PORT = 25_008;
 
 /** In each table Cinema comes first, and the others are compared with it. */
 export const SYSTEMS: readonly System[] = [
@@ -137,6 +138,16 @@ export const SYSTEMS: readonly System[] = [
     commands: onDeno("cinema_jobs.ts"),
   },
   {
+    id: "dbos-queue",
+    title: "DBOS with a queue",
+    only: "jobs",
+    isOnPostgres: true,
+    isPeer: true,
+    isSlow: true,
+    commands: onNode("dbos_jobs.ts"),
+  },
+  { id: "bullmq-global", title: "BullMQ, global", only: "jobs", isPeer: true, commands: bullMq("--global") },
+  {
     id: "cinema-steps",
     title: "Cinema with maxSteps",
     only: "jobs",
@@ -152,17 +163,15 @@ export const SYSTEMS: readonly System[] = [
     commands: onNode("graphile.ts"),
   },
   { id: "pg-boss", title: "pg-boss", only: "jobs", isOnPostgres: true, isPeer: true, commands: onNode("pg_boss.ts") },
-  {
-    id: "bullmq",
-    title: "BullMQ",
-    only: "jobs",
-    isPeer: true,
-    commands: (folder) => [[
-      ...["redis-server", "--bind", "127.0.0.1", "--port", REDIS_PORT, "--dir", folder],
-      ...["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
-    ], [NODE, `${NPM}/bullmq.ts`, REDIS_PORT]],
-  },
+  { id: "bullmq", title: "BullMQ", only: "jobs", isPeer: true, commands: bullMq() },
 ];
+
+function bullMq(...flags: string[]): System["commands"] {
+  return (folder, port = REDIS_PORT) => [[
+    ...["redis-server", "--bind", "127.0.0.1", "--port", `${REDIS_PORT}`, "--dir", folder],
+    ...["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
+  ], [NODE, `${NPM}/bullmq.ts`, `${port}`, ...flags]];
+}
 
 function onNode(file: string): System["commands"] {
   return (place) => [[NODE, `${NPM}/${file}`, place]];

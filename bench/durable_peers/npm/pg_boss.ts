@@ -16,7 +16,7 @@ for (const limit of JOB_LIMITS) {
   await boss.work<{ key: string }>(
     `jobs-${limit}`,
     { batchSize: limit, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5, notifyPollingIntervalSeconds: 0.5 },
-    (jobs) => Promise.resolve(jobs.forEach(({ data }) => runJob(data))),
+    (jobs) => Promise.all(jobs.map(({ data }) => runJob(data))).then(() => {}),
   );
 }
 await serve({ "job/add": (key, limit) => boss.send(`jobs-${limit}`, { key }) });
