@@ -1,0 +1,24 @@
+import { assertEquals } from "@std/assert";
+import { Clearance } from "../../../../../src/durable/workflow/steps/clearance.ts";
+import type { Task, TaskHost } from "../../../../../src/durable/workflow/steps/task.ts";
+import { Semaphore } from "../../../../../src/internal/waiting/semaphore.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+
+Deno.test("A resumed step waits for the claim if the lease has run out while its restart was stored", async () => {
+  const confirmed = Promise.withResolvers<void>();
+  let unconfirmed: Promise<void> | undefined;
+  const shard = { unconfirmed: () => unconfirmed };
+  const host = {
+    blocked() {},
+    admit() {},
+    home: { shard, attempts: { heldBack() {} }, plan: { permits: new Semaphore(1) } },
+  };
+  const task = { tries: {}, note: () => void (unconfirmed = confirmed.promise) };
+  let isCleared = false;
+  const clearance = new Clearance(host as unknown as TaskHost, task as unknown as Task);
+  const cleared = clearance.acquireAfterRestart().then(() => isCleared = true);
+  await new ManualClock().settle();
+  assertEquals(isCleared, false);
+  confirmed.resolve();
+  await cleared;
+});
