@@ -3,8 +3,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
-import { ActorSystem } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { ActorSystem, ask, MethodActor } from "../../../../mod.ts";
+import { Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
 const Jobs = workflow<number, void>("job");
@@ -127,6 +127,31 @@ test("A shard that waits to move to a replica is not taken by it during a truce"
     await sim.advance(3_000);
   }
   await sim.assertEachRanOnce(a);
+});
+
+test("A replica that returns first does not take over the ordinary actors of one that it spares", async (sim) => {
+  class Counter extends MethodActor {
+    add(): void {}
+  }
+  const Counters = entity<Counter>("counter");
+  const [a, b] = [await sim.host("a"), await sim.host("b")];
+  let startedOnA = 0;
+  a.hostInMemory(Counters, () => (startedOnA++, new Counter()));
+  b.hostInMemory(Counters, () => new Counter());
+  const addToAll = () => Promise.all(KEYS.map((key) => ask(a.at(Counters, key)).add({}, { timeout: 30_000 })));
+  await sim.advance(20_000);
+  await sim.run(addToAll());
+  const own = startedOnA;
+  const [first, second] = [sim.cutOff("a"), sim.cutOff("b")];
+  await sim.advance(20_000);
+  startedOnA = 0;
+  first.heal();
+  await sim.advance(2_000);
+  const asked = addToAll();
+  await sim.advance(4_000);
+  second.heal();
+  await sim.run(asked);
+  assert(own < KEYS.length && startedOnA <= own);
 });
 
 test("A replica that alone lacks the store loses its steps to the other", async (sim) => {
