@@ -67,7 +67,7 @@ const LOADS: Record<string, Load> = {
   "commits": {
     latencyMs: 600,
     callers: 3_000,
-    ms: 60_000,
+    ms: 80_000,
     call: (at, _, options) => counter(at, 0).write({}, options),
   },
   "rows": {

@@ -69,7 +69,7 @@ export const BENCHMARKS: Choices = {
   },
   "overload": {
     description:
-      "What is answered at 1.2, 2 and 5 times the capacity, on PostgreSQL, in 25 minutes; loads and factors can be named",
+      "What is answered at 1.2, 2 and 5 times the capacity, on PostgreSQL, in 30 minutes; loads and factors can be named",
     commands: [`${POSTGRES} bench/overload.ts`],
   },
   "hand-over": {

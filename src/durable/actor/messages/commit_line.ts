@@ -8,7 +8,7 @@ import type { Cell } from "../../../internal/life/cell.ts";
 import type { Ask } from "../../../internal/sending/ask.ts";
 import { waitAtMost } from "../../../internal/waiting/delay.ts";
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
-import { OVERLOAD, TURNS_PER_COMMIT_MAX } from "../../common/limits.ts";
+import { OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
 
 /** Lets asks pass one by one, while the turns ahead of them can be stored in time. */
@@ -73,8 +73,6 @@ export class CommitLine {
     if (closed !== undefined) return Infinity;
     // A shard that was just taken, perhaps after the overload had cost it, finds its pace with one turn.
     const turns = pace.quickestMs === Infinity ? 1 : storingMs / pace.msPerTurn(this.#clock.now());
-    // A full commit needs another behind it. The rest of the room would only make a small one that takes as long.
-    const turnsMin = turns >= TURNS_PER_COMMIT_MAX ? 2 * TURNS_PER_COMMIT_MAX : 1;
-    return Math.max(turns, turnsMin) - waiting - this.#expected;
+    return Math.max(1, turns) - waiting - this.#expected;
   }
 }

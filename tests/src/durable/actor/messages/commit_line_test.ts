@@ -9,7 +9,7 @@ async function admittedAfter(turns: number): Promise<number> {
   const [clock, gate] = [new ManualClock(), { waiting: 0, pace: new CommitPace() }];
   gate.pace.ended(1_000, turns);
   const line = new CommitLine(gate as never, clock);
-  for (const _ of upTo(2_100)) {
+  for (const _ of upTo(200)) {
     line.enter({ onFailure: () => {} } as never, 1_500).then(() => {
       gate.waiting++;
       line.leave();
@@ -19,6 +19,6 @@ async function admittedAfter(turns: number): Promise<number> {
   return gate.waiting;
 }
 
-Deno.test("a line admits one turn without a known pace, otherwise what fits, or two full commits", async () => {
-  assertEquals(await Promise.all([0, 100, 1_000].map(admittedAfter)), [1, 150, 2_000]);
+Deno.test("a line admits one turn without a known pace, and otherwise what fits", async () => {
+  assertEquals(await Promise.all([0, 100].map(admittedAfter)), [1, 150]);
 });
