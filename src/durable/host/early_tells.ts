@@ -12,8 +12,9 @@
  * deadlock. Replies and steps wait for their gate, and thereby for the sender.
  *
  * A receiver may see a message that is never sent, so its handler must have no effect outside its turn. That excludes
- * users' actors. A journal wakes its run at once, so its handlers call `JournalTurn.markTentative`. Starts and calls
- * are not early, because local ones would overtake remote ones.
+ * users' actors. A journal does wake its run at once. But before a step begins, the run either reads through the gate
+ * (`Workflows.#wake`) or stores a reaction that the journal checks (`isUpToDate`). Starts and calls are not early,
+ * because local ones would overtake remote ones.
  * @module
  */
 

@@ -1,15 +1,16 @@
 // Early tells save commits, and nothing follows from one whose sender's turn is not stored.
 
 import { assert, assertEquals, assertLess } from "@std/assert";
+import { Rejection } from "../../../../mod.ts";
 import { mayBeEarly } from "../../../../src/durable/host/early_tells.ts";
+import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { type Entities, MemoryStore, type QueueOptions } from "../../../../src/durable/mod.ts";
 import type { Batch } from "../../../../src/durable/store/batch.ts";
 import type { MemoryShard } from "../../../../src/durable/store/memory/shard.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { interceptedStore, type Interceptor } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
-import { sharedStoreOf } from "../engines.ts";
-import { FaultyStore } from "../faulty_store.ts";
+import { sharedStoreOf, turn } from "../engines.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, type Code, delay, Jobs, live, test } from "../workflow/jobs.ts";
 
@@ -18,13 +19,20 @@ const endsJob = ({ actors }: Batch, key: string) => actors.get(`job/${key}`)?.ru
 /** Its store refuses the end of one workflow. */
 function worldWithoutEndOf(key: string) {
   const clock = new ManualClock();
-  const store = new FaultyStore(new MemoryStore({ forgets: false }), clock, new SeededRandom(1));
-  store.fault = (batch) => endsJob(batch, key) ? "refused" : undefined;
+  let isMended = false;
+  const store = interceptedStore(new MemoryStore({ forgets: false }), {
+    async commit(commit, batch) {
+      if (isMended || !endsJob(batch, key)) return await commit();
+      // All receivers have time to act on their tells.
+      await delay(clock, 100);
+      return { kind: "refused", error: new Error("As planned") };
+    },
+  });
   const ran: string[] = [];
   /** What has run until the store is mended, and what runs then. */
   const mend = async () => {
     const before = ran.splice(0);
-    store.fault = () => undefined;
+    isMended = true;
     await clock.advance(20_000);
     return [before, [...new Set(ran)]];
   };
@@ -59,6 +67,36 @@ Deno.test("only the listed tells to queues and workflows of this process are ear
   assert(!mayBeEarly({ type: "join", target: "cinema.queue/job", text: "" }, () => undefined));
 });
 
+test("an early tell overtakes none that is unread, waits for its commit or was recalled", async () => {
+  const clock = new ManualClock();
+  const sent: string[] = [];
+  const outbox = new Outbox({
+    clock,
+    timers: clock as never,
+    store: { tells: () => Promise.resolve([]) },
+    shard: undefined,
+    busy: undefined,
+    probe: undefined,
+    emit: () => {},
+    isHosted: () => true,
+    mayBeEarly: ({ text }) => text !== "plain",
+    deliver: ({ text }) => Promise.resolve(sent.push(text)),
+  });
+  const tell = (text: string) => {
+    const sending = turn("job/a", { tells: [{ target: "job/b", text }] });
+    outbox.expect(sending);
+    return sending;
+  };
+  outbox.restart();
+  outbox.withdraw(tell("during a scan"));
+  await clock.settle();
+  [tell("plain"), tell("second")].forEach((stored, n) => outbox.add(stored, 1 + n));
+  const recalled = tell("recalled");
+  outbox.recall();
+  [recalled, tell("last")].forEach((stored, n) => outbox.add(stored, 3 + n));
+  assertEquals(sent, ["plain", "second", "recalled", "recalled", "last"]);
+});
+
 test("a parent does not continue with a result that its child cannot store", async () => {
   const world = worldWithoutEndOf("child");
   const code: Code = async (_, { key, call, step }) => {
@@ -76,7 +114,12 @@ for (const next of ["job", "fork"]) {
     const world = worldWithoutEndOf("holder");
     const code: Code = async (_, { key, step }) => {
       await Promise.all([
-        step("slow", () => (world.ran.push(key), delay(world.clock, 2_000))),
+        step("slow", async () => {
+          world.ran.push(key);
+          await delay(world.clock, 2_000);
+          // The fork then has this step in its history, and need not ask for it.
+          if (key === "a") throw new Rejection("As planned");
+        }),
         step("first", () => {}).then(() => step("second", () => {})),
       ]);
     };
@@ -162,6 +205,19 @@ test("a shard that cannot settle its commit does not stop the queue, and gives i
   settling.resolve();
   await node.clock.advance(100);
   assertEquals(await running(), 0);
+});
+
+test("a commit that reaches the store after its gate has given it up takes no further turns", async () => {
+  let late: Batch | undefined;
+  await using node = await startNode({ limit: 2 }, {
+    commit(commit, batch) {
+      if (late !== undefined || !endsJob(batch, "a")) return commit();
+      late = batch;
+      return Promise.resolve({ kind: "unknown", error: new Error("Lost") });
+    },
+  });
+  await node.run(runAll(node.entities, ["a"]));
+  assertEquals(late!.source, undefined);
 });
 
 test("a queue on a shared store keeps its limit and its jobs while commits are refused, lost or late", async () => {
