@@ -33,31 +33,10 @@ export type StoreLink = <T>(call: () => Promise<T>, mayBeLate?: boolean) => Prom
 
 /** A store at the other end of a network: calls take time, and they or their answers can be lost. */
 export function distantStore(store: Store, link: StoreLink): Store {
-  const together = sharingTrips(link);
   return interceptedStore(store, {
-    commit: (commit, { mayJoin }) =>
-      (mayJoin ? together(commit) : link(commit, true)).catch((error): Commit => ({ kind: "unknown", error })),
+    commit: (commit) => link(commit, true).catch((error): Commit => ({ kind: "unknown", error })),
     call: (call) => link(call),
   });
-}
-
-/** Lets a commit travel with those that are on their way. Like the parts of one statement, they share their fate. */
-function sharingTrips(link: StoreLink): (commit: () => Promise<Commit>) => Promise<Commit> {
-  let boarding: (() => Promise<Commit>)[] | undefined;
-  let answers: Promise<Commit[]>;
-  return async (commit) => {
-    const commits = boarding ??= [];
-    const at = commits.push(commit) - 1;
-    const close = (): void => {
-      if (boarding === commits) boarding = undefined;
-    };
-    const arrive = (): Promise<Commit[]> => {
-      close();
-      return Promise.all(commits.map((one) => one()));
-    };
-    if (at === 0) answers = link(arrive, true).finally(close);
-    return (await answers)[at]!;
-  };
 }
 
 /** Finds the members by reflection, so that a method that is added to the contract cannot be forgotten here. */

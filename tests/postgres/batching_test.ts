@@ -182,19 +182,3 @@ Deno.test("Turns that arrive while a commit waits for its statement join it, and
     const outcomes = await Promise.all([push("d"), later("e", [event(1), event(1)]), later("f")]);
     assertEquals([outcomes, gate.claim.position], [["stored", "refused", "stored"], 5]);
   }));
-
-for (const fault of ["fenced", "duplicate"]) {
-  Deno.test(`If a joined part is ${fault}, no joined part is stored, but the others of the statement are`, () =>
-    inStore(async ({ engine }) => {
-      const all = await taken(engine, 3);
-      if (fault === "fenced") await all[1]!.shard.settle(all[1]!.claim);
-      const commits = await Promise.all(all.map(({ shard, claim, stream }, n) => {
-        const handled = n === 1 && fault === "duplicate" ? { position: 9, n: 0 } : undefined;
-        const part = batch(claim, turn(stream, { state: state("1"), handled }));
-        return shard.commit(claim, Object.assign(part, { isJoined: n < 2 }));
-      }));
-      assertEquals(commits.map(({ kind }) => kind), ["apart", "apart", "stored"]);
-      const loaded = await Promise.all(all.map(({ shard, stream }) => shard.load(stream)));
-      assertEquals(loaded.map(({ state }) => state?.text), [undefined, undefined, "1"]);
-    }));
-}

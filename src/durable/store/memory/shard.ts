@@ -108,26 +108,17 @@ export class MemoryShard implements ExclusiveStore {
     // A memory store has no imports.
   }
 
-  async commit(claim: Claim, batch: Batch): Promise<Commit> {
+  async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
     // Asynchronous like a real store, so that turns arriving meanwhile form the next commit.
     await undefined;
-    return this.refusalOf(claim, batch) ?? this.apply(batch);
-  }
-
-  /** Why a batch cannot be stored; undefined if it can. */
-  refusalOf({ epoch, id }: Claim, batch: Batch): Commit | undefined {
     if (this.#commons.failures > 0) {
       this.#commons.failures--;
       return { kind: "failed", error: new Error("The store was told to fail") };
     }
     const { position } = this.#owner;
     if (epoch !== this.#owner.epoch || id !== this.#owner.id || position !== batch.before) return { kind: "fenced" };
-    return this.#hasDuplicate(batch) ? { kind: "duplicate" } : undefined;
-  }
-
-  /** Stores a batch that has no refusal. */
-  apply(batch: Batch): Commit {
-    this.#owner = { ...this.#owner, position: batch.before + batch.turns };
+    if (this.#hasDuplicate(batch)) return { kind: "duplicate" };
+    this.#owner = { ...this.#owner, position: position + batch.turns };
     const happened: RecordedEvent[] = [];
     for (const [stream, writes] of batch.actors) {
       this.#write(this.#keptOf(stream), writes);

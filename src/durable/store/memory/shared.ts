@@ -19,7 +19,6 @@ import {
   type StoredProjection,
 } from "../store.ts";
 import { storeTime } from "../store_time.ts";
-import { LinkedCommits } from "./linked_commits.ts";
 import { MemoryReleases } from "./releases.ts";
 import { newest, tallyOf } from "./runs.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
@@ -35,7 +34,6 @@ export class SharedMemory implements SharedStore {
   readonly #releases: MemoryReleases = new MemoryReleases();
   /** Each node's last heartbeat. */
   readonly #beats: Map<string, { readonly id: string; readonly at: number }> = new Map();
-  readonly #linked: LinkedCommits = new LinkedCommits();
   #beatCount = 0;
 
   /** Creates an empty store that uses `clock`. */
@@ -50,13 +48,7 @@ export class SharedMemory implements SharedStore {
     let shard = this.#shards.get(id);
     if (shard === undefined) {
       const lives = (node: string) => this.#lives(node);
-      shard = new OwnedMemoryShard(this.#commons, id, {
-        kind,
-        index,
-        timeline: this.#timeline,
-        lives,
-        linked: this.#linked,
-      });
+      shard = new OwnedMemoryShard(this.#commons, id, { kind, index, timeline: this.#timeline, lives });
       this.#shards.set(id, shard);
     }
     return shard;
@@ -151,7 +143,6 @@ interface Place {
   readonly index: number;
   readonly timeline: string;
   readonly lives: (node: string) => boolean;
-  readonly linked: LinkedCommits;
 }
 
 class OwnedMemoryShard extends MemoryShard implements SharedShard {
@@ -184,9 +175,9 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   }
 
   override commit(claim: Claim, batch: Batch): Promise<Commit> {
-    const { timeline, linked } = this.#place;
-    if (claim.timeline !== timeline) return Promise.resolve({ kind: "went-back" });
-    return batch.mayJoin ? linked.add({ shard: this, claim, batch }, batch.source!.clock) : super.commit(claim, batch);
+    return claim.timeline === this.#place.timeline
+      ? super.commit(claim, batch)
+      : Promise.resolve({ kind: "went-back" });
   }
 
   override async settle(claim: Claim): ReturnType<SharedShard["settle"]> {

@@ -24,8 +24,6 @@ export interface ShardCommit {
 /** The lists that have rows, and their columns one after the other. */
 export interface CommitArguments {
   readonly lists: readonly ListName[];
-  /** Whether a last parameter lists the parts that must be stored together. */
-  readonly hasJoined: boolean;
   readonly parameters: readonly string[];
 }
 
@@ -34,7 +32,6 @@ export function argumentsOf(commits: readonly ShardCommit[]): CommitArguments {
   const rows = new Rows();
   for (const { shard, claim: { epoch, id, timeline = "" }, batch } of commits) {
     rows.part++;
-    if (batch.isJoined) rows.joined.push(rows.part);
     rows.add("claims", shard, epoch, id, batch.before, batch.turns, timeline);
     for (const { shard: sender, position, n } of batch.handled) rows.add("handled", sender ?? shard, position, n);
     for (const [stream, writes] of batch.actors) addWrites(rows, shard, stream, writes);
@@ -99,7 +96,6 @@ class Rows {
 
   /** The number of the shard whose rows are being added. */
   part = 0;
-  readonly joined: number[] = [];
   /** How many rows the lists of these names have. */
   items = 0;
   removed = 0;
@@ -127,9 +123,7 @@ class Rows {
         parameters.push(types[at] === "json" ? column : `${column}}`);
       }
     }
-    const hasJoined = this.joined.length > 0;
-    if (hasJoined) parameters.push(`{${this.joined}}`);
-    return { lists, hasJoined, parameters };
+    return { lists, parameters };
   }
 }
 

@@ -32,7 +32,7 @@ test("a message with a key looks it up while the earlier turn of its async handl
   }, { store, clock });
 });
 
-test("a slot of a queue passes on to an unloaded job in two commits, and a backlog is read in pages", async () => {
+test("a slot of a queue passes on in three commits, and a backlog is read in pages", async () => {
   const count = 150;
   const store = new FaultyStore(new MemoryStore({ forgets: false }));
   const world = { store, clock: new ManualClock(), options: { queue: { limit: 1 } } };
@@ -52,6 +52,6 @@ test("a slot of a queue passes on to an unloaded job in two commits, and a backl
     await entities.resumeQueue(Jobs);
     await at(entities, `${count - 1}`).result();
   }, world);
-  assertLess(commits / count, 2.1);
+  assertEquals(Math.round(commits / count), 3);
   assertLess(reads, count / 5);
 });
