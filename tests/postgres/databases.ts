@@ -49,5 +49,10 @@ export function driversFor(url: string): Drivers {
       (tx, text) => raw.raw(text).execute(tx),
     ),
   };
-  return { all, sql, pool, [Symbol.asyncDispose]: async () => void await Promise.all([sql.end(), pool.end()]) };
+  return {
+    all,
+    sql,
+    pool,
+    [Symbol.asyncDispose]: async () => void await Promise.all([sql.end({ timeout: 1 }), pool.end()]),
+  };
 }
