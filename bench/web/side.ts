@@ -25,7 +25,7 @@ export class Side implements AsyncDisposable {
 
   /** Starts one, with a limit on its heap if that is given. */
   static async start(kind: "bare" | "gateway", heapMb?: number): Promise<Side> {
-    const folder = await Deno.makeTempDir();
+    const folder = await Deno.realPath(await Deno.makeTempDir());
     const flags = `--v8-flags=--expose-gc${heapMb === undefined ? "" : `,--max-old-space-size=${heapMb}`}`;
     const rights = ["--allow-net=127.0.0.1", `--allow-read=${folder}`, `--allow-write=${folder}`];
     const file = kind === "bare" ? [] : [`${folder}/rooms.db`];

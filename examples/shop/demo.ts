@@ -23,7 +23,8 @@ const THINGS = 50 * Object.keys(PRICES).length;
 /** A request that meets a kill may get neither an answer nor an error. */
 const PATIENCE_MS = 5_000;
 
-const folder = await Deno.makeTempDir();
+// The shop needs permissions for the real path, and on macOS the temporary folder is behind a link.
+const folder = await Deno.realPath(await Deno.makeTempDir());
 let port = 0;
 let shop!: Deno.ChildProcess;
 

@@ -10,7 +10,7 @@ import { Program, runProgram } from "../support/program.ts";
 needs("read", "run", "write");
 
 Deno.test("import/: it goes on where it was killed, and every product is there once", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+  const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   try {
     const [file, path] = [`${folder}/products.csv`, `${folder}/import.db`];
     const lines = Array.from({ length: 20_000 }, (_, n) => `category ${n % 7},product ${n},${n}`);
@@ -43,7 +43,7 @@ Deno.test("import/: it goes on where it was killed, and every product is there o
 
 /** A file in a folder of its own. */
 async function listWith(content: string | Uint8Array) {
-  const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+  const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   const path = `${folder}/products.csv`;
   await Deno.writeFile(path, typeof content === "string" ? new TextEncoder().encode(content) : content);
   return { folder, path, [Symbol.asyncDispose]: () => Deno.remove(folder, { recursive: true }) };

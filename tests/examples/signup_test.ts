@@ -54,7 +54,7 @@ Deno.test("signup/: a click on the second day ends it", async () => {
 });
 
 Deno.test("signup/main.ts: whoever opens the link is confirmed, and nobody else", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+  const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   try {
     const rights = ["--allow-net", `--allow-read=${folder}`, `--allow-write=${folder}`];
     await using server = new Program(...rights, "examples/signup/main.ts", "0", `${folder}/sign_ups.db`);

@@ -10,7 +10,7 @@ needs("read", "write", "run");
 
 for (const durability of isLong ? ["power-cut", "crash"] as const : ["power-cut"] as const) {
   Deno.test(`An answered change is there after kill -9, and everything has happened once (${durability})`, async () => {
-    const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+    const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
     try {
       const random = new SeededRandom(1);
       const isOver = (kills: number) => kills === 4;

@@ -5,7 +5,7 @@ import { needs } from "../support/permissions.ts";
 needs("read", "write", "run");
 
 Deno.test("Orders end done or undone, whenever their process is killed, and a service outside does each thing once", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+  const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   try {
     await orderUnderKills({ folder, random: new SeededRandom(1), orders: 8, kills: 3, livesMs: 200 });
   } finally {

@@ -13,7 +13,7 @@ const seed = Number(Deno.args[1] ?? Math.floor(Math.random() * 1e9));
 if (!(minutes > 0 && seed >= 0)) throw new RangeError("Usage: deno task soak durable [minutes] [seed]");
 console.log(`${minutes} minutes with seed ${seed}`);
 const end = performance.now() + minutes * 60_000;
-const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
 const report = await payUnderKills({
   folder,
   random: new SeededRandom(seed),

@@ -14,7 +14,7 @@ if (!(orders >= 1 && kills >= 1 && seed >= 0)) {
   throw new RangeError("Usage: deno task soak orders [orders] [kills] [seed]");
 }
 console.log(`${orders} orders and ${kills} kills with seed ${seed}`);
-const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
 const { done, calls } = await orderUnderKills({
   folder,
   random: new SeededRandom(seed),

@@ -21,7 +21,8 @@ export const onlyShared = (shared: SharedStore): Store => ({
 
 /** Runs a test in a folder that is removed afterwards. */
 export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+  // Permissions must name the real path, and on macOS the temporary folder is behind a link.
+  const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   try {
     // Tests put the path into source text, where a backslash would begin an escape.
     return await act(folder.replaceAll("\\", "/"));
