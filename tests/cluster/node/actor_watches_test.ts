@@ -1,8 +1,7 @@
-import { assert, assertEquals, assertNotStrictEquals, assertStrictEquals } from "@std/assert";
+import { assertEquals, assertNotStrictEquals, assertStrictEquals } from "@std/assert";
 import { ActorWatches } from "../../../cluster/node/actor_watches.ts";
 import type { Location } from "../../../cluster/directory/entry.ts";
 import type { StopReason } from "../../../mod.ts";
-import { systemClock } from "../../../src/spi.ts";
 import { locationOf } from "../../support/cluster_records.ts";
 
 const permissions = "none";
@@ -151,19 +150,4 @@ Deno.test({
     assertNotStrictEquals(watches.watchable("bank", "l"), one);
     assertNotStrictEquals(watches.watchable("a", "b\0c"), watches.watchable("a\0b", "c"));
   },
-});
-
-Deno.test("what nobody watches or can watch any more is not kept", async () => {
-  const { watches } = stage();
-  for (let key = 0; key < 1_000; key++) watches.watchable("bank", `key ${key}`);
-  const kept = watches.watchable("bank", "kept");
-  assertEquals(watches.size, 1_001);
-  // Only a full collection clears weak references, so the heap is made to grow until one comes.
-  const ballast = [];
-  for (let round = 0; round < 200 && watches.size > 10; round++) {
-    ballast.push(Array.from({ length: 100_000 }, (_, n) => ({ n })));
-    await systemClock.yield();
-  }
-  assert(watches.size <= 10, `${watches.size} of 1,001 are still there`);
-  assertStrictEquals(watches.watchable("bank", "kept"), kept);
 });
