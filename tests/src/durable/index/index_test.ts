@@ -20,8 +20,9 @@ import { deploy } from "./rules.ts";
 /** A store with carts, and no index. */
 async function storeOf(count: number): Promise<MemoryStore> {
   const store = new MemoryStore({ forgets: false });
-  const fill = (entities: Entities) =>
-    Promise.all(Array.from({ length: count }, (_, n) => set(entities, `${n}`, { customer: "ada", at: new Date(n) })));
+  const fill = async (entities: Entities) => {
+    for (let n = 0; n < count; n++) await set(entities, `${n}`, { customer: "ada", at: new Date(n) });
+  };
   await deploy(store, fill, {});
   return store;
 }
