@@ -115,6 +115,7 @@ export interface Gateway<out A> extends AsyncDisposable {
    *
    * A node that does not answer is asked again for a minute, or until this gateway closes, and is then logged as
    * `disconnect-failed`. Until it answers, the user may read on there. `expiresAt` limits that time in any case.
+   * In development, a gateway that was made before a hot reload no longer hears of the calls on other nodes.
    *
    * @example
    * ```ts

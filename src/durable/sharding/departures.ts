@@ -10,10 +10,10 @@ import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "../common/limits.ts";
 import { nameSteps } from "../host/event_loop.ts";
 import type { ShardWorkflows } from "../host/features.ts";
 
-const STAGES = [{ afterMs: STUCK_SHARD_MS, level: "info" }, {
-  afterMs: STUCK_SHARD_WARNING_MS,
-  level: "warn",
-}] as const;
+const STAGES = [
+  { afterMs: STUCK_SHARD_MS, level: "info" },
+  { afterMs: STUCK_SHARD_WARNING_MS, level: "warn" },
+] as const;
 type Stage = typeof STAGES[number];
 
 /** Knows which shards wait, and reports those that wait long. */
