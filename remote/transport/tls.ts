@@ -126,6 +126,7 @@ class TlsListener implements Listener {
   readonly #watch: TlsListenerOptions;
   readonly #handshaking: Set<Carrier> = new Set();
   readonly #ready: Connection[] = [];
+  readonly #running: Promise<void>;
   #isClosed = false;
   #readyChanged: PromiseWithResolvers<void> = Promise.withResolvers();
 
@@ -135,7 +136,7 @@ class TlsListener implements Listener {
     this.#listener = listener;
     this.#options = options;
     this.#watch = watch;
-    this.#run();
+    this.#running = this.#run();
   }
 
   async accept(): Promise<Connection | undefined> {
@@ -144,6 +145,8 @@ class TlsListener implements Listener {
       if (connection !== undefined) return connection;
       await this.#readyChanged.promise;
     }
+    // Deno frees the port only when the pending accept has ended.
+    await this.#running;
     return undefined;
   }
 

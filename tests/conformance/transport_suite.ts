@@ -227,9 +227,9 @@ function testListening(test: Test): void {
     const address: Address = listener.address;
     assert(address.port > 0);
     await assertRejects(() => transport.listen(address));
+    const accepting = listener.accept();
     listener.close();
-    // What was being accepted is given up in a turn of its own.
-    await new Promise((resolve) => setTimeout(resolve, 0));
+    await accepting;
     (await transport.listen(address)).close();
   });
 

@@ -53,6 +53,15 @@ Deno.test("Replicas that all have a port use TCP, and send no statement", async 
   assertEquals([replicas.table.statements, replicas.table.sweeps, replicas.table.listeners.size], [[], 0, 0]);
 });
 
+Deno.test("The port of a replica is free once its listener has stopped accepting", async () => {
+  await using replicas = new Replicas();
+  const listener = await replicas.add(true).listen(LOOPBACK);
+  const accepting = listener.accept();
+  listener.close();
+  await accepting;
+  assertEquals(replicas.closing(await replicas.add(true).listen(listener.address)).address, listener.address);
+});
+
 Deno.test("A replica without a port reaches the latest holder of an address through the tunnel", async () => {
   await using replicas = new Replicas();
   const [client, former, server] = [replicas.add(false), replicas.add(true), replicas.add(true)];
