@@ -10,6 +10,7 @@ import { Kysely, PostgresDialect, sql as raw } from "kysely";
 import pg from "pg";
 import postgres from "postgres";
 import type { Database } from "@cinema/cinema/durable";
+import { systemClock, waitAtMost } from "../../src/spi.ts";
 
 /** A database, and how a step runs SQL in its transactions. */
 export interface Driver<Tx = unknown> {
@@ -53,6 +54,9 @@ export function driversFor(url: string): Drivers {
     all,
     sql,
     pool,
-    [Symbol.asyncDispose]: async () => void await Promise.all([sql.end({ timeout: 1 }), pool.end()]),
+    async [Symbol.asyncDispose]() {
+      // Drizzle never releases a client whose `begin` has failed, and the pool would wait for it.
+      await Promise.all([sql.end({ timeout: 1 }), waitAtMost(systemClock, 5_000, pool.end())]);
+    },
   };
 }
