@@ -32,7 +32,9 @@ export class TlsConnection implements Connection {
     this.#socket = socket;
     this.#carrier = carrier;
     this.remote = remote;
-    carrier.isWanted = () => socket.readableLength < READ_AHEAD_BYTES;
+    // Beyond the socket's own limit, which is lower on Windows, Deno keeps the bytes where they cannot be counted.
+    const limit = Math.min(READ_AHEAD_BYTES, socket.readableHighWaterMark);
+    carrier.isWanted = () => socket.readableLength < limit;
     const ended = (): void => this.#endWait?.();
     const failed = (error: Error): void => this.#fail(error);
     socket.on("readable", ended).on("end", ended).on("close", ended).on("error", failed);

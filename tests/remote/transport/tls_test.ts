@@ -1,7 +1,9 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { getDefaultHighWaterMark, setDefaultHighWaterMark } from "node:stream";
 import { tcpTransport } from "../../../remote/transport/tcp.ts";
 import { tlsTransport } from "../../../remote/transport/tls.ts";
 import type { Connection, Listener, Transport } from "../../../remote/transport/transport.ts";
+import { Delay, systemClock } from "../../../src/spi.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { Authority } from "../../support/certificates.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
@@ -126,4 +128,24 @@ Deno.test("a connect that is aborted just as the connection arrives closes it, a
   stop.abort(new Error("enough"));
   await assertRejects(() => connecting, Error, "enough");
   assertEquals(calls, ["close"]);
+});
+
+Deno.test("tls: an idle reader takes in little, also with the small stream buffers of Windows", async () => {
+  using stack = new DisposableStack();
+  stack.adopt(getDefaultHighWaterMark(false), (bytes) => setDefaultHighWaterMark(false, bytes));
+  setDefaultHighWaterMark(false, 16_384);
+  const transport = tlsTransport(mutual);
+  const listener = await transport.listen(local);
+  const [client, server] = await Promise.all([transport.connect(listener.address), listener.accept()]);
+  for (const end of [client, server!, listener]) stack.defer(() => end.close());
+  const isTaken = (bytes: number) => {
+    const stuck = new Delay(systemClock, 200);
+    return Promise.race([client.write(new Uint8Array(bytes)).then(() => true), stuck.over]).finally(stuck.end);
+  };
+  // This fills the reader's buffer, but does not reach the limit that other platforms have.
+  await client.write(new Uint8Array(20_000));
+  await new Delay(systemClock, 50).over;
+  let megabytes = 0;
+  while (megabytes < 100 && await isTaken(1_000_000)) megabytes++;
+  assert(megabytes < 100, `${megabytes} MB went nowhere`);
 });
