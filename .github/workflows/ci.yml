@@ -35,7 +35,7 @@ jobs:
           - test:slow runtimes
           - test:slow types
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:

@@ -69,7 +69,7 @@ export const SLOW_TESTS: Choices = {
   },
   "long": {
     description:
-      "The slowest tests, and all seeds and cases of the others and of the properties, where the gate tries a sample; in ten minutes",
+      "The slowest tests, and all seeds and cases of the others and of the properties, where the gate tries a sample; in about half an hour",
     commands: [
       `${TEST} tests/ -- --long`,
       "test --no-check --config tests/properties/deno.json tests/properties/ -- --long",
@@ -131,7 +131,7 @@ export const SLOW_TESTS: Choices = {
   },
   "runtimes": {
     description:
-      "The package on Deno, Node.js and Bun, every way to install it, and under tsx, Jest, vitest and bundlers; about ten minutes",
+      "The package on Deno, Node.js and Bun, every way to install it, and under tsx, Jest, vitest and bundlers; in about half an hour",
     commands: ["test --no-check --allow-all tests/runtimes/main.ts"],
   },
   "browser": {
