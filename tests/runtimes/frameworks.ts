@@ -68,7 +68,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   };
   /** The server has the gateway and the observer, and closes its store on a signal although a page is open. */
   const serves = async (command: string, transport: string, signal = "TERM") => {
-    await using server = project.serve(`(${command} & echo $! >pid; wait $!; echo "Exit code $?")`);
+    await using server = project.serve(`(set +e; ${command} & echo $! >pid; wait $!; echo "Exit code $?")`);
     await approves(transport);
     assertEquals(await project.run("observe.js"), "observed");
     const headers = { authorization: `Bearer ${project.env["OPS_TOKEN"]}` };

@@ -6,6 +6,7 @@ import type { SharedStore } from "../../../src/durable/store/shared_store.ts";
 import { backendOf, type Claim, type ExclusiveStore, type Store } from "../../../src/durable/store/store.ts";
 import { Batch } from "../../../src/durable/store/batch.ts";
 import { type EventRow, type StateRow, Turn } from "../../../src/durable/store/turn.ts";
+import { isWindows } from "../../support/posix.ts";
 
 /** A store as one process uses it. */
 export const engineOf = (store: Store): ExclusiveStore => backendOf(store).exclusive!;
@@ -27,7 +28,19 @@ export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<
     // Tests put the path into source text, where a backslash would begin an escape.
     return await act(folder.replaceAll("\\", "/"));
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await remove(folder);
+  }
+}
+
+/** Windows deletes no open file, and a thread that was terminated closes its files a moment later. */
+async function remove(folder: string): Promise<void> {
+  for (let triesLeft = isWindows ? 100 : 0;; triesLeft--) {
+    try {
+      return await Deno.remove(folder, { recursive: true });
+    } catch (error) {
+      if (triesLeft === 0) throw error;
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
   }
 }
 

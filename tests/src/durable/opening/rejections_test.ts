@@ -13,6 +13,6 @@ Deno.test("Entities.open passes surviveUnhandledRejections to its system", async
   stack.adopt(console.error, (error) => void (console.error = error));
   console.error = (...parts) => logged.push(parts);
   Promise.reject(new Error("forgotten"));
-  await delay(0);
+  for (let turn = 0; turn < 1_000 && logged.length === 0; turn++) await delay(1);
   assertEquals(logged.length, 1);
 });
