@@ -1,0 +1,114 @@
+// Pauses that end by themselves, and the manual's recipe for `Retry-After`.
+
+import { assertEquals, assertRejects } from "@std/assert";
+import { snippetsOf } from "../../../../.tools/gate/snippets.ts";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { needs } from "../../../support/permissions.ts";
+import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
+import { HOUR, sample } from "../workflow/stories.ts";
+
+needs("read");
+
+const tellsHour: Code = () => Promise.resolve(Math.round(Date.now() / HOUR));
+const options = { queue: { concurrency: 2 } };
+
+async function pauseOf(entities: Entities): Promise<unknown[]> {
+  const { isPaused, pausedUntil } = await entities.queue(Jobs);
+  return [isPaused, pausedUntil];
+}
+
+test("a pause with an end ends by itself, at whichever commit the process is killed", async () => {
+  await killEverywhere({
+    async run(entities) {
+      entities.host(Jobs, tellsHour, options);
+      await entities.pauseQueue(Jobs, { until: new Date(2 * HOUR) });
+      await at(entities).start(0);
+      assertEquals(await at(entities).result(), 2);
+      assertEquals(await pauseOf(entities), [undefined, undefined]);
+    },
+  }, sample());
+});
+
+test("of two pauses with an end the later holds, and a time that has passed changes nothing", () =>
+  live(tellsHour, async (job, clock, entities) => {
+    await clock.advance(HOUR);
+    const pause = (hour: number) => entities.pauseQueue(Jobs, { until: hour * HOUR });
+    assertEquals([await pause(1), await pauseOf(entities)], [false, [undefined, undefined]]);
+    assertEquals([await pause(3), await pause(4), await pause(2)], [true, false, false]);
+    assertEquals(await pauseOf(entities), [true, 4 * HOUR]);
+    await job.start(0);
+    await clock.advance(9 * HOUR);
+    assertEquals(await job.result(), 4);
+  }, { options }));
+
+test("a pause with an end does not end an operator's pause, whichever came first", async () => {
+  for (const pauses of [[{ until: HOUR }, {}], [{}, { until: HOUR }]]) {
+    await live(tellsHour, async (job, clock, entities) => {
+      await entities.pauseQueue(Jobs, pauses[0]);
+      assertEquals(await entities.pauseQueue(Jobs, pauses[1]), pauses[1]!.until === undefined);
+      assertEquals(await pauseOf(entities), [true, undefined]);
+      await job.start(0);
+      await clock.advance(3 * HOUR);
+      assertEquals([await entities.resumeQueue(Jobs), await job.result()], [true, 3]);
+    }, { options });
+  }
+});
+
+test("resumeQueue ends a pause early, and its end does not cut a later pause short", async () => {
+  const world = { ...newWorld(), options };
+  await live(tellsHour, async (job, _, entities) => {
+    await entities.pauseQueue(Jobs, { until: HOUR });
+    await job.start(0);
+    assertEquals([await entities.resumeQueue(Jobs), await job.result()], [true, 0]);
+    await entities.pauseQueue(Jobs, { until: 2 * HOUR });
+    await at(entities, "b").start(0);
+  }, world);
+  await live(tellsHour, async (_, clock, entities) => {
+    await clock.advance(5 * HOUR);
+    assertEquals(await at(entities, "b").result(), 2);
+  }, world);
+});
+
+test("an end that is no time is refused, and so is a duration", () =>
+  live(tellsHour, async (_job, _clock, entities) => {
+    const pause = (until: unknown) => () => entities.pauseQueue(Jobs, { until: until as number });
+    await assertRejects(pause(30_000), RangeError, "until 30000: until must be a Date or a time such as Date.now()");
+    await assertRejects(pause(new Date("soon")), RangeError, "until an invalid Date");
+    await assertRejects(pause(Infinity), RangeError, "within ten years");
+    await assertRejects(pause(Date.UTC(2050, 0)), RangeError, "within ten years");
+    await assertRejects(pause("120"), TypeError, 'until "120"');
+    await assertRejects(() => entities.resumeQueue(Jobs, { until: 1 } as never), TypeError, 'no option "until"');
+    assertEquals(await pauseOf(entities), [undefined, undefined]);
+  }, { options, clock: new ManualClock(Date.UTC(2027, 0)) }));
+
+/** The recipe as a function of what it takes from outside. */
+async function loadRecipe(): Promise<(outside: object) => void> {
+  const text = await Deno.readTextFile(new URL("../../../../examples/guide/jobs.md", import.meta.url));
+  const { code } = snippetsOf({ path: "jobs.md", text }).find(({ code }) => code.includes("retry-after"))!;
+  const body = code.replaceAll(/^(import|await using) .*$/gm, "");
+  const module = `export default ({ entities, workflow, fetch, Date }) => {${body}}`;
+  return (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default;
+}
+
+Deno.test("the recipe of the manual obeys Retry-After in seconds or as a date, for the job and the queue", async () => {
+  const recipe = await loadRecipe();
+  for (const [header, seconds] of [["90", 90], [new Date(120_000).toUTCString(), 120], ["soon", 60]] as const) {
+    const clock = new ManualClock();
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    const requests: string[] = [];
+    const fetch = (url: string) => {
+      const isFirst = requests.push(`${url} ${clock.now() / 1_000}`) === 1;
+      return new Response("", isFirst ? { status: 429, headers: { "Retry-After": header } } : {});
+    };
+    recipe({ entities, workflow, fetch, Date: { now: () => clock.now(), parse: Date.parse } });
+    for (const url of ["a", "b"]) {
+      await entities.at(workflow<string>("hook"), url).start(url);
+      await clock.advance(1_000);
+    }
+    await clock.advance(HOUR);
+    assertEquals(requests.sort(), ["a 0", `a ${seconds}`, `b ${seconds}`]);
+  }
+});
