@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { CompilerHint } from "./internal/options/hint.ts";
 import type { AnyMessage, MessageOfType, Reply } from "./message.ts";
 import type { Terminated } from "./watch.ts";
 
@@ -174,7 +175,7 @@ export interface Send<in M extends AnyMessage> {
  * assertEquals(await counter.send({ type: "count" }), 2); // ask: resolves with the reply
  * ```
  */
-export interface ActorRef<in M extends AnyMessage> {
+export interface ActorRef<in M extends AnyMessage & CompilerHint<"for a class, write ActorRef<MessagesOf<MyActor>>">> {
   /** The actor's path within its system: the names of its ancestors and its own, as in `/store-1/cache`. */
   readonly id: string;
   /**
@@ -265,7 +266,8 @@ export interface ActorRef<in M extends AnyMessage> {
  * assertEquals([greeter.isAlive, (await greeter.closed).reason], [false, "stopped"]);
  * ```
  */
-export interface Addr<in M extends AnyMessage> extends ActorRef<M> {
+export interface Addr<in M extends AnyMessage & CompilerHint<"for a class, write AddrOf<MyActor>">>
+  extends ActorRef<M> {
   /**
    * How much room the mailbox has, in messages or in the unit of its strategy (such as bytes); `null` when the actor
    * has ended or is stopping. Zero or less means full: messages above the high-water mark and those of waiting senders
@@ -285,6 +287,12 @@ export interface Addr<in M extends AnyMessage> extends ActorRef<M> {
    * promise does not count as observing a failure: `onUnobservedFailure` is still called.
    */
   readonly closed: Promise<Terminated>;
+  /**
+   * Never present at run time: use {@linkcode ActorSystem.stop}.
+   *
+   * @ignore
+   */
+  readonly stop?: CompilerHint<"write system.stop(address), or ctx.stop() within the actor"> | undefined;
 }
 
 /**

@@ -6,6 +6,8 @@
 import { Actor, type ReservedType } from "./actor.ts";
 import type { Addr, SendOptions, SendResult } from "./addr.ts";
 import type { Context } from "./context.ts";
+import { type KnownOptions, warnOfUnknown } from "./internal/options/check_options.ts";
+import type { NoOptions } from "./internal/options/hint.ts";
 import { markTakesFields } from "./internal/running/dispatch.ts";
 import { MethodCaller } from "./internal/sending/method_caller.ts";
 import type { LateReply } from "./late_reply.ts";
@@ -88,7 +90,11 @@ export interface AddrOf<A> extends Addr<MethodMessages<A>> {}
  * assertEquals(await greeter.greet({ name: "Ada" }, { timeout: 1_000 }), "Hello, Ada!");
  * ```
  */
-export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendResult> }): Methods<M> {
+export function ask<M extends AnyMessage>(
+  addr: { doSend(msg: M): Promise<SendResult> },
+  misplaced?: NoOptions,
+): Methods<M> {
+  if (misplaced !== undefined) warnOfUnknown(optionsOf("ask"), misplaced);
   if (typeof addr?.doSend === "function") return new MethodCaller(addr as never) as unknown as Methods<M>;
   // A browser client's address of an actor also has `start`, but unlike a workflow's address it has no `id`.
   if (typeof (addr as { start?: unknown } | undefined)?.start === "function") {
@@ -127,10 +133,17 @@ export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendRe
  */
 export function tell<M extends AnyMessage>(
   addr: { doSend(msg: M, options?: SendOptions): Promise<SendResult> },
+  misplaced?: NoOptions,
 ): Tells<M> {
+  if (misplaced !== undefined) warnOfUnknown(optionsOf("tell"), misplaced);
   if (typeof addr?.doSend !== "function") throw notAnAddress("tell", addr);
   const send = (message: M, options?: SendOptions) => addr.doSend(message, options);
   return new MethodCaller({ send }) as unknown as Tells<M>;
+}
+
+function optionsOf(verb: "ask" | "tell"): KnownOptions {
+  const inCall = (option: string) => `${verb}(address).method(fields, { ${option} })`;
+  return { call: `${verb}()`, names: [], instead: { timeout: inCall("timeout"), signal: inCall("signal") } };
 }
 
 function notAnAddress(verb: "ask" | "tell", value: unknown): TypeError {

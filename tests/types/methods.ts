@@ -23,6 +23,7 @@ import {
   type StrictContext,
   workflow,
   type WorkflowContext,
+  type WorkflowRef,
   type WorkflowWithCode,
 } from "@cinema/cinema/durable";
 import { given } from "@cinema/cinema/testing";
@@ -230,4 +231,21 @@ types("retry() may be returned as a promise of nothing, or of a boolean", (entit
   const order = entities.at(workflow("order", (_, { sleep }) => sleep(1)), "a");
   order.retry() satisfies Promise<void>;
   order.retry() satisfies Promise<boolean>;
+});
+
+types("the hints for wrong guesses refuse no right program", async (addr: AddrOf<Counter>) => {
+  await [addr].map(ask)[0]!.add({ n: 1 });
+  interface Stoppable extends AddrOf<Counter> {
+    stop(): number;
+  }
+  const stoppable: Stoppable = Object.assign(addr, { stop: () => 1 });
+  stoppable.stop() satisfies number;
+  const mock: Pick<WorkflowRef<void, void, Paid>, "send"> = {
+    send: (paid) => Promise.resolve(same<typeof paid, Paid>(true)),
+  };
+  same<Parameters<typeof mock.send>[0], Paid>(true);
+  // @ts-expect-error: Options go with each call.
+  ask(addr, { timeout: 5 });
+  // @ts-expect-error: The system stops an actor.
+  addr.stop?.();
 });

@@ -136,8 +136,9 @@ export function checkKindName(name: unknown): string {
 export function typeIn(msg: AnyMessage): string {
   const type: unknown = msg?.type;
   if (typeof type === "string" && !type.includes("\0") && type.isWellFormed()) return type;
+  const hint = typeof msg === "string" ? `. Write { type: ${shown(msg)}, ...fields }` : "";
   throw new TypeError(
-    `A message must be an object whose type is a well-formed string without \\0, but its type is ${shown(type)}`,
+    `A message must be an object whose type is a well-formed string without \\0, but its type is ${shown(type)}${hint}`,
   );
 }
 

@@ -7,6 +7,7 @@ import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../../add
 import { noteSend } from "../../internal/sending/send_flag.ts";
 import { showAs } from "../../internal/reporting/shown.ts";
 import { warnOfUnknown } from "../../internal/options/check_options.ts";
+import type { CompilerHint } from "../../internal/options/hint.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../message_errors.ts";
 import { textHash } from "../actor/messages/answers.ts";
@@ -56,9 +57,16 @@ import { enclosingTry, failCall } from "./try_scope.ts";
  * assertEquals(await ask(visits).add(), 3);
  * ```
  */
-export interface EntityRef<in M extends AnyMessage> extends ActorRef<M> {
+export interface EntityRef<in M extends AnyMessage & CompilerHint<"for a class, write EntityRef<MessagesOf<MyActor>>">>
+  extends ActorRef<M> {
   /** The key within its kind. */
   readonly key: string;
+  /**
+   * Never present at run time: use {@linkcode Entities.subscribe}.
+   *
+   * @ignore
+   */
+  readonly subscribe?: CompilerHint<"write entities.subscribe(Kind, key)"> | undefined;
 }
 
 /** Options of {@linkcode Entities.at}. */

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { NoOptions } from "../../internal/options/hint.ts";
 import { isMethodName, methodOf } from "../../internal/sending/method_stub.ts";
 import type { CallOptions, Listing } from "./types.ts";
 
@@ -38,7 +39,10 @@ import type { CallOptions, Listing } from "./types.ts";
  * client.close();
  * ```
  */
-export function ask<S extends Listing["send"]>(ref: { readonly send: unknown; readonly "~send"?: S }): {
+export function ask<S extends Listing["send"]>(
+  ref: { readonly send: unknown; readonly "~send"?: S },
+  _misplaced?: NoOptions,
+): {
   readonly [K in keyof S]: Record<never, never> extends S[K][0]
     ? (fields?: S[K][0], options?: CallOptions) => Promise<S[K][1]>
     : (fields: S[K][0], options?: CallOptions) => Promise<S[K][1]>;

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { unhandledHint } from "../../../internal/options/hint.ts";
 import { textOf } from "../../../internal/data/error_text.ts";
 import type { AnyMessage } from "../../../message.ts";
 import { type MessageError, MessageRefusedError, UnhandledMessageError } from "../../../message_errors.ts";
@@ -44,5 +45,5 @@ export function queryError(stream: string, { type: messageType }: AnyMessage): M
 export function unhandledError(stream: string, { type: messageType }: AnyMessage): MessageError {
   const target = `/${stream}`;
   const text = `Cannot handle a message of type "${messageType}": ${target} has no handler for it`;
-  return new UnhandledMessageError(text, { target, messageType });
+  return new UnhandledMessageError(text + unhandledHint(messageType), { target, messageType });
 }

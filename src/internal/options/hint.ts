@@ -1,0 +1,29 @@
+/**
+ * Advice for the usual wrong guesses, in the errors of the compiler and in those at run time.
+ * @module
+ */
+
+/**
+ * Puts a text into an error of the compiler. Every value fits this type, and none can be called through it. So it
+ * changes no constraint, and a member of this type leaves a program free to declare its own of that name.
+ *
+ * @internal
+ */
+// deno-lint-ignore no-empty-interface
+export interface CompilerHint<_Text extends string> {}
+
+/**
+ * The second argument of `ask` and `tell`. It refuses options, and takes the index that `addresses.map(ask)` passes.
+ *
+ * @internal
+ */
+export type NoOptions =
+  | { readonly [K in "timeout" | "signal"]?: `options go with each call: .method(fields, { ${K} })` }
+  | PropertyKey;
+
+/** Appended to the error for a message without a handler, if its name suggests that the caller meant Cinema's call. */
+export function unhandledHint(type: string): string {
+  if (type === "stop") return ". To stop an ordinary actor, call system.stop(address)";
+  if (type === "subscribe" || type === "follow") return `. To read a durable actor, call entities.${type}(Kind, key)`;
+  return "";
+}
