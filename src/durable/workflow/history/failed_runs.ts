@@ -4,6 +4,7 @@
  */
 
 import { FAILED_RUNS } from "../../common/limits.ts";
+import { optional } from "../../common/optional.ts";
 import type { FailedRun } from "./history.ts";
 import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";
 import { textOfRefusal } from "./refusal.ts";
@@ -12,7 +13,8 @@ import { textOfRefusal } from "./refusal.ts";
 export function failedRunOf(history: HistoryView): FailedRun | undefined {
   const cause = causeOfEnd(history, isDropped(history));
   if (!history.mayRerun || cause === "done" || cause === "cancelled") return undefined;
-  const failure = { endedAt: history.endedAt!, error: textOfRefusal(outcomeOf(history)!.refusal!) };
+  const refusal = outcomeOf(history)!.refusal!;
+  const failure = { endedAt: history.endedAt!, error: textOfRefusal(refusal), ...optional("failedStep", refusal.step) };
   const whole = { ...failure, input: history.input, messages: receivedBy(history) };
   return lengthOf([whole]) <= FAILED_RUNS.length ? whole : failure;
 }

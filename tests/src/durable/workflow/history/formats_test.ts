@@ -8,6 +8,7 @@ import { inFolder } from "../../engines.ts";
 import { runInFile } from "../../sqlite_file.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
+import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
@@ -35,6 +36,12 @@ Deno.test("jobs under a concurrency continue in their order, and keep their fail
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertConcurrencyContinues(store);
+  }));
+
+Deno.test("failed jobs keep the names of their failed steps", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertFailedStepsStay(store);
   }));
 
 Deno.test("a paused queue keeps its pause and the rates of its groups", () =>
