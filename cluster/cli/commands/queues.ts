@@ -7,7 +7,7 @@ import type { QueueRow } from "../../observer/stored/documents.ts";
 import type { Command } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { type Column, Table } from "../output/table.ts";
-import { durationText, label } from "../output/text.ts";
+import { durationText, label, timeText } from "../output/text.ts";
 
 /** Lists the queues. */
 export const QUEUES: Command = {
@@ -31,13 +31,18 @@ export const QUEUES: Command = {
 
 const COLUMNS: readonly Column<QueueRow>[] = [
   { title: "KIND", cell: ({ kind }) => label(kind) },
-  { title: "STATUS", cell: ({ isPaused }) => isPaused ? "paused" : "active" },
+  { title: "STATUS", cell: statusOf },
   { title: "SLOTS", cell: ({ concurrency, limit }) => `${concurrency ?? limit ?? "-"}` },
   { title: "RUNNING", cell: ({ running }) => `${running}` },
   { title: "IDLE", cell: ({ idle }) => `${idle ?? "-"}` },
   { title: "WAITING", cell: ({ waiting }) => `${waiting}` },
   { title: "LONGEST WAIT", cell: ({ waiting, oldestMs }) => waiting === 0 ? "-" : durationText(oldestMs) },
 ];
+
+function statusOf({ isPaused, pausedUntil }: QueueRow): string {
+  if (!isPaused) return "active";
+  return pausedUntil === undefined ? "paused" : `paused until ${timeText(pausedUntil)}`;
+}
 
 /** Pauses a queue. */
 export const PAUSE_QUEUE: Command = queueCommand("pause", {

@@ -102,6 +102,7 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: Address
     name,
     ["Status", statusText(flow) + (flow.isTerminated ? ",terminated" : "")],
     ["Step", endedAt === undefined && flow.step],
+    ["Failed step", flow.failedStep],
     ["Error", flow.error?.split("\n")],
     ["Stack", flow.held?.stack?.split("\n").map((line) => line.trim())],
     ["Attempts", flow.tries !== undefined && `${flow.tries}`],
@@ -128,9 +129,10 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: Address
   if (entries.length < total) terminal.note(`${entries.length} of ${total} entries are shown: use --from or --full.`);
 }
 
-function failedRunLines({ endedAt, error, input, messages }: FailedRunRow, view: View): string[] {
+function failedRunLines({ endedAt, error, failedStep, input, messages }: FailedRunRow, view: View): string[] {
   return fieldLines([
     ["Failed run", timeText(endedAt)],
+    ["Failed step", failedStep],
     ["Error", error.split("\n")],
     ["Input", linesOf(input, view)],
     ["Messages", linesOf(messages, view)],

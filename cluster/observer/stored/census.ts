@@ -1,6 +1,6 @@
 /**
- * Gathers from all nodes what is only in their memory: the kinds that it hosts, its projections, and what keeps failing
- * for its actors.
+ * Gathers from each node what is only in its memory: the kinds that it hosts, its projections, what keeps failing for
+ * its actors, and how many of its workflows have failed.
  * @module
  */
 
@@ -8,7 +8,7 @@ import type { DurableStores, DurableView, Entities } from "../../../src/durable/
 import { type Clock, keepStart, textOf } from "../../../src/spi.ts";
 import { ERROR_CHARS_MAX, TROUBLES_READ_MAX } from "../limits.ts";
 import type { OtherNodes } from "../other_nodes.ts";
-import type { ActorTrouble, ProjectionRow, StoredKind } from "./documents.ts";
+import type { ActorTrouble, FailedCount, ProjectionRow, StoredKind } from "./documents.ts";
 import { quoted, RouteError, straySpaceIn, withHint } from "./query.ts";
 import { SharedRead } from "./shared_read.ts";
 
@@ -20,6 +20,8 @@ export interface NodeReport {
   readonly kinds: readonly StoredKind[];
   readonly projections: readonly Omit<ProjectionRow, "stuck">[];
   readonly troubles: readonly ActorTrouble[];
+  /** Counted since the node started. A node of an earlier release does not report this. */
+  readonly failed: readonly FailedCount[];
   /** Why there may be more troubles. */
   readonly gaps: readonly string[];
 }
@@ -66,6 +68,9 @@ export class Census {
         return { name, kind, behindMs: Math.round(behindMs) };
       }),
       troubles,
+      failed: views.flatMap((view) => view.kinds).flatMap(({ name, ended: { failed = 0, timeout = 0 } = {} }) => {
+        return failed + timeout === 0 ? [] : { kind: name, count: failed + timeout };
+      }),
       gaps: troubles.length < TROUBLES_READ_MAX
         ? []
         : [`Only the first ${TROUBLES_READ_MAX} troubled actors of each node are listed`],
@@ -130,6 +135,9 @@ export class Census {
       hasAllKinds: this.#others !== undefined && others.every(({ kinds }) => kinds !== undefined),
       projections: all.flatMap(({ projections = [] }) => projections),
       troubles: all.flatMap(({ troubles = [] }) => troubles),
+      failed: [...Map.groupBy(all.flatMap(({ failed = [] }) => failed), ({ kind }) => kind)].map(([kind, ofNodes]) => {
+        return { kind, count: ofNodes.reduce((sum, { count }) => sum + count, 0) };
+      }),
       gaps: [...new Set(all.flatMap(({ gaps = [] }) => gaps))],
     };
   }

@@ -66,6 +66,14 @@ export interface TroublesDocument {
   readonly groups: readonly TroubleGroup[];
   /** Why there may be more than is listed, such as a node that does not answer. */
   readonly gaps: readonly string[];
+  /** The workflows that have failed for good or timed out since each node started. They are not part of `total`. */
+  readonly failed?: readonly FailedCount[];
+}
+
+/** How many workflows of a kind have failed. */
+export interface FailedCount {
+  readonly kind: string;
+  readonly count: number;
 }
 
 /** A projection over all nodes, in `projections.json`. */
@@ -93,6 +101,8 @@ export interface WorkflowRow {
   readonly status: string;
   readonly isPaused: boolean;
   readonly isFailing: boolean;
+  /** What it waits for. A list has this only with `waits=true`, for the running workflows of a kind with a queue. */
+  readonly waits?: string | undefined;
   readonly version?: string | undefined;
   readonly startedAt: number;
   readonly endedAt?: number | undefined;
@@ -166,7 +176,6 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
   readonly done: number;
   readonly tries?: number | undefined;
   readonly retryAt?: number | undefined;
-  readonly waits?: string | undefined;
   readonly since?: number | undefined;
   readonly until?: number | undefined;
   readonly isTerminated?: boolean | undefined;
@@ -176,6 +185,7 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
   readonly forkOf?: string | undefined;
   readonly forks?: readonly string[] | undefined;
   readonly held?: ThrownError | undefined;
+  readonly failedStep?: string | undefined;
   readonly input?: Excerpt | undefined;
   readonly result?: Excerpt | undefined;
   readonly shown?: Excerpt | undefined;
@@ -193,6 +203,7 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
 export interface FailedRunRow {
   readonly endedAt: number;
   readonly error: string;
+  readonly failedStep?: string | undefined;
   readonly input?: Excerpt | undefined;
   readonly messages?: Excerpt | undefined;
 }
@@ -253,6 +264,8 @@ export interface QueueRow {
   readonly rate?: { readonly count: number; readonly per: number } | undefined;
   readonly groupRate?: QueueRow["rate"];
   readonly isPaused?: true | undefined;
+  /** When the pause ends by itself, if it does. */
+  readonly pausedUntil?: number | undefined;
   /** With this, `running` counts only the workflows that work, and `idle` those that wait for anything but a slot. */
   readonly concurrency?: number | undefined;
   readonly running: number;

@@ -121,7 +121,7 @@ export class StoredRoutes implements Disposable {
       case "schedules.json":
         return await listSchedules(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES]), disclosure);
       case "workflows.json":
-        return await ofKind("workflow", [...FILTER_NAMES, ...PAGE_NAMES], listWorkflows);
+        return await ofKind("workflow", [...FILTER_NAMES, ...PAGE_NAMES, "waits"], listWorkflows);
       case "count.json":
         return await ofKind("workflow", FILTER_NAMES, countWorkflows);
       case "workflow.json":

@@ -27,6 +27,19 @@ Deno.test("pause-queue and resume-queue are safe to repeat, and the metrics coun
   }
 });
 
+Deno.test("queues shows the end of a pause, until an operator pauses the queue too", async () => {
+  await using shop = await openShop();
+  const [{ cinema }, entities] = [shop, shop.entities as Entities];
+  const Mails = workflow("mail", (_: void) => Promise.resolve());
+  entities.host(Mails, { queue: {} });
+  const until = Math.ceil(Date.now() / 1_000) * 1_000 + 3_600_000;
+  await entities.pauseQueue(Mails, { until });
+  assertStringIncludes(await ok(cinema("queues")), `paused until ${new Date(until).toISOString().replace(".000", "")}`);
+  assertStringIncludes(await ok(cinema("queues --json")), `"pausedUntil":${until}`);
+  await ok(cinema("pause-queue mail"));
+  assertMatch(await ok(cinema("queues")), /mail +paused +- /);
+});
+
 Deno.test("pausing a queue needs admin", async () => {
   await using shop = await openShop(undefined, { control: true });
   await fails(shop.cinema("pause-queue order"), /admin: true/);

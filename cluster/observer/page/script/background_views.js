@@ -45,14 +45,17 @@ export async function queuesView(query, known) {
  * @param {StoredKinds} known
  */
 function queueCard(queue, known) {
-  const { kind, concurrency, limit, groupLimit, rate, groupRate, isPaused } = queue;
+  const { kind, concurrency, limit, groupLimit, rate, groupRate, isPaused, pausedUntil } = queue;
   const { running, idle, waiting, oldestMs, runningKeys, groups = [] } = queue;
   const slots = concurrency ?? limit;
   const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
+  // An operator's pause outlasts one that ends by itself.
+  const pause = (!isPaused || pausedUntil !== undefined) && queueButton("pause", kind);
   return card(
     kind,
-    [isPaused && badge("paused"), known.admin && queueButton(isPaused ? "resume" : "pause", kind)],
+    [isPaused && badge("paused"), known.admin && box("div", "actions", pause, isPaused && queueButton("resume", kind))],
     facts({
+      "Pause ends": pausedUntil !== undefined && when(pausedUntil, known.at),
       "Running": slots === null ? count(running) : `${count(running)} of ${count(slots)}`,
       "Idle": idle !== undefined && count(idle),
       "Waiting": count(waiting),

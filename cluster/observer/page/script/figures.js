@@ -73,7 +73,7 @@ export class Figures {
   #actors = new Figure("Actors", 1);
   #handled = new Figure("Throughput", 1);
   #sockets = new Figure("Sockets", 1);
-  #queued = new Figure("Queued", 10);
+  #queued = new Figure("Queued messages", 10);
   #lag = new Figure("Event-loop lag", 20);
   #failures = new Figure("Actor failures", 1);
   #letters = new Figure("Dead letters", 1);

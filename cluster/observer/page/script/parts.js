@@ -28,6 +28,7 @@ const LOOKS = {
   "paused": ["warn", "pause"],
   "running": ["accent", "busy"],
   "waiting": ["accent", "idle"],
+  "waiting for the queue": ["calm", "idle"],
   "done": ["good", "up"],
   "active": ["good", "up"],
   "cancelled": ["calm", "close"],

@@ -4,11 +4,15 @@
  * @module
  */
 
+/** @import { QueueRow } from "../../stored/documents.ts" */
+
 import { REPAIRS } from "./repair_dialog.js";
 import { readRoute } from "./requests.js";
 
 /** How long a list waits for its counts. A later drawing shows those that have come meanwhile. */
 const TALLY_WAIT_MS = 400;
+/** How long a drawing waits for a queue, whose node may be away, or for a count that is all it has to show. */
+export const SLOW_WAIT_MS = 3_000;
 /** A count is repeated after this multiple of its time. */
 const TALLY_PAUSE_FACTOR = 50;
 /** Counts that are kept: those of the last few filters. */
@@ -21,8 +25,9 @@ REPAIRS.addEventListener("repaired", () => tallies.clear());
 /**
  * How many workflows match a filter; undefined while that is not known.
  * @param {URLSearchParams} filter
+ * @param {number} [waitMs]
  */
-export async function tallyOf(filter) {
+export async function tallyOf(filter, waitMs = TALLY_WAIT_MS) {
   const tally = tallies.get(`${filter}`) ?? { staleAt: 0 };
   tallies.set(`${filter}`, tally);
   if (tallies.size > TALLIES_MAX) tallies.delete(tallies.keys().next().value ?? "");
@@ -34,7 +39,17 @@ export async function tallyOf(filter) {
       const tookMs = performance.now() - start;
       Object.assign(tally, { count, staleAt: tookMs < TALLY_WAIT_MS ? 0 : start + tookMs * TALLY_PAUSE_FACTOR });
     });
-    await Promise.race([read, new Promise((resolve) => setTimeout(resolve, TALLY_WAIT_MS))]);
+    await Promise.race([read, new Promise((resolve) => setTimeout(resolve, waitMs))]);
   }
   return tally.count;
+}
+
+/**
+ * The counts of a kind's queue; undefined if it does not answer in time.
+ * @param {string} kind
+ * @returns {Promise<QueueRow | undefined>}
+ */
+export function queueOf(kind) {
+  const read = readRoute("queues", new URLSearchParams({ kind })).then(({ queues }) => queues[0], () => undefined);
+  return Promise.race([read, new Promise((resolve) => setTimeout(resolve, SLOW_WAIT_MS))]);
 }

@@ -13,6 +13,7 @@ import { drawAttention } from "./attention.js";
 import { projectionsView, queuesView, schedulesView } from "./background_views.js";
 import { byId, setAttribute, setText, show } from "./dom.js";
 import { count } from "./format.js";
+import { drawJobs } from "./jobs.js";
 import { present } from "./parts.js";
 import { patchChildren } from "./patch.js";
 import { REPAIRS } from "./repair_dialog.js";
@@ -70,6 +71,8 @@ class Refresher {
 export class Views {
   #view = new Refresher((isCurrent) => this.#readView(isCurrent));
   #troubles = new Refresher((isCurrent) => this.#readTroubles(isCurrent));
+  /** It has its own pace, so that a slow count does not delay the troubles. */
+  #jobs = new Refresher((isCurrent) => this.#readJobs(isCurrent));
   #onChange;
   #hasStore = false;
   /** The fragment of the URL whose view is drawn. */
@@ -105,12 +108,15 @@ export class Views {
     if (this.#hasStore) return;
     this.#hasStore = true;
     this.#troubles.now();
+    this.#jobs.now();
   }
 
   /** @param {number} [nextMs] */
   #refresh(nextMs) {
     this.#view.now(nextMs);
-    if (this.#hasStore) this.#troubles.now(nextMs);
+    if (!this.#hasStore) return;
+    this.#troubles.now(nextMs);
+    this.#jobs.now(nextMs);
   }
 
   #navigate() {
@@ -161,9 +167,7 @@ export class Views {
 
   /** @param {() => boolean} isCurrent */
   async #readTroubles(isCurrent) {
-    /** @type {[TroublesDocument, StoredKinds] | undefined} */
-    const read = await Promise.all([readRoute("troubles"), readRoute("kinds")]).catch(() => undefined);
-    // The banner says that the connection is lost.
+    const read = await readTroubles();
     if (!isCurrent() || read === undefined) return;
     const [troubles, known] = read;
     const { kinds } = known;
@@ -186,4 +190,21 @@ export class Views {
     patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
     this.#onChange();
   }
+
+  /** @param {() => boolean} isCurrent */
+  async #readJobs(isCurrent) {
+    if (!this.isOverview) return;
+    const jobs = await readTroubles().then((read) => read && drawJobs(...read));
+    if (!isCurrent() || jobs === undefined) return;
+    patchChildren(byId("jobs"), jobs);
+    show(byId("jobs"), jobs.length > 0);
+  }
+}
+
+/**
+ * Undefined if the connection is lost, which the banner says.
+ * @returns {Promise<[TroublesDocument, StoredKinds] | undefined>}
+ */
+function readTroubles() {
+  return Promise.all([readRoute("troubles"), readRoute("kinds")]).catch(() => undefined);
 }
