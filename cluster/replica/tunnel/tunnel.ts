@@ -9,7 +9,7 @@ import type { Connection } from "../../../remote/mod.ts";
 import { StoreError } from "../../../src/durable/spi.ts";
 import type { PacketTable } from "../../../src/durable/store/postgres/packet_table.ts";
 import { type Clock, Delay, ignore, onAbort, textOf, waitAtMost, warnOnce } from "../../../src/spi.ts";
-import { LAST_PACKETS_MS, PACKET_LIFE_MS, TUNNEL_RETRY_MS } from "../limits.ts";
+import { GONE_MS, LAST_PACKETS_MS, PACKET_LIFE_MS, TUNNEL_RETRY_MS } from "../limits.ts";
 import { TunnelConnection } from "./connection.ts";
 import { Pace } from "./pace.ts";
 import { type ConnectionId, emptyPacket, type Packet, Packets } from "./packets.ts";
@@ -37,6 +37,8 @@ export class Tunnel implements AsyncDisposable {
   readonly #closed: AbortController = new AbortController();
   readonly #running: Promise<void>;
   #expected: readonly string[] = [];
+  /** Since when each peer that has a connection has been silent and without a lease. */
+  #missingSince: Map<string, number> = new Map();
   #opened = 0;
   #maintainedAt = -Infinity;
   #subscription: Promise<void> | undefined;
@@ -48,10 +50,11 @@ export class Tunnel implements AsyncDisposable {
     this.#running = this.#run();
   }
 
-  /** Sets the replicas that may open connections. Those that have one are heard anyway. */
+  /** Sets the replicas that have a lease, and so may open connections. Those that have one are heard anyway. */
   expect(peers: readonly string[]): void {
     if (peers.some((peer) => !this.#expected.includes(peer))) this.#pace.wake();
     this.#expected = peers;
+    this.#resetGone();
   }
 
   /** Opens a connection to a replica. If that does not answer, only the signal ends the attempt. */
@@ -79,6 +82,17 @@ export class Tunnel implements AsyncDisposable {
 
   get #peers(): readonly string[] {
     return [...this.#expected, ...this.#connections.values().map(({ id }) => id.peer)];
+  }
+
+  /** No operating system ends the connections of a killed process here. A node that leaves would wait for them. */
+  #resetGone(): void {
+    const now = this.#options.clock.now();
+    const missing = this.#peers.filter((peer) => !this.#expected.includes(peer));
+    this.#missingSince = new Map(missing.map((peer) => [peer, this.#missingSince.get(peer) ?? now]));
+    for (const connection of this.#connections.values()) {
+      const since = this.#missingSince.get(connection.id.peer) ?? now;
+      if (now - since >= GONE_MS) connection.reset("that replica has gone");
+    }
   }
 
   #add(id: ConnectionId): TunnelConnection {
@@ -124,6 +138,7 @@ export class Tunnel implements AsyncDisposable {
   }
 
   #receive(packet: Packet): void {
+    this.#missingSince.delete(packet.peer);
     const key = keyOf(packet);
     const isOpening = packet.kind === "data" && packet.sequence === 0 && packet.connection < 0;
     if (isOpening && !this.#connections.has(key)) this.onConnection?.(this.#add(packet));

@@ -68,6 +68,6 @@ export function fixedRoutes(core: Core): CoreRoutes {
     list: (_kind, options, read) => read(core, options),
     host: (_kind, host) => host(core),
     project: (args) => core.project(args),
-    close: (timeoutMs) => core.close(timeoutMs),
+    close: (timeoutMs) => core.close({ timeoutMs }),
   };
 }

@@ -22,6 +22,7 @@ const CLAIMED: WeakMap<ExclusiveStore, Shard> = new WeakMap();
 
 /** The home of entities without a cluster: the whole store is one shard. */
 export class LocalHome implements EntitiesHome {
+  readonly isShared = false;
   readonly now: () => number;
   readonly #context: HomeContext;
   readonly #store: ExclusiveStore | undefined;
@@ -113,7 +114,9 @@ export class LocalHome implements EntitiesHome {
   }
 
   async close(): Promise<void> {
-    const { system } = this.#context;
-    await Promise.all([this.#shard?.close(), ...[...this.#keyed.values()].map((actors) => actors.close(system))]);
+    const { eventLoop, feeds } = this.#context;
+    await Promise.all([this.#shard?.close(), ...this.#keyed.values().map((actors) => actors.close(this.#context))]);
+    eventLoop.close();
+    feeds.close();
   }
 }

@@ -15,6 +15,7 @@ import { ActorSystem, runtimeOf } from "../../system.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "../common/limits.ts";
 import type { Core, EntitiesOptions, ProjectionArgs } from "../core/core.ts";
+import type { CloseDeadline } from "../host/close_deadline.ts";
 import type { Projection } from "../host/projection.ts";
 import { type OpenOptions, openParts } from "../opening/parts.ts";
 import type { Where } from "../opening/where.ts";
@@ -57,18 +58,19 @@ export class Generation {
     const parts = new AsyncDisposableStack();
     const { surviveUnhandledRejections = false } = options;
     const system = parts.use(new ActorSystem({ surviveUnhandledRejections }));
-    let core!: Core;
-    const openEntities = async (on: EntitiesOptions): Promise<void> => {
+    let core: Core | undefined;
+    const openEntities = async (on: EntitiesOptions): Promise<CloseDeadline> => {
       core = await openCore(system, on);
-      parts.defer(() => core.close());
+      return core.deadline;
     };
     try {
       await openParts(where, { options, system, parts, openEntities });
     } catch (error) {
-      await parts.disposeAsync().catch(ignore("It would only hide why opening failed"));
+      const closed = core?.close({ timeoutMs: undefined, parts }) ?? parts.disposeAsync();
+      await closed.catch(ignore("It would only hide why opening failed"));
       throw error;
     }
-    return new Generation(core, options, parts);
+    return new Generation(core!, options, parts);
   }
 
   /** Set once closing has begun, and resolves when it has finished. */
@@ -120,7 +122,7 @@ export class Generation {
   }
 
   /** Waits for running steps, and then closes the entities and their parts. */
-  close(timeout: number): Promise<void> {
-    return this.#closing ??= this.core.close(timeout).finally(() => this.#parts.disposeAsync());
+  close(timeoutMs: number): Promise<void> {
+    return this.#closing ??= this.core.close({ timeoutMs, parts: this.#parts });
   }
 }

@@ -47,8 +47,12 @@ export class InMemoryShard implements LocalShard {
     return this.#context.features.operate(this.actors, stream, operation, options);
   }
 
+  get isBusy(): boolean {
+    return this.actors.size > 0;
+  }
+
   async close(): Promise<void> {
-    await this.actors.close(this.#context.system);
+    await this.actors.close(this.#context);
     this.#context.features.changes.moved(this.actors);
     await this.#tenure.release();
   }

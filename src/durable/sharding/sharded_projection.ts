@@ -66,6 +66,11 @@ export class ShardedProjection implements Projection {
     return this.#plan.kind;
   }
 
+  /** Whether the consumer has a batch. */
+  get isBusy(): boolean {
+    return this.#batches.size > 0;
+  }
+
   /** The status of a failing shard, if any; otherwise the highest id delivered on this node. */
   get status(): ProjectionStatus {
     const all = [...this.#parts.keys()].map(({ status }) => status);

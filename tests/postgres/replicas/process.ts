@@ -58,6 +58,11 @@ export class Replica implements AsyncDisposable {
     return this.#ask("events");
   }
 
+  /** Closes its entities with a timeout of 2 s, while a call to each of the `KEYS` is in flight. */
+  close(): Promise<{ ms: number; replies: (number | string)[]; codes: string[] }> {
+    return this.#ask({ closeDuring: KEYS });
+  }
+
   /** Lets it close its entities, after which nothing may keep it running. */
   async stop(): Promise<void> {
     await this.#input.close();

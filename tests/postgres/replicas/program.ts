@@ -1,13 +1,14 @@
 /**
  * A service with counters, for the tests of replicas. It takes a `Setup`, and then one command a line: a list of
- * keys to add 1 to, "members" or "events". It answers each with a line of JSON, and closes when its input ends.
+ * keys to add 1 to, "members", "events" or `{ closeDuring: keys }`. It answers each with a line of JSON, and
+ * closes when its input ends.
  *
  * @module
  */
 
 import postgres from "postgres";
-import { Actor, ActorSystem, type Message } from "@cinema/cinema";
-import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
+import { Actor, ActorSystem, type Message, setLogger } from "@cinema/cinema";
+import { DurableActor, Entities, entity, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { toLines } from "../../support/to_lines.ts";
 
 /** How the process opens its entities. */
@@ -18,6 +19,8 @@ export interface Setup {
   readonly isAlone?: boolean;
   /** Whether it also runs a singleton. */
   readonly hasSingleton?: boolean;
+  /** Whether it also runs a step that never ends. */
+  readonly hasStep?: boolean;
 }
 
 interface Add extends Message<number> {
@@ -35,7 +38,7 @@ class Poller extends Actor<Add> {
   }
 }
 
-const { url, listen, isAlone, hasSingleton }: Setup = JSON.parse(Deno.args[0]!);
+const { url, listen, isAlone, hasSingleton, hasStep }: Setup = JSON.parse(Deno.args[0]!);
 const say = (line: object): void => console.log(JSON.stringify(line));
 const failure = (error: { outcome?: string }): string => `${error.outcome}: ${error}`;
 await using parts = new AsyncDisposableStack();
@@ -54,12 +57,26 @@ async function serve(entities: Entities): Promise<void> {
   if (hasSingleton) {
     entities.hostInMemory(entity<Add>("poller"), () => new Poller(), { always: ["one"] });
   }
+  if (hasStep) {
+    const Videos = workflow("video", (_: void, { step }) => step("transcode", () => new Promise<void>(() => {})));
+    entities.host(Videos);
+    await entities.at(Videos, "1").start();
+  }
+  const add = (keys: string[]) =>
+    Promise.all(keys.map((key) => entities.at(Counters, key).send({ type: "add" }).catch(failure)));
   say({ addr: entities.node?.addr });
   for await (const line of toLines(Deno.stdin.readable)) {
-    const command: string[] | "members" | "events" = JSON.parse(line);
+    const command: string[] | "members" | "events" | { closeDuring: string[] } = JSON.parse(line);
     if (command === "events") say([...new Set(events)]);
     else if (command === "members") say(entities.node!.members.filter((m) => m.status === "up").map((m) => m.addr));
-    else say(await Promise.all(command.map((key) => entities.at(Counters, key).send({ type: "add" }).catch(failure))));
+    else if (Array.isArray(command)) say(await add(command));
+    else {
+      const codes: string[] = [];
+      setLogger(({ code }) => codes.push(code));
+      const since = performance.now();
+      const [replies] = await Promise.all([add(command.closeDuring), entities.close({ timeout: 2_000 })]);
+      say({ ms: performance.now() - since, replies, codes });
+    }
   }
 }
 

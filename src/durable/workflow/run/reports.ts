@@ -8,7 +8,7 @@ import { lineOf } from "../../../internal/data/short_text.ts";
 import type { Reports } from "../../../internal/reporting/reports.ts";
 import { LOGGED_CHARS_MAX } from "../../../limits.ts";
 import { writeLog } from "../../../log.ts";
-import { nameSteps } from "../../host/event_loop.ts";
+import { nameSteps, type RunningStep } from "../../host/event_loop.ts";
 import { streamOf } from "../../store/turn.ts";
 import type { LogLine } from "../code/notes.ts";
 import { type Refusal, rejectionFrom, textOfRefusal } from "../history/refusal.ts";
@@ -29,18 +29,32 @@ export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end:
   reports.log({ level: "error", code: "entities.undone", subject, message, error }, `${workflow} ${cause}`);
 }
 
-/** Counts the steps that are running in a shard that stops, and logs them unless the program has asked for that. */
-export function reportAbortedSteps({ plan, shard, attempts: { running } }: RunHost, reports: Reports): void {
-  const { name, process } = plan;
-  shard.workload.abortedSteps += running.size;
-  if (running.size === 0 || process.isClosedAtOnce) return;
+/** Reports the steps that are running in a shard that stops. */
+export function reportAbortedSteps(host: RunHost, reports: Reports): void {
+  reportRepeats(host, reports, { steps: [...host.attempts.running], what: "Steps were aborted, and will run again" });
+}
+
+/** Reports the steps that had ended when their shard stopped. A commit without an answer may have stored them. */
+export function reportUnstoredSteps(host: RunHost, reports: Reports, steps: readonly RunningStep[]): void {
+  const what = "Steps have ended, but the store has not confirmed that, so they may run again";
+  reportRepeats(host, reports, { steps, what });
+}
+
+/** Counts attempts that are thrown away, and logs them unless the program has asked for that. */
+function reportRepeats(
+  { plan: { name, process }, shard }: RunHost,
+  reports: Reports,
+  { steps, what }: { readonly steps: readonly RunningStep[]; readonly what: string },
+): void {
+  shard.workload.abortedSteps += steps.length;
+  if (steps.length === 0 || process.isClosedAtOnce) return;
   const error = shard.gate.closed?.cause;
   process.eventLoop.explain(error);
   const reason = error instanceof Error
     ? error.message
     : "They had not ended when this process gave up their shard. To wait longer, pass a timeout to entities.close()";
-  const message = `Steps were aborted, and will run again: ${oneLine(nameSteps([...running]))}. ${reason}`;
-  reports.log({ level: "warn", code: "steps-aborted", subject: name, message }, `${name} ${reason}`);
+  const message = `${what}: ${oneLine(nameSteps(steps))}. ${reason}`;
+  reports.log({ level: "warn", code: "steps-aborted", subject: name, message }, `${name} ${what} ${reason}`);
 }
 
 /** Writes a line of the context's `log`. */

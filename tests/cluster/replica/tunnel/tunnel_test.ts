@@ -1,5 +1,11 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { NOTIFIED_POLL_MS, PACKET_LIFE_MS, POLL_MS, WINDOW_BYTES } from "../../../../cluster/replica/limits.ts";
+import {
+  GONE_MS,
+  NOTIFIED_POLL_MS,
+  PACKET_LIFE_MS,
+  POLL_MS,
+  WINDOW_BYTES,
+} from "../../../../cluster/replica/limits.ts";
 import { Tunnel } from "../../../../cluster/replica/tunnel/tunnel.ts";
 import { setLogger } from "../../../../mod.ts";
 import type { Connection } from "../../../../remote/mod.ts";
@@ -178,4 +184,17 @@ test("An attempt to connect to a silent replica ends with its signal, and leaves
   stop.abort(new Error("enough"));
   await assertRejects(() => connecting, Error, "enough");
   assertEquals(await pair.statementsIn(5_000), 0);
+});
+
+test("The connections of a replica without a lease are reset once it is silent too", async (pair) => {
+  const ends = await pair.connect();
+  for (let beats = 0; beats < 4; beats++) {
+    pair.b.expect([]);
+    await assertCarries(ends);
+    await pair.clock.advance(GONE_MS);
+  }
+  pair.b.expect([]);
+  await pair.clock.advance(GONE_MS);
+  pair.b.expect([]);
+  await assertRejects(() => ends[1].read(), Error, "that replica has gone");
 });

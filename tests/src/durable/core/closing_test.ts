@@ -1,7 +1,7 @@
-// What the timeout of `close` means for async handlers, with a store for one process and a shared one. In virtual time.
+// What the timeout of `close` means for the program's code, and for a store or a node that is slow or silent.
 
-import { assertEquals } from "@std/assert";
-import { ActorSystem, ask } from "../../../../mod.ts";
+import { assert, assertEquals } from "@std/assert";
+import { ActorSystem, ask, MethodActor } from "../../../../mod.ts";
 import {
   type DurableContextOf,
   DurableMethodActor,
@@ -9,6 +9,8 @@ import {
   entity,
   MemoryStore,
 } from "../../../../src/durable/mod.ts";
+import { longTest } from "../../../support/long.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";
 
 class Mailer extends DurableMethodActor<{ sent: number[] }> {
@@ -66,3 +68,84 @@ for (const store of ["exclusive", "shared"]) {
     await nodes.run(second.close());
   });
 }
+
+const hostMailers = (nodes: Nodes) => (entities: Entities) => {
+  const send = (ms: number) => new Promise<void>((resolve) => nodes.clock.schedule(ms, resolve));
+  entities.host(Mailers, () => new Mailer(send), { handlerTimeout: Infinity });
+};
+const giveUpsIn = ({ records }: ReturnType<typeof recordLog>) => records.filter(({ code }) => code === "close-gave-up");
+
+Deno.test("close gives up on a silent store a second after its timeout, and a call in flight is unknown", async () => {
+  using log = recordLog();
+  await using nodes = new Nodes();
+  const entities = await nodes.start("a", hostMailers(nodes));
+  const mailer = ask(entities.at(Mailers, "smtp"));
+  await nodes.run(mailer.mail({ n: 0, ms: 0 }));
+  nodes.stop("a");
+  const outcome = mailer.mail({ n: 1, ms: 0 }, { timeout: Infinity }).catch((error) => error.outcome);
+  await nodes.clock.advance(100);
+  await nodes.run(entities.close({ timeout: 2_000 }), 3_300);
+  assertEquals([await outcome, giveUpsIn(log).length, nodes.failures], ["unknown", 1, []]);
+});
+
+Deno.test("a slow store that makes progress gets the last commits and all shards back", async () => {
+  using log = recordLog();
+  await using nodes = new Nodes();
+  const entities = await nodes.start("a", hostMailers(nodes));
+  const mailers = Array.from({ length: 200 }, (_, key) => ask(entities.at(Mailers, `${key}`)));
+  await nodes.run(Promise.all(mailers.map((mailer) => mailer.sent())));
+  nodes.link("a").slowMs = 350;
+  const replies = [0, 1, 2].map((n) => mailers[0]!.mail({ n, ms: 0 }));
+  await nodes.run(entities.close({ timeout: 500 }), 5_000);
+  assertEquals([await Promise.all(replies), giveUpsIn(log)], [[1, 2, 3], []]);
+});
+
+Deno.test("close waits for a backlog that it has passed on for as long as the next owner answers", async () => {
+  using log = recordLog();
+  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  const entities = await nodes.start("a", hostMailers(nodes));
+  const mailer = ask(entities.at(Mailers, "smtp"));
+  await nodes.run(mailer.sent());
+  await nodes.start("b", hostMailers(nodes));
+  await nodes.clock.advance(2_000);
+  const replies = [0, 1, 2].map((n) => mailer.mail({ n, ms: n === 0 ? 500 : 4_000 }, { timeout: Infinity }));
+  await nodes.clock.advance(100);
+  await nodes.run(entities.close({ timeout: 100 }));
+  assertEquals([await Promise.all(replies), giveUpsIn(log)], [[1, 2, 3], []]);
+});
+
+longTest("a projection, an async handler and ordinary actors that hang share one stop timeout", async () => {
+  using _ = recordLog();
+  const hang = () => new Promise<void>(() => {});
+  class Log {
+    said(): void {}
+  }
+  class Room extends DurableMethodActor<Log> {
+    say(): void {
+      this.persist({ type: "said" });
+    }
+    async hang(): Promise<void> {
+      await hang();
+    }
+  }
+  class Worker extends MethodActor {
+    hang(): Promise<void> {
+      return hang();
+    }
+  }
+  const Rooms = entity<Room>("room");
+  const entities = await Entities.open();
+  entities.host(Rooms, () => new Room(new Log()));
+  const projecting = Promise.withResolvers<void>();
+  entities.project("log", Rooms, Log, () => (projecting.resolve(), hang()));
+  await ask(entities.at(Rooms, "a")).say();
+  const busy = [entities.at(Rooms, "b"), entities.system.spawn(() => new Worker())];
+  const calls = Promise.allSettled(busy.map((addr) => addr.send({ type: "hang" }, { timeout: Infinity })));
+  await projecting.promise;
+  await ask(entities.at(Rooms, "c")).say();
+  const since = performance.now();
+  await entities.close({ timeout: 1_000 });
+  const ms = performance.now() - since;
+  assert(ms > 5_900 && ms < 9_000, `${ms} ms`);
+  await calls;
+});

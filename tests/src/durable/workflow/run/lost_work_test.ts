@@ -6,7 +6,10 @@ import { Simulation } from "../../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../../mod.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
+import { Nodes } from "../../sharding/nodes.ts";
+import { RestartingStore } from "../../sharding/restarting_store.ts";
 import { upTo } from "../../workers.ts";
 
 const Imports = workflow<void, void>("import");
@@ -97,3 +100,41 @@ Deno.test("after three crashes, a step is named before it runs", async () => {
   assertEquals(sim.suspectsAtBegin, [0, 0, 0, 1, 2]);
   assertMatch(sim.logged("crash-suspect")[0]!, /"parse" of \/import\/0 was interrupted 3 times.*terminate\(\)/);
 });
+
+/** A node with one step, which ends when `finish` is called. */
+async function importing(nodes: Nodes) {
+  const step = { runs: 0, finish: () => {} };
+  const parse = () => new Promise<void>((resolve) => (step.runs++, step.finish = resolve));
+  const entities = await nodes.start("a", (on) => on.host(Imports, (_, { step }) => step("parse", parse)));
+  await nodes.run(entities.at(Imports, "1").start());
+  await nodes.clock.advance(1_000);
+  return { step, entities, view: durableStoresOf(entities.system).views[0]! };
+}
+
+Deno.test("restarts of the store make no step a suspect, and one that has ended in vain is logged and counted", async () => {
+  using log = recordLog();
+  const clock = new ManualClock(1_000);
+  const database = new RestartingStore(clock, 1);
+  await using nodes = new Nodes(database.store, clock);
+  const { step, view } = await importing(nodes);
+  for (const restart of upTo(6)) {
+    database.restart();
+    if (restart === 5) step.finish();
+    await clock.advance(60_000);
+  }
+  assertEquals([step.runs, view.abortedSteps], [7, 6]);
+  assertEquals(new Set(log.records.map(({ code }) => code)), new Set(["steps-aborted"]));
+  assertMatch(log.records.at(-1)!.message, /have ended.*may run again: "parse" of .import.1. The store has restarted/);
+});
+
+for (const [store, lost] of [["slow", 0], ["silent", 1]] as const) {
+  Deno.test(`a result that is on its way to a ${store} store at a close counts as ${lost} lost`, async () => {
+    using _ = recordLog();
+    await using nodes = new Nodes();
+    const { step, entities, view } = await importing(nodes);
+    Object.assign(nodes.link("a"), { slowMs: 200, isDead: store === "silent" });
+    step.finish();
+    await nodes.run(entities.close({ timeout: 50 }));
+    assertEquals(view.abortedSteps, lost);
+  });
+}

@@ -1,0 +1,65 @@
+/**
+ * The stages of `entities.close()`, in their order. The timeout gives one deadline, which all of them share.
+ *
+ * | stage         | waits for                                           | is bounded by                       |
+ * | ------------- | --------------------------------------------------- | ----------------------------------- |
+ * | 1 work        | running steps and async handlers                    | the deadline                        |
+ * | 2 projections | their current batches, which may still call actors  | 5 s; 0.5 s before a handover        |
+ * | 3 actors      | their mailboxes; before a move, a pause of handlers | stop and handler timeouts; progress |
+ * | 4 shards      | the last commit, the release, backlogs passed on    | progress                            |
+ * | 5 lease       | its end in the store                                | progress                            |
+ * | 6 messages    | those that are queued for other nodes               | 1 s                                 |
+ * | 7 records     | the releases of kinds that were just hosted         | progress                            |
+ * | 8 node        | the goodbye to other nodes, and their open requests | a second after the deadline; 10 s   |
+ * | 9 store       | the last packets, open statements, the client       | progress                            |
+ * | 10 system     | the program's own actors, which stage 3 may call    | stop timeouts; 10 s                 |
+ *
+ * Stages 2 to 6 are the `close` of the home, and each shard passes through 3 and 4 by itself. Stages 8 to 10 close the
+ * parts that `open` has made from a path or a URL; `cluster/replica.ts` has those of PostgreSQL.
+ *
+ * "Progress" is the rule of `host/close_deadline.ts`: after the deadline, a second without any ends the wait, and
+ * leaves what a crash would. It does not apply to SQLite, where nothing outside the process is waited for.
+ *
+ * The program's code keeps its stop timeouts, but the time that a handler runs after the deadline counts towards its
+ * own, whichever stage is waiting. So handlers that hang cost one stop timeout together.
+ * @module
+ */
+
+import { waitAtMost } from "../../internal/waiting/delay.ts";
+import { runtimeOf } from "../../system.ts";
+import type { Core } from "./core.ts";
+
+/** The arguments of a close. */
+export interface CloseTerms {
+  /** Without it no step is waited for, and the store and other nodes get all the time that their own limits allow. */
+  readonly timeoutMs: number | undefined;
+  /** The node, the store and the system, if they are to be closed too. */
+  readonly parts?: AsyncDisposableStack | undefined;
+}
+
+/** Runs all stages. */
+export async function closeInStages(core: Core, { timeoutMs, parts }: CloseTerms): Promise<void> {
+  const { deadline, home, system } = core;
+  if (timeoutMs !== undefined) deadline.start(timeoutMs);
+  try {
+    if (timeoutMs) await finishWork(core, timeoutMs);
+    core.stopSteps();
+    await home.close();
+    const recorded = Promise.all(core.recordings);
+    await (home.isShared ? deadline.waitFor(recorded, { what: "the store" }) : recorded);
+    core.stopReporting();
+  } finally {
+    if (parts !== undefined) runtimeOf(system).overdueSince = deadline.at;
+    await Promise.resolve(parts?.disposeAsync()).finally(() => deadline.end());
+  }
+}
+
+/** Waits for running steps and async handlers, while the actors that they may call still answer. */
+async function finishWork(core: Core, timeoutMs: number): Promise<void> {
+  const { home, eventLoop, system: { clock } } = core;
+  if (eventLoop.hasSteps) home.retire?.();
+  // A shard that moves waits for its handlers itself, and so delays no other.
+  const staying = home.shards.filter(({ kinds }) => !kinds.keys().some((kind) => home.hasSuccessor?.(kind)));
+  const handlers = Promise.all(staying.map(({ asyncTurns }) => asyncTurns.ended()));
+  await Promise.all([core.drainSteps(timeoutMs), waitAtMost(clock, timeoutMs, handlers)]);
+}

@@ -1,0 +1,94 @@
+/**
+ * The deadline of `close`, and the rule for giving up on the store and on other nodes. `core/closing.ts` lists the
+ * stages that it bounds.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { Delay, waitAtMost } from "../../internal/waiting/delay.ts";
+import { warn } from "../../log.ts";
+import { CLOSE_STALL } from "../common/limits.ts";
+
+/** A wait of `close` for something outside this process. */
+export interface OutsideWait {
+  /** What is waited for, as in "the store". */
+  readonly what: string;
+  /** Whether the program's own code is still running, which has time limits of its own and counts as progress. */
+  readonly isBusy?: () => boolean;
+}
+
+/** When the timeout of `close` ends. It bounds nothing before that call, or if the call has no timeout. */
+export class CloseDeadline {
+  /** The end of the timeout, by the clock of the system. */
+  at: number | undefined;
+  readonly #clock: Clock;
+  readonly #passed: PromiseWithResolvers<void> = Promise.withResolvers();
+  #timeout: Delay | undefined;
+  /** The checks since the last progress. They are counted, so that a blocked event loop is not taken for silence. */
+  #idleChecks = 0;
+  #hasGivenUp = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The ms that are left of the timeout, if there is one. */
+  get leftMs(): number | undefined {
+    return this.at === undefined ? undefined : Math.max(0, this.at - this.#clock.now());
+  }
+
+  /** Resolves when the timeout has ended, or all stages have. */
+  get passed(): Promise<void> {
+    return this.#passed.promise;
+  }
+
+  start(timeoutMs: number): void {
+    this.at = this.#clock.now() + timeoutMs;
+    this.#timeout = new Delay(this.#clock, timeoutMs);
+    this.#timeout.over.then(this.#passed.resolve);
+  }
+
+  /** Cancels its timer. */
+  end(): void {
+    this.#timeout?.end();
+  }
+
+  /** Something was stored, loaded or handed over. */
+  progressed(): void {
+    this.#idleChecks = 0;
+  }
+
+  /** Waits for `work` until the deadline, and then for as long as there is progress. Returns `false` if it gives up. */
+  async waitFor(work: Promise<unknown>, { what, isBusy }: OutsideWait): Promise<boolean> {
+    let isDone = false;
+    const done = work.finally(() => isDone = true);
+    await Promise.race([done, this.passed]);
+    for (this.progressed(); !isDone && this.#idleChecks < this.#checksMax; this.#idleChecks++) {
+      await waitAtMost(this.#clock, CLOSE_STALL.checkMs, done);
+      if (isBusy?.()) this.progressed();
+    }
+    if (isDone) await done;
+    else this.#giveUp(what);
+    return isDone;
+  }
+
+  /** Runs `work` that shows no progress, but ends by itself after the ms that it is given. */
+  async limit(what: string, work: (ms: number) => Promise<unknown>): Promise<void> {
+    const ms = (this.leftMs ?? Infinity) + this.#checksMax * CLOSE_STALL.checkMs;
+    const timer = ms === Infinity ? undefined : this.#clock.schedule(ms, () => this.#giveUp(what));
+    await work(ms).finally(() => timer?.cancel());
+  }
+
+  /** Once one wait was in vain, the later ones only get a moment, so that they do not add up. */
+  get #checksMax(): number {
+    return this.#hasGivenUp ? 1 : CLOSE_STALL.checks;
+  }
+
+  #giveUp(what: string): void {
+    if (this.#hasGivenUp) return;
+    this.#hasGivenUp = true;
+    const text = `close() has given up waiting for ${what}: its timeout is over, and nothing has progressed for a ` +
+      "second. No answered change is lost. Other replicas take over as they would after a crash";
+    warn("close-gave-up", "entities.close()", text);
+  }
+}

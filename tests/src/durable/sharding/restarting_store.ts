@@ -1,0 +1,46 @@
+// A shared store whose server can be restarted.
+
+import type { Clock } from "../../../../mod.ts";
+import { MemoryStore, type Store } from "../../../../src/durable/mod.ts";
+import type { SharedShard } from "../../../../src/durable/store/shared_store.ts";
+import type { Claim } from "../../../../src/durable/store/store.ts";
+import { onlyShared, sharedStoreOf } from "../engines.ts";
+
+/** Keeps all data through a restart, which only begins a new timeline. */
+export class RestartingStore {
+  readonly store: Store;
+  #restarts = 0;
+
+  constructor(clock: Clock, shards: number) {
+    const store = sharedStoreOf(new MemoryStore({ shards }), clock);
+    const [renewLease, shardAt] = [store.renewLease.bind(store), store.shard.bind(store)];
+    let ownTimeline: string;
+    store.renewLease = async (node) => {
+      const lease = await renewLease(node);
+      ownTimeline = lease.timeline;
+      return { ...lease, timeline: this.#timeline };
+    };
+    store.shard = (kind, index) => {
+      const shard = shardAt(kind, index);
+      const { take, commit } = Object.getPrototypeOf(shard) as SharedShard;
+      shard.take = async (node, terms) => {
+        const taken = await take.call(shard, node, terms);
+        return taken.claim ? { ...taken, claim: { ...taken.claim, timeline: this.#timeline } } : taken;
+      };
+      shard.commit = (claim: Claim, batch) =>
+        claim.timeline === this.#timeline
+          ? commit.call(shard, { ...claim, timeline: ownTimeline }, batch)
+          : Promise.resolve({ kind: "went-back" });
+      return shard;
+    };
+    this.store = onlyShared(store);
+  }
+
+  restart(): void {
+    this.#restarts++;
+  }
+
+  get #timeline(): string {
+    return `run ${this.#restarts}`;
+  }
+}
