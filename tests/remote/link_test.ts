@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { Link } from "../../remote/link.ts";
 import { WriteQueue } from "../../remote/write_queue.ts";
 import type { Connection } from "../../remote/transport/transport.ts";
@@ -31,7 +31,7 @@ class Held implements Connection {
     const end = this.#ends.shift();
     if (error === undefined) end?.resolve();
     else end?.reject(error);
-    for (let turns = 0; turns < 5; turns++) await undefined;
+    for (let turns = 0; turns < 20; turns++) await undefined;
   }
 }
 
@@ -39,7 +39,9 @@ function stage() {
   const connection = new Held();
   const writer = new FrameWriter();
   const log: string[] = [];
+  const time = { ms: 0 };
   const outgoing = new WriteQueue(connection, writer, {
+    now: () => time.ms,
     flushed: () => void log.push("flushed"),
     failed: (error) => void log.push(String(error)),
   });
@@ -49,7 +51,7 @@ function stage() {
       outgoing.schedule();
     }
   };
-  return { connection, writer, outgoing, log, send };
+  return { connection, writer, outgoing, log, send, time };
 }
 
 Deno.test("what is sent in one turn is one write, and what comes while it is under way is the next", async () => {
@@ -65,6 +67,42 @@ Deno.test("what is sent in one turn is one write, and what comes while it is und
   await connection.release();
   assertEquals([connection.written.length, readFrames(connection.written).length], [2, 200]);
   assertEquals(log, ["flushed", "flushed"]);
+});
+
+/** Awaits each send, on a connection whose writes end at once. Returns the number of frames in each write. */
+async function awaitedSends(count: number, msEach: number): Promise<number[]> {
+  const { connection, outgoing, send, time } = stage();
+  connection.write = (bytes) => Promise.resolve(void connection.written.push(bytes.slice()));
+  for (let n = 0; n < count; n++) {
+    send(1);
+    time.ms += msEach;
+    await undefined;
+  }
+  // No macrotask is needed, so neither fake timers nor a virtual clock can hold the rest back.
+  for (let turns = 0; turns < 30; turns++) await undefined;
+  const writes = connection.written.map((bytes) => readFrames([bytes]).length);
+  await outgoing.drained();
+  return writes;
+}
+
+Deno.test("the first of many awaited sends is written at once, and the others share a write", async () => {
+  assertEquals(await awaitedSends(1_000, 0), [1, 999]);
+});
+
+Deno.test("awaited sends gather for a millisecond at most, so a sender that computes is not held back", async () => {
+  assertLessOrEqual(Math.max(...await awaitedSends(1_000, 1 / 64)), 64 + 10);
+  assertLessOrEqual(Math.max(...await awaitedSends(100, 5)), 3);
+});
+
+Deno.test("what is gathering when the queue stops is never reported as handed over", async () => {
+  const { connection, outgoing, send, log } = stage();
+  send(1);
+  await undefined;
+  send(1);
+  const released = connection.release();
+  for (let n = 0; n < 10; n++) await send(1);
+  await Promise.all([outgoing.stop(), released]);
+  assertEquals([connection.written.length, log], [1, ["flushed"]]);
 });
 
 Deno.test("drained() resolves when everything was handed over, and at once where nothing waits", async () => {
