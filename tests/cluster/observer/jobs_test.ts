@@ -52,6 +52,11 @@ Deno.test("jobs that wait for their first slot or for another are listed as that
     ["retry", "running", "queue"],
   ]);
   assertEquals((await listed("")).flat().includes("queue"), false, "no workflow is loaded unasked");
+  const { workflows } = (await read("state")).durable;
+  assertEquals(workflows.slice(0, 2).map(({ id, status, step }: never) => [id, status, step]), [
+    ["/mail/works", "running", "send"],
+    ["/mail/retry", "waiting", "queue"],
+  ]);
 });
 
 Deno.test("the jobs of all nodes that have failed or timed out are counted, and cancelled ones are not", async () => {

@@ -22,7 +22,7 @@ import type { Run } from "./run.ts";
 export interface WorkflowView extends Omit<WorkflowStatus, "kind"> {
   readonly workflow: string;
   readonly key: string;
-  /** `"waiting"`: it has nothing to do until a time or a message comes, which `step` names. */
+  /** `"waiting"`: it has nothing to do until a time, a message or a slot of its queue comes, which `step` names. */
   readonly status: "running" | "waiting" | "undoing" | "held";
 }
 
@@ -117,10 +117,9 @@ export class Overview {
 
   /** A sample of unfinished workflows. `urgency` is 0 for held, 1 for failing, 2 for running and 3 for waiting. */
   underWay(count: number): { readonly urgency: number; readonly view: () => WorkflowView }[] {
-    const working: [key: string, run: Run][][] = [[], [], []];
+    const working: [key: string, run: Run][][] = [[], [], [], []];
     for (const entry of this.#runs) {
-      const [, { held, summary }] = entry;
-      const alike = working[held !== undefined ? 0 : summary.failure !== undefined ? 1 : 2]!;
+      const alike = working[this.#urgencyOf(...entry)]!;
       if (alike.length < count) alike.push(entry);
     }
     return [
@@ -132,6 +131,12 @@ export class Overview {
         view: () => view,
       })),
     ];
+  }
+
+  #urgencyOf(key: string, { held, summary }: Run): number {
+    if (held !== undefined) return 0;
+    if (summary.failure !== undefined) return 1;
+    return this.#lacksSlot(key, summary) ? 3 : 2;
   }
 
   async #recall(count: number): Promise<void> {
@@ -148,11 +153,15 @@ export class Overview {
 
   #viewOf(key: string, summary: Summary, held: Hold | undefined): WorkflowView {
     const { kind, ...rest } = statusOf(summary, held);
-    return {
-      ...rest,
-      workflow: this.#sources.name,
-      key,
-      status: kind === "held" || kind === "undoing" ? kind : "running",
-    };
+    const view = { ...rest, workflow: this.#sources.name, key };
+    if (kind === "held" || kind === "undoing") return { ...view, status: kind };
+    return this.#lacksSlot(key, summary)
+      ? { ...view, status: "waiting", step: "queue" }
+      : { ...view, status: "running" };
+  }
+
+  /** Whether a workflow waits for its queue. A run that has asked for a slot knows that before its summary does. */
+  #lacksSlot(key: string, summary: Summary): boolean {
+    return summary.waits === "queue" || this.#runs.get(key)?.work === "ready";
   }
 }

@@ -8,6 +8,7 @@ import { lineOf } from "../../../internal/data/short_text.ts";
 import type { Reports } from "../../../internal/reporting/reports.ts";
 import { LOGGED_CHARS_MAX } from "../../../limits.ts";
 import { writeLog } from "../../../log.ts";
+import { optional } from "../../common/optional.ts";
 import { nameSteps, type RunningStep } from "../../host/event_loop.ts";
 import { streamOf } from "../../store/turn.ts";
 import type { LogLine } from "../code/notes.ts";
@@ -22,7 +23,7 @@ export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end:
   shard.probe?.ended(workflow, cause);
   if (cause === "done") return;
   const error = errorOf(refusal!);
-  emit({ kind: "undone", workflow, key, cause, error });
+  emit({ kind: "undone", workflow, key, cause, ...optional("step", refusal!.step), error });
   if (cause === "cancelled" || isWatched) return;
   const subject = `/${streamOf(workflow, key)}`;
   const message = `Workflow ${oneLine(subject)} has failed: ${oneLine(textOfRefusal(refusal!))}`;

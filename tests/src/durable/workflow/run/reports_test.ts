@@ -49,6 +49,10 @@ test("each end without a result is one event with its cause, and only unreceived
         "slow undo: failed",
         "terminate: cancelled",
       ]);
+      const named = events.flatMap((event) =>
+        event.kind === "undone" && "step" in event ? [event.key, event.step] : []
+      );
+      assertEquals(named, ["gives up", "a"]);
     }, world)
   );
   assertEquals(records.map(({ subject }) => subject), ["/job/gives up", "/job/late", "/job/slow undo"]);
