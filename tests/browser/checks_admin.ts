@@ -42,10 +42,13 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await using entities = await openEntities(world);
       const Mails = workflow("mail", (tenant: string) => Promise.resolve(tenant));
       entities.host(Mails, { queue: { group: String, groupRate: { count: 2, per: 60_000 } } });
+      await entities.pauseQueue(Mails, { until: Date.now() + 600_000 });
       const page = await enter(world, "queues");
       await page.getByText("Rate per group").waitFor();
+      await page.getByText("Pause ends").waitFor();
       await page.getByRole("button", { name: "Pause queue" }).click();
       await page.getByRole("dialog").getByRole("button", { name: "Pause" }).click();
+      await page.getByText("Pause ends").waitFor({ state: "detached" });
       await page.getByRole("button", { name: "Resume queue" }).waitFor();
       await entities.at(Mails, "1").start("acme");
       await page.getByText("acme").waitFor();
@@ -54,6 +57,34 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await page.getByRole("dialog").getByRole("button", { name: "Resume" }).click();
       assertEquals(await entities.at(Mails, "1").result(), "acme");
       await page.getByRole("button", { name: "Pause queue" }).waitFor();
+    },
+  },
+  {
+    name: "jobs that wait for the queue are counted and listed as that, and so are those that have failed",
+    observer: { token: TOKEN, admin: true, data: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      const Mails = workflow<undefined, void>("mail");
+      const sent = Promise.withResolvers<void>();
+      using _ = { [Symbol.dispose]: sent.resolve };
+      entities.host(Mails, (_, { key, step }) => {
+        return step("send", () => key === "bad" ? Promise.reject(new Error("550")) : sent.promise, { tries: 1 });
+      }, { strict: true, queue: { concurrency: 5 } });
+      await entities.at(Mails, "bad").start(undefined);
+      await entities.at(Mails, "bad").result().catch(String);
+      for (let n = 0; n < 176; n++) await entities.at(Mails, `${n}`).start(undefined);
+      await entities.at(Mails, "175").cancel();
+      const page = await enter(world, "");
+      await page.locator("#jobs").getByRole("row", { name: "mail 5 170 1 2", exact: true }).waitFor();
+      assertEquals(await page.locator('#workflows td[data-status="running"]').count(), 5);
+      assertEquals(await contrastProblems(page), []);
+      await enter(world, "workflows?kind=mail&status=running&limit=200");
+      await page.getByRole("link", { name: /^waiting for the queue\s*170$/ }).waitFor();
+      const badges = await page.locator("td .badge").allTextContents();
+      assertEquals(["running", "waiting for the queue"].map((one) => badges.filter((b) => b === one).length), [5, 170]);
+      assertEquals(await contrastProblems(page), []);
+      await enter(world, "workflow?kind=mail&key=bad");
+      await page.getByText('The step "send" has failed.').waitFor();
     },
   },
   {
