@@ -8,6 +8,7 @@ import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { Program } from "../support/program.ts";
 import type { Check } from "./check.ts";
+import { leaveAndReturn } from "./gateway/leavers.ts";
 import { moderateThroughFaults } from "./gateway/moderators.ts";
 import { typeThroughFaults } from "./gateway/typists.ts";
 
@@ -69,4 +70,8 @@ export const GATEWAY_CHECKS: readonly Check[] = [
       console.log(why === undefined ? await moderateThroughFaults(page.context().browser()!) : `skipped: ${why}`);
     },
   },
+  ...(["socket", "http"] as const).map((transport) => ({
+    name: `gateway: a page on ${transport} leaves its room by a link, and comes back to life by the Back button`,
+    run: async () => console.log(await leaveAndReturn(transport)),
+  })),
 ];

@@ -27,7 +27,7 @@ export type Fetch = (url: URL, init: RequestInit) => Promise<Response>;
 const EXPLAINED = 4000;
 
 /** The globals that exist only in a browser. */
-interface Page extends Partial<EventTarget> {
+interface Page {
   readonly location?: { readonly href: string };
 }
 
@@ -66,7 +66,6 @@ export class HttpSocket implements ClientSocket {
   #abortRead: (() => void) | undefined;
   #abortWrite: (() => void) | undefined;
   #endPause: (() => void) | undefined;
-  readonly #leave = (): void => this.#end(EXPLAINED, "The page was hidden");
 
   /** @throws {TypeError} If the URL is invalid. */
   constructor(url: string | URL, platform: Platform, fetch: Fetch) {
@@ -75,8 +74,6 @@ export class HttpSocket implements ClientSocket {
     this.#url.searchParams.set(TUNNEL_QUERY, "1");
     this.#platform = platform;
     this.#fetch = fetch;
-    // The gateway would otherwise show the page as present until it notices the silence.
-    page.addEventListener?.("pagehide", this.#leave);
     this.#run().catch((error) => this.#fail(error));
   }
 
@@ -91,7 +88,6 @@ export class HttpSocket implements ClientSocket {
     this.#abortRead?.();
     this.#abortWrite?.();
     this.#endPause?.();
-    (globalThis as Page).removeEventListener?.("pagehide", this.#leave);
     if (this.#opened === undefined) return;
     // If this is lost, the gateway closes the socket for its silence.
     Promise.allSettled([this.#post({ op: "close", tunnel: this.#opened.tunnel }, { keepalive: true })]);

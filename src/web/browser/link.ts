@@ -194,7 +194,28 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     watch();
   }
 
+  /** Moves the listeners behind the page's own, so that calls from those still find the socket open. */
+  function listenToPage(isOn = true): void {
+    for (const [type, listener] of [["pagehide", onPageHide], ["pageshow", onPageShow]] as const) {
+      platform.page?.removeEventListener?.(type, listener);
+      if (isOn) platform.page?.addEventListener?.(type, listener);
+    }
+  }
+
+  /**
+   * A browser may keep the socket of a page that it freezes for its Back button, and the page would stay present. The
+   * long pause keeps the page from dialling again before it is frozen.
+   */
+  function onPageHide(): void {
+    redial("The page was hidden", PAUSE_MAX_MS);
+  }
+
+  function onPageShow(): void {
+    if (!current) renew();
+  }
+
   function watch(): void {
+    listenToPage();
     const before = heardAt;
     const leftMs = heardAt + PING_AFTER_MS - platform.now();
     if (leftMs <= 0) signal("ping");
@@ -242,6 +263,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     pacer = pacerOf(platform, current!, ready);
     failures = 0;
     wasRefused = false;
+    listenToPage();
     setStatus("connected");
     for (const n of [...opens.keys()]) begin(n);
   }
@@ -289,18 +311,18 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     pacer!.send(JSON.stringify(frame));
   }
 
-  /** Opens another socket, because the token has changed. */
+  /** Opens another socket at once. */
   function renew(): void {
     hangUp();
     dial();
   }
 
-  function redial(reason: string): void {
+  function redial(reason: string, afterMs = pauseMs(failures++)): void {
     const message = noToken ?? reason;
     hangUp();
     noteRetry(link.trouble = { outcome: "not-delivered", message });
     setStatus("connecting");
-    cancelTimer = platform.schedule(pauseMs(failures++), () => dial());
+    cancelTimer = platform.schedule(afterMs, () => dial());
   }
 
   function hangUp(): void {
@@ -331,6 +353,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
   }
 
   function rest(): void {
+    listenToPage(false);
     logins.close();
     setStatus("disconnected");
   }

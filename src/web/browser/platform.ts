@@ -14,7 +14,7 @@ export interface ClientSocket {
   close(): void;
 }
 
-/** Time, randomness and sockets. */
+/** Time, randomness, sockets and the page. */
 export interface Platform {
   now(): number;
   /** Returns a function that cancels the timer. */
@@ -25,6 +25,8 @@ export interface Platform {
   unique(): string;
   /** Throws if the URL cannot be used. */
   open(url: string | URL): ClientSocket;
+  /** The target of `pagehide` and `pageshow`. */
+  readonly page?: Partial<EventTarget>;
 }
 
 /** The web platform, which Deno, Node.js and Bun also provide. */
@@ -42,4 +44,5 @@ export const webPlatform: Platform = {
     const { href } = new URL(url, (globalThis as { location?: { href: string } }).location?.href);
     return new WebSocket(href.replace(/^http/, "ws"), SUBPROTOCOL);
   },
+  page: globalThis as Partial<EventTarget>,
 };

@@ -23,7 +23,7 @@ const webFetch: Fetch = (url, init) => fetch(url, init);
  * - Over HTTP/1.1, all tabs of a browser share six connections to a host. A client keeps one open. If one of its
  *   requests has to wait for 1 s, it frees that one too, and polls twice a second for the next minute. HTTP/2 avoids
  *   these delays.
- * - A page closes its connection when the user leaves it. If it crashes, its presence remains for up to 30 s.
+ * - If a page crashes, its presence remains for up to 30 s.
  * - If the gateway is too old for this transport, the client keeps trying, and `onRetry` and its errors say why.
  *
  * @example
