@@ -7,21 +7,34 @@ import {
   codeOf,
   type EntitiesInternals,
   kindOf,
+  type NoticeCheck,
   PRESENCE_ENTRIES_MAX,
   PRESENCE_GAP_MS,
+  RoundResults,
   shortId,
   type Tab,
   TAB_REPORT_MS,
   type TabReport,
 } from "../durable/spi.ts";
 import { Delay, ignore, warnOnce } from "../spi.ts";
-import { REPORT_RETRY_MS } from "./limits.ts";
+import { REPORT_RETRY_MS, WAIT_MS } from "./limits.ts";
+
+/** A tab that a gateway lists at an actor. */
+export interface ListedTab {
+  /** Resolves with `true` once the actor knows of the tab, or with `false` if that must be tried again. */
+  introduce(): Promise<boolean>;
+  leave(): void;
+}
 
 /** The tabs of this gateway at one actor. */
 interface Room {
   readonly handler: string;
   /** One for each subscription, so an id may occur twice. */
   readonly tabs: Set<Tab>;
+  /** The owner's replies: the id of its room, or nothing if it cannot answer a {@linkcode NoticeCheck}. */
+  readonly reports: RoundResults<string | undefined>;
+  /** The results of `introduce` that are `true` or pending. */
+  readonly introductions: Map<Tab, Promise<boolean>>;
   /** The wait for the next report, which a change ends. */
   idle?: Delay;
   /** The wait in which changes gather. */
@@ -41,17 +54,29 @@ export class TabReporter {
     this.#internals = internals;
   }
 
-  /** Lists a tab at an actor, until the returned function is called. */
-  add(stream: string, handler: string, { id, text }: Pick<Tab, "id" | "text">): () => void {
+  /** Lists a tab at an actor. */
+  add(stream: string, handler: string, { id, text }: Pick<Tab, "id" | "text">): ListedTab {
     const tab = { id, text, gateway: this.#gateway, since: this.#internals.now() };
-    const room: Room = this.#rooms.get(stream) ?? { handler, tabs: new Set() };
+    const room: Room = this.#rooms.get(stream) ??
+      { handler, tabs: new Set(), reports: new RoundResults(), introductions: new Map() };
     room.tabs.add(tab);
-    room.idle?.end();
+    reportSoon(room);
     if (!this.#rooms.has(stream)) this.#keepReporting(stream, room).catch(ignore("A failed report is repeated"));
-    return () => {
-      if (this.#isFrozen) return;
+    const { introductions } = room;
+    const remove = () => {
+      introductions.delete(tab);
       room.tabs.delete(tab);
       room.idle?.end();
+    };
+    return {
+      introduce: () => {
+        if (!introductions.has(tab)) introductions.set(tab, this.#introduce(stream, room, tab));
+        return introductions.get(tab)!;
+      },
+      leave: () => {
+        // The calls of a tab continue after it has left, so it stays listed while they wait.
+        if (!this.#isFrozen) Promise.resolve(introductions.get(tab)).then(remove, remove);
+      },
     };
   }
 
@@ -63,10 +88,24 @@ export class TabReporter {
   /** Falls silent. The tabs then count as those of a lost gateway, which have longer to come back than closed ones. */
   close(): void {
     this.#isClosed = true;
-    for (const { idle, pause } of this.#rooms.values()) {
+    for (const { idle, pause, reports } of this.#rooms.values()) {
+      reports.close();
       idle?.end();
       pause?.end();
     }
+  }
+
+  async #introduce(stream: string, room: Room, tab: Tab): Promise<boolean> {
+    const id = await room.reports.latest;
+    if (id === undefined) return true;
+    if (id !== false) {
+      const check: NoticeCheck = { name: "attendance.check", room: id };
+      const answer = this.#internals.routes.operate(stream, check, { timeout: WAIT_MS });
+      if (await answer.catch(ignore("The client repeats its call"))) return true;
+    }
+    room.introductions.delete(tab);
+    reportSoon(room);
+    return false;
   }
 
   async #keepReporting(stream: string, room: Room): Promise<void> {
@@ -76,17 +115,26 @@ export class TabReporter {
       room.idle?.end();
       room.idle = new Delay(clock, TAB_REPORT_MS);
       const wasEmpty = room.tabs.size === 0;
-      const isReported = await this.#report(stream, room);
+      room.reports.begin();
+      const reply = await this.#report(stream, room);
+      room.reports.end(reply);
+      const isReported = reply !== false;
+      if (!isReported) {
+        // The owner may give the tabs up before a report reaches it again.
+        room.introductions.clear();
+        reportSoon(room);
+      }
       if (this.#isClosed || (wasEmpty && room.tabs.size === 0)) break;
       room.pause = new Delay(clock, isReported ? PRESENCE_GAP_MS : REPORT_RETRY_MS);
       await room.pause.over;
       if (isReported) await room.idle.over;
     }
     room.idle?.end();
+    room.reports.close();
     this.#rooms.delete(stream);
   }
 
-  async #report(stream: string, { handler, tabs }: Room): Promise<boolean> {
+  async #report(stream: string, { handler, tabs }: Room): Promise<string | undefined | false> {
     // One tab beyond the limit shows that the list is not complete.
     const listed = new Map<string, Tab>();
     for (const tab of tabs) if (listed.set(tab.id, tab).size > PRESENCE_ENTRIES_MAX) break;
@@ -97,14 +145,19 @@ export class TabReporter {
       tabs: [...listed.values()],
     };
     try {
-      await this.#internals.routes.operate(stream, report, { timeout: TAB_REPORT_MS });
-      return true;
+      return await this.#internals.routes.operate(stream, report, { timeout: TAB_REPORT_MS }) as string | undefined;
     } catch (error) {
       // An owner that cannot be reached is reported as `follow-failed`, for the list that the pages see.
-      if (codeOf(error) === "not-a-workflow") warnOfUnsupported(kindOf(stream));
-      return false;
+      if (codeOf(error) !== "not-a-workflow") return false;
+      warnOfUnsupported(kindOf(stream));
+      return undefined;
     }
   }
+}
+
+function reportSoon(room: Room): void {
+  room.reports.changed();
+  room.idle?.end();
 }
 
 function warnOfUnsupported(kind: string): void {

@@ -187,17 +187,28 @@ export class Door {
     return this.#kinds.get(kind)?.isWorkflow ?? false;
   }
 
+  /** Whether a subscription is a presence that the actor of a call is told of. A kind may have several names. */
+  isPresenceAt({ op, kind, key }: Subscribe, call: Call): boolean {
+    if (op !== "presence" || key !== call.key) return false;
+    const listed = this.#kinds.get(kind);
+    return listed?.options.onPresence !== undefined && listed.kind.name === this.#kinds.get(call.kind)?.kind.name;
+  }
+
   /**
-   * Makes a call, and returns the text of the reply; undefined if there is none.
+   * Makes a call, and returns the text of the reply; undefined if there is none. It is sent only once `introduced`
+   * resolves with `true`, which says that the actor knows of the caller's presence.
    *
    * @throws {ClientFailure} And nothing else.
    */
-  async call(user: GatewayUser, call: Call & Receiver): Promise<string | undefined> {
+  async call(user: GatewayUser, call: Call & Receiver, introduced?: Promise<boolean>): Promise<string | undefined> {
     const timeout = Math.min(call.timeout ?? WAIT_MS, CALL_MS_MAX);
     const endsAt = this.clock.now() + timeout;
     let isSent = false;
     try {
       const send = await this.within(timeout, this.#prepare(user, call));
+      if (introduced && !await this.within(Math.max(0, endsAt - this.clock.now()), introduced)) {
+        throw unavailable("The actor could not be told yet that this page is present");
+      }
       isSent = true;
       const reply = await send({ timeout: Math.max(0, Math.ceil(endsAt - this.clock.now())) });
       // The reply of a workflow may contain errors, like its result.

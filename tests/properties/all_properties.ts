@@ -9,6 +9,7 @@ import { MAILBOX } from "./mailbox.ts";
 import { MEMBERSHIP } from "./membership.ts";
 import { PLACEMENT } from "./placement.ts";
 import type { Property } from "./property.ts";
+import { ROOMS } from "./rooms.ts";
 import { SESSIONS } from "./sessions.ts";
 import { SUPERVISION } from "./supervision.ts";
 import { PARKED_WORKFLOWS, WORKFLOWS } from "./workflows.ts";
@@ -20,6 +21,7 @@ export const ALL_PROPERTIES: Readonly<Record<string, readonly Property[]>> = {
   accounting: ACCOUNTING,
   frames: FRAMES,
   gateway: GATEWAY,
+  rooms: ROOMS,
   sessions: SESSIONS,
   "cluster messages": CLUSTER_MESSAGES,
   membership: MEMBERSHIP,

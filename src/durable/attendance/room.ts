@@ -1,5 +1,8 @@
 /**
  * Tells one actor who is present, from the arrival of its first tab until it knows that the last has left.
+ *
+ * A list is stored before the actor gets it, and the next owner begins with the stored one. So once the actor has got a
+ * tab, no owner gives it an older list. A gateway holds the calls of a tab back until then.
  * @module
  */
 
@@ -8,10 +11,13 @@ import { isRejection } from "../../errors.ts";
 import { backoffMs } from "../../internal/waiting/backoff.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import type { AnyMessage } from "../../message.ts";
-import { UnhandledMessageError } from "../../message_errors.ts";
+import { MailboxClosedError, MailboxFullError, UnhandledMessageError } from "../../message_errors.ts";
 import { markConditional } from "../actor/messages/delivery.ts";
+import { NotStoredError, StoreLostError } from "../common/errors.ts";
 import { NOTICE_RETRY, PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../common/limits.ts";
+import { shortId } from "../feed/short_id.ts";
 import type { Turn } from "../store/turn.ts";
+import { RoundResults } from "./round_results.ts";
 import { type Tab, type TabReport, Tabs } from "./tabs.ts";
 
 /** What the next owner needs in order to go on. It is stored as JSON. */
@@ -38,6 +44,8 @@ export interface RoomHost {
 
 /** Has one notice under way at a time, which always has the latest list. */
 export class Room {
+  /** Tells a gateway whether this is still the room that has taken its report. */
+  readonly id: string = shortId();
   readonly #host: RoomHost;
   readonly #tabs: Tabs;
   #handler: string;
@@ -45,9 +53,13 @@ export class Room {
   /** The texts of the record that the store has, and of the list that the actor has, as far as they are known. */
   #saved: string | undefined;
   #told: string | undefined;
-  /** The wait for the next change, and the pause after a notice. */
+  readonly #rounds: RoundResults<true> = new RoundResults();
+  /** The wait for the next change, the pause after a notice, and the longer one after a failure. */
   #idle: Delay;
   #pause: Delay | undefined;
+  #backoff: Delay | undefined;
+  /** Whether a call has begun to wait since the last round began. */
+  #isAwaited = false;
   #isClosed = false;
 
   constructor(host: RoomHost, { handler, tabs, hasExisted }: RoomRecord) {
@@ -62,7 +74,15 @@ export class Room {
   report(report: TabReport): void {
     this.#handler = report.handler;
     this.#tabs.report(report, this.#host.clock.now());
+    this.#rounds.changed();
     this.#idle.end();
+  }
+
+  /** Resolves with whether the actor has got a list that reflects all reports so far. */
+  told(): Promise<boolean> {
+    this.#isAwaited = true;
+    this.#backoff?.end();
+    return this.#rounds.latest;
   }
 
   /** A turn of the actor was stored. An actor that is created again after its deletion needs the list again. */
@@ -79,22 +99,27 @@ export class Room {
     for (let failures = 0;;) {
       if (failures === 0) await this.#idle.over;
       if (this.#isClosed) return;
+      this.#isAwaited = false;
       try {
         if (this.#tabs.nextEnd <= clock.now()) await this.#host.confirm();
         if (this.#isClosed) return;
         this.#tabs.expire(clock.now());
         this.#idle.end();
         this.#idle = this.#untilNextEnd();
+        this.#rounds.begin();
         await this.#update(this.#tabs.all.slice(0, PRESENCE_ENTRIES_MAX + 1));
+        this.#rounds.end(true);
         if (this.#tabs.all.length === 0) return this.#host.emptied();
         failures = 0;
       } catch (error) {
         failures++;
+        this.#rounds.end(false);
         if (!this.#isClosed) this.#host.failed(error);
       }
       if (this.#isClosed) return;
-      this.#pause = new Delay(clock, failures === 0 ? PRESENCE_GAP_MS : backoffMs(failures, NOTICE_RETRY));
-      await this.#pause.over;
+      this.#pause = new Delay(clock, PRESENCE_GAP_MS);
+      if (failures > 0 && !this.#isAwaited) this.#backoff = new Delay(clock, backoffMs(failures, NOTICE_RETRY));
+      await Promise.all([this.#pause.over, this.#backoff?.over]);
     }
   }
 
@@ -103,6 +128,8 @@ export class Room {
     this.#isClosed = true;
     this.#idle.end();
     this.#pause?.end();
+    this.#backoff?.end();
+    this.#rounds.close();
   }
 
   #untilNextEnd(): Delay {
@@ -139,6 +166,8 @@ export class Room {
       const isHandlerRemoved = tabs.length === 0 && error instanceof UnhandledMessageError;
       if (isRejection(error) || isHandlerRemoved) return;
       this.#told = undefined;
+      // A handler that is broken, or an actor that is held, must not keep calls from getting their own answers.
+      if (!isUndelivered(error)) this.#rounds.end(true);
       throw error;
     }
   }
@@ -155,4 +184,9 @@ export class Room {
     if (!this.#hasExisted) this.#idle.end();
     this.#hasExisted = true;
   }
+}
+
+/** Whether a notice has failed through no fault of the actor. */
+function isUndelivered(error: unknown): boolean {
+  return [NotStoredError, StoreLostError, MailboxClosedError, MailboxFullError].some((type) => error instanceof type);
 }

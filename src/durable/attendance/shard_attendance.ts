@@ -15,7 +15,7 @@ import { closedError } from "../host/living_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
 import { Room, type RoomRecord } from "./room.ts";
-import type { TabReport } from "./tabs.ts";
+import type { NoticeCheck, TabReport } from "./tabs.ts";
 
 /** See {@linkcode Attendance}. */
 export class ShardAttendance implements Attendance {
@@ -45,14 +45,22 @@ export class ShardAttendance implements Attendance {
     });
   }
 
-  /** Takes the report of a gateway. */
-  async report(stream: string, report: TabReport): Promise<void> {
+  /** Takes the report of a gateway, and resolves with the id of the room, if there is one. */
+  async report(stream: string, report: TabReport): Promise<string | undefined> {
     await this.#restored.get(kindOf(stream));
     if (this.#isClosed) throw closedError(stream, "its shard is closing");
     if (!this.#rooms.has(stream) && report.tabs.length > 0) {
       this.#open(stream, { handler: report.handler, tabs: [], hasExisted: false });
     }
-    this.#rooms.get(stream)?.report(report);
+    const room = this.#rooms.get(stream);
+    room?.report(report);
+    return room?.id;
+  }
+
+  /** Answers a {@linkcode NoticeCheck}. */
+  async check(stream: string, { room: id }: NoticeCheck): Promise<boolean> {
+    const room = this.#rooms.get(stream);
+    return room?.id === id && await room.told();
   }
 
   stored(turn: Turn): void {

@@ -34,6 +34,18 @@ export function isTabReport(operation: Operation): operation is TabReport {
   return operation.name === "attendance.report";
 }
 
+/** Asks whether the actor knows of the reports so far. The answer waits for their notice. */
+export interface NoticeCheck {
+  readonly name: "attendance.check";
+  /** The reply to a report. If the room has another id by now, the report may be lost. */
+  readonly room: string;
+}
+
+/** Whether an operation is such a check. */
+export function isNoticeCheck(operation: Operation): operation is NoticeCheck {
+  return operation.name === "attendance.check";
+}
+
 interface Visit {
   tab: Tab;
   /** Whether its gateway has stopped listing it. */

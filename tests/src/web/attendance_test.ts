@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
-import { Entities } from "../../../src/durable/mod.ts";
+import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
 import type { GatewayTools, GatewayUser, StandardSchema } from "../../../src/web/mod.ts";
 import { recordLog } from "../../support/recorded_log.ts";
+import { FaultyStore } from "../durable/faulty_store.ts";
 import { Spy, Tables } from "../durable/attendance/tables.ts";
 import { Tallies } from "./kinds.ts";
 import { Replicas } from "./replicas.ts";
@@ -10,8 +11,13 @@ import { collect, openGateway, type Page, Site } from "./site.ts";
 const anything: StandardSchema = { "~standard": { validate: (value) => ({ value }) } };
 const allow = () => true;
 const presence = ({ id }: GatewayUser) => id === "watcher" ? undefined : id;
+let slowCheck: Promise<void> | undefined;
 const kinds = ({ expose, accept }: GatewayTools<GatewayUser>) => ({
-  table: expose(Tables, { allow, presence, setPresence: accept(anything), onPresence: "present" }),
+  table: expose(Tables, {
+    ...{ allow, presence, send: { lastList: accept() }, setPresence: accept(anything) },
+    onPresence: "present",
+  }),
+  slow: expose(Tables, { allow, presence: async (user) => (await slowCheck, presence(user)), onPresence: "present" }),
   guest: expose(Tables, { allow, presence: ({ id }) => `guest ${id}`, onPresence: "present" }),
   untold: expose(Tables, { allow, presence }),
 });
@@ -19,6 +25,11 @@ const kinds = ({ expose, accept }: GatewayTools<GatewayUser>) => ({
 function enter(page: Page, name = "table"): Page {
   collect(page.at(name, "t").presence());
   return page;
+}
+
+/** The list that the actor has when it handles the call. */
+function lastList(page: Page, key = "t"): Promise<unknown> {
+  return page.at("table", key).send({ type: "lastList" });
 }
 
 function test(
@@ -83,6 +94,117 @@ test("1,000 users who join within a second cause at most 20 turns, and more make
   }
   assertLess(spy.lists.length, 20);
   assertEquals([spy.lists.at(-2)!.split(",").length, spy.lists.at(-1)], [1_000, "more than 1000"]);
+});
+
+test("a burst of pages that call at once is known before its calls, by few notices", async ({ site, spy }) => {
+  const calls = [];
+  for (let n = 0; n < 100; n++) {
+    calls.push(lastList(enter(site.page(`${n}`))).then((list) => `${list}`.split(",").includes(`${n}`)));
+    await site.clock.advance(4);
+  }
+  assertEquals(await site.run(Promise.all(calls)), Array(100).fill(true));
+  assertLess(spy.lists.length, 7);
+});
+
+test("a call waits for a presence that is slow to be checked, under any name of the kind", async ({ site }) => {
+  slowCheck = new Promise((resolve) => site.clock.schedule(3_000, resolve));
+  assertEquals(await site.run(lastList(enter(site.page("ada"), "slow"))), "ada");
+});
+
+test("a call whose presence was cut off before it opened is handled only when both come again", async ({ site, spy }) => {
+  slowCheck = new Promise((resolve) => site.clock.schedule(3_000, resolve));
+  const page = enter(site.page("ada"), "slow");
+  const call = lastList(page);
+  await site.clock.advance(100);
+  page.wires[0]!.cut();
+  await site.clock.advance(100);
+  assertEquals(spy.calls, 0);
+  assertEquals(await site.run(call), "ada");
+});
+
+test("a page that closes right after its call is still known first", async ({ site, spy, join }) => {
+  await join("ada");
+  enter(site.page("bob"));
+  await site.clock.advance(10);
+  const eve = enter(site.page("eve"));
+  const call = lastList(eve);
+  await site.clock.advance(10);
+  eve.close();
+  await site.error(call);
+  await site.clock.advance(500);
+  assertEquals([spy.lists.at(-1), spy.calls], ["ada,bob,eve", 1]);
+});
+
+test("no call waits for a notice if its page has not entered, is known, or calls another actor", async ({ site, join }) => {
+  const ada = await join("ada");
+  const atOnce = async (call: Promise<unknown>) => (await site.clock.advance(25), Promise.race([call, "waits"]));
+  assertEquals([await atOnce(lastList(ada)), await atOnce(lastList(enter(site.page("bob"))))], ["ada", "ada,bob"]);
+  // This arrival falls into the pause after the last notice.
+  const eve = enter(site.page("eve"));
+  const waiting = lastList(eve);
+  const others = [site.page("joe"), enter(site.page("watcher")), enter(site.page("tim"), "untold"), ada];
+  const calls = [...others.map((page) => lastList(page)), lastList(eve, "other")];
+  assertEquals(await atOnce(Promise.all(calls)), Array(5).fill("ada,bob"));
+  assertEquals(await site.run(waiting), "ada,bob,eve");
+});
+
+Deno.test("a handler that keeps failing holds no call back, not even for its pauses", async () => {
+  using _log = recordLog();
+  await using site = new Site();
+  const spy = new Spy();
+  await site.start("a", { kinds }, spy.host);
+  spy.act = () => JSON.parse("");
+  enter(site.page("ada"));
+  await site.clock.advance(20_000);
+  const page = enter(site.page("bob"));
+  const call = lastList(page);
+  await site.clock.advance(300);
+  assertEquals([await Promise.race([call, "waits"]), page.retries], ["ada,bob", []]);
+});
+
+Deno.test("a call waits while the store refuses the list or its notice", async () => {
+  using _log = recordLog();
+  for (const refused of [1, 2]) {
+    const [store, spy] = [new FaultyStore(new MemoryStore()), new Spy()];
+    await using site = new Site(1_000, store);
+    await site.start("a", { kinds }, spy.host);
+    await site.run(lastList(site.page("bob")));
+    let commits = 0;
+    store.fault = () => ++commits === refused ? "refused" : undefined;
+    const page = enter(site.page("ada"));
+    assertEquals([await site.run(lastList(page)), spy.lists.length], ["ada", refused]);
+    assertEquals(page.retries, ["The actor could not be told yet that this page is present"]);
+  }
+});
+
+Deno.test("a page that was given up while its gateway was cut off is known again before its next call", async () => {
+  using _log = recordLog();
+  const [replicas, spy] = [new Replicas(), new Spy()];
+  const { sim } = replicas;
+  await replicas.start("owner", spy.host, { kinds });
+  await replicas.start("front", () => {}, { kinds });
+  const page = enter(await replicas.page("ada", () => "front"));
+  await sim.run(lastList(page));
+  const fault = sim.partition(["front"], ["owner"]);
+  await sim.until(() => spy.lists.at(-1) === "");
+  const call = lastList(page);
+  fault.heal();
+  assertEquals(await sim.run(call), "ada");
+});
+
+test("a hidden page leaves at once, stays away until it is shown, and listens no longer than its client", async ({ site, spy, join }) => {
+  const page = await join("ada");
+  const fire = (type: string) => page.window.dispatchEvent(new Event(type));
+  fire("pageshow");
+  fire("pagehide");
+  await site.clock.advance(4_900);
+  assertEquals([spy.lists, page.wires.length], [["ada", ""], 1]);
+  fire("pageshow");
+  assertEquals([page.wires.length, await site.run(lastList(page))], [2, "ada"]);
+  page.close();
+  fire("pagehide");
+  await site.clock.settle();
+  assertEquals(page.statuses.at(-1), "disconnected");
 });
 
 Deno.test("nobody leaves or doubles through kills and a rolling deployment, until all gateways are lost", async () => {
@@ -153,12 +275,13 @@ Deno.test("a handler that pages could call, or that would never be called, is re
   }
 });
 
-Deno.test("a kind in memory is logged", async () => {
+Deno.test("a kind in memory is logged, and takes the calls of those who enter", async () => {
   using log = recordLog();
   await using site = await Site.open({
-    kinds: ({ expose }) => ({ table: expose(Tallies, { allow, presence, onPresence: "count" }) }),
+    kinds: ({ expose, accept }) => ({
+      table: expose(Tallies, { allow, presence, onPresence: "present" as never, send: { count: accept() } }),
+    }),
   });
-  enter(site.page("ada"));
-  await site.clock.advance(3_000);
+  await site.run(enter(site.page("ada")).at("table", "t").send({ type: "count" }));
   assertStringIncludes(log.records[0]!.message, "onPresence needs a durable actor");
 });

@@ -1,7 +1,7 @@
 // Gateways on a simulated cluster.
 
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation, type SimulationOptions } from "../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
@@ -9,10 +9,14 @@ import type { Gateway } from "../../../src/web/mod.ts";
 import { openGateway, openPage, type Page } from "./site.ts";
 
 export class Replicas {
-  readonly sim: Simulation = new Simulation();
+  readonly sim: Simulation;
   readonly all: Map<string, { api: Gateway<unknown>; entities: Entities; node: ClusterNode }> = new Map();
   readonly #store = new MemoryStore({ shards: 1 });
   readonly #random = new SeededRandom(1);
+
+  constructor(options?: SimulationOptions) {
+    this.sim = new Simulation(options);
+  }
 
   async start(
     id: string,
@@ -37,7 +41,7 @@ export class Replicas {
   }
 
   /** A page whose new sockets lead to the replica that `at` names. */
-  page(user: string, at: () => string): Promise<Page> {
-    return this.sim.start(user, ({ clock }) => openPage(clock, this.#random, () => this.all.get(at())!.api, user));
+  page(user: string, at: () => string, token: Parameters<typeof openPage>[3] = user): Promise<Page> {
+    return this.sim.start(user, ({ clock }) => openPage(clock, this.#random, () => this.all.get(at())!.api, token));
   }
 }

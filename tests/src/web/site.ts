@@ -5,7 +5,7 @@ import type { Clock } from "../../../mod.ts";
 import { connectOn } from "../../../src/web/browser/connect.ts";
 import { CallError, type ClientRef, type ClientStatus, type Listing } from "../../../src/web/browser/mod.ts";
 import { type Exposed, type Gateway, gateway, type GatewayOptions, type GatewayUser } from "../../../src/web/mod.ts";
-import { type DurableEvent, type Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { type DurableEvent, type Entities, MemoryStore, type Store } from "../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { Nodes } from "../durable/sharding/nodes.ts";
 import { host, listKinds } from "./kinds.ts";
@@ -20,6 +20,8 @@ type Messages = Record<string, [Record<string, unknown>, unknown]>;
 export interface Page {
   at(kind: string, key: string): ClientRef<Listing & { send: Messages; ask: Messages; live: Messages }>;
   close(): void;
+  /** Takes `pagehide` and `pageshow`. */
+  readonly window: EventTarget;
   /** Its sockets so far. */
   readonly wires: Wire[];
   readonly statuses: ClientStatus[];
@@ -36,7 +38,9 @@ export function openPage(
   network?: Network,
 ): Page {
   const [wires, statuses, retries]: [Wire[], ClientStatus[], string[]] = [[], [], []];
+  const window = new EventTarget();
   const client = connectOn({
+    page: window,
     now: () => clock.now(),
     schedule: (delayMs, callback) => {
       const timer = clock.schedule(delayMs, callback);
@@ -51,7 +55,7 @@ export function openPage(
     onStatus: (status) => statuses.push(status),
     onRetry: ({ message }) => retries.push(message),
   });
-  return { ...client, wires, statuses, retries } as unknown as Page;
+  return { ...client, window, wires, statuses, retries } as unknown as Page;
 }
 
 /** The gateway of a node. A token is the name of its user, unless it is `"wrong"`. */
@@ -70,8 +74,8 @@ export class Site implements AsyncDisposable {
   readonly #random = new SeededRandom(3);
   readonly #ends: (() => unknown)[] = [];
 
-  constructor(startMs = 1_000) {
-    this.nodes = new Nodes(new MemoryStore(), new ManualClock(startMs));
+  constructor(startMs = 1_000, store: Store = new MemoryStore()) {
+    this.nodes = new Nodes(store, new ManualClock(startMs));
     this.clock = this.nodes.clock;
   }
 

@@ -14,6 +14,7 @@ import type { PresenceNotice } from "../../../../src/web/mod.ts";
 /** What the tables of a test have heard, and what else they do then. */
 export class Spy {
   readonly lists: string[] = [];
+  calls = 0;
   act: (values: string[], ctx: DurableContextOf<Table>) => void = () => {};
 
   readonly host = (entities: Entities): void => entities.host(Tables, () => new Table(this));
@@ -38,6 +39,10 @@ export class Table extends DurableMethodActor<{ turns: number }> {
     this.#spy.lists.push(isComplete ? values.join() : `more than ${values.length}`);
     this.state.turns++;
     this.#spy.act(values, ctx);
+  }
+  lastList(): string | undefined {
+    this.#spy.calls++;
+    return this.#spy.lists.at(-1);
   }
   open(): void {
     this.state.turns++;
