@@ -1,5 +1,5 @@
 /**
- * Looks at the observer's page and the web demo in a real browser.
+ * Looks at the observer's page, the web demo and the quick start in a real browser.
  *
  * `deno task test:slow browser` runs every check, or those with a word of the command line in their name. It needs
  * Chromium: that of the system, or the one that the variable CHROMIUM names. Where there is none it is installed if
@@ -17,6 +17,7 @@ import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
+import { QUICK_START_CHECKS } from "./checks_quick_start.ts";
 import { REPAIR_CHECKS } from "./checks_repair.ts";
 import { SIGHT_CHECKS } from "./checks_sight.ts";
 import { TREE_CHECKS } from "./checks_tree.ts";
@@ -41,6 +42,7 @@ const checks = [
   OPERATOR_CHECKS,
   LOAD_CHECKS,
   GATEWAY_CHECKS,
+  QUICK_START_CHECKS,
 ]
   .flat().filter((
     { name },

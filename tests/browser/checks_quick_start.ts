@@ -1,0 +1,32 @@
+/**
+ * Ordinary actors in a page.
+ * @module
+ */
+
+import { assertEquals, assertLessOrEqual } from "@std/assert";
+import { blocks, GREETING, HELLO, read } from "../runtimes/pages.ts";
+import { bundle } from "./bundle.ts";
+import type { Check } from "./check.ts";
+
+export const QUICK_START_CHECKS: readonly Check[] = [
+  {
+    name: "quick start: the README's ordinary actors run in a page, and the first is as small as the manual says",
+    async run({ page }) {
+      const tab = await page.context().newPage();
+      const run = async (script: string) => {
+        const printed = tab.waitForEvent("console", (message) => message.type() === "log");
+        await tab.addScriptTag({ type: "module", content: script });
+        return (await printed).text();
+      };
+      const hello = await bundle(HELLO);
+      assertEquals(await run(hello), GREETING);
+      assertEquals(await run(await bundle(blocks(await read("README.md"), "ts")[1]!)), "Ready!");
+
+      const gzipped = new Blob([hello]).stream().pipeThrough(new CompressionStream("gzip"));
+      const { length } = await new Response(gzipped).bytes();
+      const [, published] = /(\d+) KB\s+gzipped/.exec(await read("examples/guide/install.md"))!;
+      console.log(`The quick start has ${length} bytes, gzipped.`);
+      assertLessOrEqual(Math.round(length / 1_024), Number(published));
+    },
+  },
+];
