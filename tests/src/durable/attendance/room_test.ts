@@ -7,7 +7,7 @@ import { VirtualSystem } from "../../../support/virtual.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { ReplicatedStore } from "../sharding/replicated_store.ts";
-import { report, Spy, Tables } from "./tables.ts";
+import { check, report, Spy, Tables } from "./tables.ts";
 
 interface Process {
   readonly entities: Entities;
@@ -129,6 +129,30 @@ Deno.test("a failed notice is logged and sent again, also the last one", async (
     assertEquals(spy.lists, ["ada", "ada", "", ""]);
   });
   assertEquals(log.records[0]!.code, "presence-failed");
+});
+
+Deno.test("a later owner does not vouch for a report that an earlier one has taken", async () => {
+  const store = new MemoryStore();
+  let earlier: unknown;
+  await run(store, async ({ entities }) => void (earlier = await report(entities, ["ada"])));
+  await run(store, async ({ entities, clock }) => {
+    const later = await report(entities, ["bob"]);
+    await clock.advance(500);
+    assertEquals([await check(entities, earlier), await check(entities, later)], [false, true]);
+  });
+});
+
+Deno.test("a call that begins to wait during a failing notice does not wait for the pause after it", async () => {
+  using _log = recordLog();
+  await run(new MemoryStore(), async ({ entities, have, spy }) => {
+    spy.act = () => {
+      spy.act = () => {};
+      report(entities, ["ada", "bob"]).then((room) => check(entities, room));
+      JSON.parse("");
+    };
+    await have(["ada"], 200);
+    assertEquals(spy.lists, ["ada", "ada,bob"]);
+  });
 });
 
 Deno.test("a missing handler is logged, until the room is empty", async () => {

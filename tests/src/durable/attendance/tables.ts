@@ -70,3 +70,8 @@ export function report(
 ): Promise<unknown> {
   return internalsOf(entities)!.routes.operate(`table/${key}`, reportOf(users, { handler }));
 }
+
+/** Asks whether the actor knows of the reports, of which one had this reply. */
+export function check(entities: Entities, room: unknown): Promise<unknown> {
+  return internalsOf(entities)!.routes.operate("table/t", { name: "attendance.check", room });
+}
