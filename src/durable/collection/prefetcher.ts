@@ -1,0 +1,62 @@
+/**
+ * Lets a built-in actor load rows before its handlers miss them. A handler learns of one miss at a time, and each costs
+ * a trip to the store and another run.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+import { type CollectionKey, encodeKey, encodePrefix, END } from "../store/row_keys.ts";
+import type { Span } from "../store/rows.ts";
+import { decode } from "../value/storable.ts";
+import { Loading, type RowSource } from "./loading.ts";
+import type { RowCaches } from "./row_caches.ts";
+
+/** Loads what an actor is likely to read for these messages: the one whose handler has missed, and those behind it. */
+export type Prefetch = (rows: RowPrefetcher, state: object, messages: readonly AnyMessage[]) => Promise<void>;
+
+/** Loads rows into the caches of one actor, unless they are there. Loads that begin together share a trip. */
+export class RowPrefetcher {
+  readonly #source: RowSource;
+  readonly #stream: string;
+  readonly #cache: RowCaches;
+
+  /** The caches must not be dropped while it is used. */
+  constructor(source: RowSource, stream: string, cache: RowCaches) {
+    this.#source = source;
+    this.#stream = stream;
+    this.#cache = cache;
+  }
+
+  /** Loads the rows of some keys. */
+  async load(name: string, keys: readonly CollectionKey[]): Promise<void> {
+    const known = this.#cache.get(name);
+    const missing = [...new Set(keys.map(encodeKey))].filter((key) => known.get(key) === undefined).sort();
+    if (missing.length > 0) await this.#withLoading((loading) => loading.loadKeys(name, known, missing));
+  }
+
+  /** Loads the rows of some keys, and returns the values of those that exist. */
+  async values<V>(name: string, keys: readonly CollectionKey[]): Promise<V[]> {
+    await this.load(name, keys);
+    return this.#valuesAt(name, keys.map(encodeKey));
+  }
+
+  /** Loads the first rows whose keys have a prefix, and returns their values. */
+  async firstValues<V>(name: string, prefix: CollectionKey, limit: number): Promise<V[]> {
+    const [known, low] = [this.#cache.get(name), encodePrefix(prefix)];
+    const span: Span = { low, high: low + END, isReverse: false, limit };
+    const { rest } = known.range(span);
+    if (rest !== undefined) await this.#withLoading((loading) => loading.loadSpan(name, known, rest, 0));
+    return this.#valuesAt(name, known.range(span).keys);
+  }
+
+  #valuesAt<V>(name: string, keys: readonly string[]): V[] {
+    const known = this.#cache.get(name);
+    return keys.map((key) => known.get(key)).filter((row) => !!row).map(({ text }) => decode<V>(text));
+  }
+
+  /** A `Loading` makes one read at a time. */
+  #withLoading(load: (loading: Loading) => Promise<void>): Promise<void> {
+    const loading = new Loading(this.#source, this.#stream);
+    return load(loading).finally(() => loading.end());
+  }
+}

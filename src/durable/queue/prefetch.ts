@@ -1,0 +1,47 @@
+/**
+ * What a queue loads when it has missed a row: the rows for the messages in its mailbox, and for its next admissions.
+ * That takes three trips to the store, however many groups are involved. It only saves time, and decides nothing.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+import type { RowPrefetcher } from "../collection/prefetcher.ts";
+import { QUEUE_READ_AHEAD } from "../common/limits.ts";
+import { idOf, type Member } from "./member.ts";
+import type { QueueMessage } from "./messages.ts";
+import type { Tally } from "./roster.ts";
+
+/** The `Prefetch` of queues. */
+export async function prefetchQueue(rows: RowPrefetcher, state: object, waiting: readonly AnyMessage[]): Promise<void> {
+  const tally = state as Tally;
+  const messages = waiting as readonly QueueMessage[];
+  const [fresh, returning, members] = await Promise.all([
+    tally.waiting > 0 ? rows.firstValues<string>("turns", [], QUEUE_READ_AHEAD) : [],
+    tally.work?.ready ? rows.firstValues<string>("returns", [], QUEUE_READ_AHEAD) : [],
+    rows.values<Member>("members", messages.flatMap(memberIdIn)),
+  ]);
+  const joining = messages.flatMap((message) => "ticket" in message ? message.ticket.group : []);
+  const changing = [...new Set(members.map(({ group }) => group))];
+  const groups = [...fresh, ...returning, ...joining, ...changing];
+  // A group that is at its limit has no turn until one of its members leaves.
+  const reopening = tally.limits.groupLimit === undefined || tally.waiting === 0 ? [] : changing;
+  await Promise.all([
+    rows.load("groups", groups),
+    tally.limits.groupRate && rows.load("groupCounts", groups),
+    loadFirstMembers(rows, "group", [...new Set([...fresh, ...reopening])]),
+    loadFirstMembers(rows, "returning", returning),
+  ]);
+}
+
+/** The id of the member that the handler of a message looks up, if it does. */
+function memberIdIn(message: QueueMessage): string | [] {
+  if ("ticket" in message) return message.mayRerun ? idOf(message.ticket.key) : [];
+  return "key" in message ? idOf(message.key) : [];
+}
+
+/** Groups take turns, so each gets the same share. The row behind it has the rank of the group afterwards. */
+async function loadFirstMembers(rows: RowPrefetcher, line: "group" | "returning", groups: string[]): Promise<void> {
+  const share = Math.ceil(QUEUE_READ_AHEAD / groups.length);
+  const ids = await Promise.all(groups.map((group) => rows.firstValues<string>("lines", [line, group], share + 1)));
+  await rows.load("members", ids.flatMap((ofGroup) => ofGroup.slice(0, share)));
+}
