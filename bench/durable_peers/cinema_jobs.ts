@@ -12,7 +12,15 @@ import { JOB_LIMITS, runJob } from "./workloads.ts";
 await using entities = await Entities.open(Deno.args[0]!);
 const kinds = new Map(JOB_LIMITS.map((limit) => [limit, workflow<{ key: string }, void>(`jobs-${limit}`)]));
 for (const [limit, kind] of kinds) {
-  const options = Deno.args.includes("--no-queue") ? { maxSteps: limit } : { queue: { limit } };
+  const options = Deno.args.includes("--no-queue") ? { maxSteps: limit } : { queue: { concurrency: limit } };
   entities.host(kind, (job, { step }) => step("work", () => runJob(job)), options);
 }
-await serve({ "job/add": (key, limit) => entities.at(kinds.get(limit)!, key).start({ key }) });
+const Syncs = workflow<{ key: string; tenant: number }, void>("syncs");
+if (!Deno.args.includes("--no-queue")) {
+  const queue = { concurrency: 50, group: ({ tenant }: { tenant: number }) => tenant };
+  entities.host(Syncs, (job, { step }) => step("work", () => runJob(job)), { queue });
+}
+await serve({
+  "job/add": (key, limit) => entities.at(kinds.get(limit)!, key).start({ key }),
+  "job/addFor": (key, tenant) => entities.at(Syncs, key).start({ key, tenant }),
+});

@@ -23,6 +23,7 @@ const ROWS = {
   "distant workflow": "a workflow of three steps: ms",
   "distant workflows": "such workflows: per s",
   "50 jobs": "jobs, 50 at a time: per s",
+  "tenant jobs": "the same for 1,000 tenants",
   "5 jobs": "jobs, 5 at a time: per s",
   "slow jobs": "jobs of 20 ms, 5 at a time, distant: per s",
   "idle job": "from a start to its step, idle: ms",

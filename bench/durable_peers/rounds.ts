@@ -196,6 +196,7 @@ async function measureInProcess(contender: Contender, running: Running): Promise
   const run = (name: keyof typeof WORKLOADS) => runInProcess(contender, running, name);
   if (system.only === "jobs") {
     for (const name of ["50 jobs", "5 jobs", "idle job"] as const) record(system, name, await run(name));
+    if (system.hasTenants) record(system, "tenant jobs", await run("tenant jobs"));
   } else {
     for (const name of ["change", "workflow", "workflows"] as const) record(system, `distant ${name}`, await run(name));
   }

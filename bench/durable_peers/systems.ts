@@ -26,6 +26,8 @@ export interface System {
   readonly isPeer?: true;
   /** Whether it has time for one round only. */
   readonly isSlow?: true;
+  /** Whether its queue lets tenants take turns. */
+  readonly hasTenants?: true;
   /** What it cannot do, or is not asked to. Only a library can run a workload in its own process. */
   readonly lacks?: readonly ("workflows" | "rooms" | "in process")[];
   /** Its processes, given the URL of its database or its folder, and the port of a relay to use for Redis. */
@@ -135,6 +137,7 @@ export const SYSTEMS: readonly System[] = [
     title: "Cinema with a queue",
     only: "jobs",
     isOnPostgres: true,
+    hasTenants: true,
     commands: onDeno("cinema_jobs.ts"),
   },
   {
@@ -143,7 +146,6 @@ export const SYSTEMS: readonly System[] = [
     only: "jobs",
     isOnPostgres: true,
     isPeer: true,
-    isSlow: true,
     commands: onNode("dbos_jobs.ts"),
   },
   { id: "bullmq-global", title: "BullMQ, global", only: "jobs", isPeer: true, commands: bullMq("--global") },
