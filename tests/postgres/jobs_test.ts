@@ -3,6 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, type StepDefaults } from "@cinema/cinema/durable";
+import { assertAheadContinues } from "../src/durable/workflow/fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
 import { hang, Jobs } from "../src/durable/workflow/jobs.ts";
@@ -14,6 +15,8 @@ Deno.test("A stored queue with a pause and group rates continues", () =>
 
 Deno.test("A stored queue with a concurrency continues", () =>
   inStore(({ store }) => assertConcurrencyContinues(store)));
+
+Deno.test("Stored jobs that were admitted ahead continue", () => inStore(({ store }) => assertAheadContinues(store)));
 
 Deno.test("A plain close lets no waiting step begin, although its shards close one after the other", () =>
   inStore(async ({ store }) => {

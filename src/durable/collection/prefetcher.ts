@@ -11,8 +11,18 @@ import { decode } from "../value/storable.ts";
 import { Loading, type RowSource } from "./loading.ts";
 import type { RowCaches } from "./row_caches.ts";
 
-/** Loads what an actor is likely to read for these messages: the one whose handler has missed, and those behind it. */
-export type Prefetch = (rows: RowPrefetcher, state: object, messages: readonly AnyMessage[]) => Promise<void>;
+/** An actor whose handler has missed a row. */
+export interface MissingActor {
+  /** Its shard. */
+  readonly host: RowSource;
+  readonly stream: string;
+  readonly state: object;
+  /** The message of that handler, and those in the mailbox. */
+  readonly messages: readonly AnyMessage[];
+}
+
+/** Loads what an actor is likely to read next. */
+export type Prefetch = (rows: RowPrefetcher, actor: MissingActor) => Promise<void>;
 
 /** Loads rows into the caches of one actor, unless they are there. Loads that begin together share a trip. */
 export class RowPrefetcher {

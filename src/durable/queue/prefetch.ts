@@ -4,17 +4,20 @@
  * @module
  */
 
-import type { AnyMessage } from "../../message.ts";
-import type { RowPrefetcher } from "../collection/prefetcher.ts";
+import type { MissingActor, RowPrefetcher } from "../collection/prefetcher.ts";
 import { QUEUE_READ_AHEAD } from "../common/limits.ts";
+import type { Shard } from "../host/shard.ts";
+import { keyOf } from "../store/turn.ts";
 import { idOf, type Member } from "./member.ts";
 import type { QueueMessage } from "./messages.ts";
 import type { Tally } from "./roster.ts";
+import { desksIn } from "./shard_desks.ts";
 
 /** The `Prefetch` of queues. */
-export async function prefetchQueue(rows: RowPrefetcher, state: object, waiting: readonly AnyMessage[]): Promise<void> {
-  const tally = state as Tally;
-  const messages = waiting as readonly QueueMessage[];
+export async function prefetchQueue(rows: RowPrefetcher, actor: MissingActor): Promise<void> {
+  const tally = actor.state as Tally;
+  const { hurried } = desksIn(actor.host as Shard).of(keyOf(actor.stream));
+  const messages = [...actor.messages as readonly QueueMessage[], ...hurried.list()];
   const [fresh, returning, members] = await Promise.all([
     tally.waiting > 0 ? rows.firstValues<string>("turns", [], QUEUE_READ_AHEAD) : [],
     tally.work?.ready ? rows.firstValues<string>("returns", [], QUEUE_READ_AHEAD) : [],

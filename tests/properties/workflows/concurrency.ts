@@ -8,13 +8,14 @@ import * as fc from "fast-check";
 import { Rejection } from "../../../mod.ts";
 import { type Entities, type StepContext, workflow, type WorkflowCode } from "../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../src/testing/mod.ts";
+import { forceWindow } from "../../src/durable/queue/open_window.ts";
 import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { asyncProperty, type Property } from "../property.ts";
 
 const ACTS = ["step", "retry", "late retry", "sleep", "child", "branches", "reject", "again"] as const;
-const VERBS = ["start", "cancel", "pause", "resume", "pauseQueue", "resumeQueue"] as const;
-const KEYS = ["a", "b", "c"];
+const VERBS = ["start", "cancel", "pause", "resume", "pauseQueue", "pauseBriefly", "resumeQueue"] as const;
+const KEYS = ["a", "b", "c", "d", "e"];
 const STEP_MS = 200;
 const REQUEST_GAP_MS = 350;
 
@@ -27,19 +28,27 @@ interface Job {
 const Jobs = workflow<Job>("job");
 
 const job = fc.record({
-  group: fc.constantFrom("x", "y"),
+  group: fc.constantFrom("x", "x", "y", ...KEYS),
   priority: fc.nat(1),
   acts: fc.array(fc.constantFrom(...ACTS), { minLength: 1, maxLength: 3 }),
 });
 
 const PLANS = fc.record({
-  queue: fc.record({
-    concurrency: fc.constantFrom(1, 2),
-    limit: fc.constantFrom(Infinity, Infinity, 2),
-    groupLimit: fc.constantFrom(Infinity, Infinity, 1),
-    rate: fc.constantFrom(undefined, undefined, { count: 2, per: 1_000 }, { count: 2, per: 1_000, countRetries: true }),
-    groupRate: fc.constantFrom(undefined, undefined, { count: 1, per: 700 }),
-  }),
+  // The first of these admits jobs ahead.
+  queue: fc.oneof(
+    fc.constant({ concurrency: 2 }),
+    fc.record({
+      concurrency: fc.constantFrom(1, 2),
+      limit: fc.constantFrom(Infinity, Infinity, 2),
+      groupLimit: fc.constantFrom(Infinity, Infinity, 1),
+      rate: fc.constantFrom(undefined, undefined, { count: 2, per: 1_000 }, {
+        count: 2,
+        per: 1_000,
+        countRetries: true,
+      }),
+      groupRate: fc.constantFrom(undefined, undefined, { count: 1, per: 700 }),
+    }),
+  ),
   options: fc.record({
     strict: fc.boolean(),
     timeout: fc.constantFrom(Infinity, Infinity, 2_000),
@@ -106,6 +115,7 @@ export const CONCURRENCY: Property = asyncProperty(
   PLANS,
   async ({ queue, options, jobs, requests: planned }) => {
     using _quiet = recordLog();
+    using _open = forceWindow();
     const toEach = (verb: typeof VERBS[number]) => KEYS.map((key) => [verb, key] as const);
     const requests = [...toEach("start"), ...planned, ["resumeQueue", ""] as const, ...toEach("resume")];
     let [world, next] = [new World(), 0];
@@ -121,7 +131,9 @@ export const CONCURRENCY: Property = asyncProperty(
           const [verb, key] = requests[next]!;
           if (next >= KEYS.length) await until((next + 1 - KEYS.length) * REQUEST_GAP_MS / HOUR);
           if (verb === "start") await entities.at(Jobs, key).start(jobs[KEYS.indexOf(key)]!);
-          else if (verb === "pauseQueue" || verb === "resumeQueue") await entities[verb](Jobs);
+          else if (verb === "pauseBriefly") {
+            await entities.pauseQueue(Jobs, { until: entities.system.clock.now() + 500 });
+          } else if (verb === "pauseQueue" || verb === "resumeQueue") await entities[verb](Jobs);
           else await entities.at(Jobs, key)[verb]();
         }
         await until(1);

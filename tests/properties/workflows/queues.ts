@@ -7,6 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import * as fc from "fast-check";
 import { workflow } from "../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../src/testing/mod.ts";
+import { forceWindow } from "../../src/durable/queue/open_window.ts";
 import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
 import { asyncProperty, type Property } from "../property.ts";
 
@@ -19,15 +20,16 @@ interface Job {
 
 const Jobs = workflow<Job>("job");
 
-const group = fc.constantFrom("a", "a", "b");
+const group = fc.constantFrom("a", "a", "a", "b", "c", "d", "e");
 const job = fc.record({ group, hours: fc.nat(3), children: fc.array(group, { maxLength: 2 }) });
 const rate = fc.record({ count: fc.integer({ min: 1, max: 2 }), per: fc.constantFrom(1.5 * HOUR, 5 * HOUR) });
 
 /** Each hour has one request. A number cancels the job of that hour. */
 const PLANS = fc.record({
   queue: fc.record({
-    limit: fc.constantFrom(1, 2, Infinity),
-    groupRate: rate,
+    concurrency: fc.constantFrom(2, Infinity),
+    limit: fc.constantFrom(1, 2, Infinity, Infinity),
+    groupRate: fc.option(rate, { nil: undefined, freq: 4 }),
     rate: fc.option(rate, { nil: undefined, freq: 2 }),
   }),
   requests: fc.array(fc.oneof(job, job, fc.constantFrom("pause", "resume"), fc.nat(3)), { minLength: 3, maxLength: 7 }),
@@ -38,6 +40,7 @@ export const QUEUES: Property = asyncProperty(
   10,
   PLANS,
   async ({ queue, requests: planned }) => {
+    using _open = forceWindow();
     const requests = [...planned, "resume" as const];
     const begun = new Map<string, { group: string; at: number }>();
     let hour = 0;
@@ -72,8 +75,8 @@ export const QUEUES: Property = asyncProperty(
         for (const [key, { group, at }] of begun) {
           const within = (ms: number) => [...begun.values()].filter((other) => other.at >= at && other.at < at + ms);
           const { groupRate, rate } = queue;
-          const ofGroup = within(groupRate.per).filter((other) => other.group === group);
-          assert(ofGroup.length <= groupRate.count, `Too many of its group follow ${key}`);
+          const ofGroup = within(groupRate?.per ?? 0).filter((other) => other.group === group);
+          assert(ofGroup.length <= (groupRate?.count ?? 0), `Too many of its group follow ${key}`);
           assert(rate === undefined || within(rate.per).length <= rate.count, `Too many follow ${key}`);
           assert(key.includes(".") || !isPausedAt(at) || !isPausedAt(at - 1), `${key} has begun in a pause`);
         }

@@ -24,7 +24,7 @@ interface Chain {
 }
 
 /** Paces the starts that the outbox of a shard delivers. */
-export class StartOrder implements TellPacer {
+export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #shard: Shard;
   readonly #home: OperationRoutes | undefined;
   readonly #chains: Map<string, Chain> = new Map();

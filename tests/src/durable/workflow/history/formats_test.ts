@@ -6,6 +6,7 @@ import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
 import { runInFile } from "../../sqlite_file.ts";
+import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
@@ -42,6 +43,12 @@ Deno.test("failed jobs keep the names of their failed steps", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertFailedStepsStay(store);
+  }));
+
+Deno.test("jobs that were admitted ahead continue, and a pause keeps its end", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertAheadContinues(store, new ManualClock(1_000));
   }));
 
 Deno.test("a paused queue keeps its pause and the rates of its groups", () =>

@@ -1,0 +1,98 @@
+/**
+ * Connects the desks of the queues in one shard to its outbox, and to the jobs on any node.
+ * @module
+ */
+
+import { ignore } from "../../internal/waiting/ignore.ts";
+import type { AnyMessage } from "../../message.ts";
+import { HURRIED_MAX, QUEUE_LAG_MS } from "../common/limits.ts";
+import type { TellPacer } from "../host/features.ts";
+import type { Operation, OperationRoutes } from "../host/routes.ts";
+import type { Shard } from "../host/shard.ts";
+import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import { type Applicant, type ChangeWork, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
+import { SlotDesk } from "./slot_desk.ts";
+
+/** What the node of a job tells a desk. Each only saves time, so it does no harm that older nodes refuse them. */
+export type DeskOperation =
+  | { readonly name: "desk.returnPass"; readonly job: Applicant }
+  | { readonly name: "desk.hurry"; readonly tell: Leave | ChangeWork };
+
+/** Whether an operation is for a desk. */
+export function isDeskOperation(operation: Operation): operation is DeskOperation {
+  return operation.name.startsWith("desk.");
+}
+
+/** The desks of a shard. */
+export function desksIn(shard: Shard): ShardDesks {
+  // A shard knows only a part of their interface.
+  return shard.pacer as ShardDesks;
+}
+
+/** The desks of one shard. They hold back the tells to the jobs that were admitted ahead. */
+export class ShardDesks implements TellPacer {
+  readonly #shard: Shard;
+  readonly #routes: Pick<OperationRoutes, "operate">;
+  readonly #others: Pick<TellPacer, "deliver">;
+  readonly #desks: Map<string, SlotDesk> = new Map();
+
+  /** `routes` reach the other shards, if the store is shared. `others` paces all other tells. */
+  constructor(shard: Shard, routes: OperationRoutes | undefined, others: Pick<TellPacer, "deliver">) {
+    this.#shard = shard;
+    this.#routes = routes ?? shard;
+    this.#others = others;
+  }
+
+  /** The desk of the queue of a kind. */
+  of(kind: string): SlotDesk {
+    let desk = this.#desks.get(kind);
+    if (desk === undefined) this.#desks.set(kind, desk = new SlotDesk(this.#shard.clock));
+    // The outbox delivers nothing more.
+    if (!this.#shard.isOpen) desk.rest();
+    return desk;
+  }
+
+  deliver(target: string, message: AnyMessage, send: (changed?: AnyMessage) => Promise<unknown>): Promise<unknown> {
+    const isAhead = message.type === "takeSlot" && (message as TakeSlot).isAhead;
+    if (!isAhead) return this.#others.deliver(target, message, send);
+    const job = { key: keyOf(target), startedAt: (message as TakeSlot).startedAt };
+    // The outbox gets a stored turn just before the desk does.
+    return Promise.resolve()
+      .then(() => this.#desks.get(kindOf(target))?.takePass(job))
+      .then((hasPass) => send(hasPass ? { ...message, hasPass } as TakeSlot : message));
+  }
+
+  reset(): void {
+    for (const desk of this.#desks.values()) desk.rest();
+    this.#desks.clear();
+  }
+
+  /** Performs an operation for a queue of this shard. */
+  perform(kind: string, operation: DeskOperation): void {
+    const desk = this.of(kind);
+    if (operation.name === "desk.returnPass") desk.returnPass(operation.job);
+    else if (desk.hurried.length < HURRIED_MAX) desk.hurried.push(operation.tell);
+  }
+
+  /** Returns the pass of a job of this shard. */
+  returnPass(kind: string, job: Applicant): void {
+    this.#send(kind, { name: "desk.returnPass", job });
+  }
+
+  /**
+   * Sends a copy of a tell that a job of this shard has stored, if its queue is behind. After a burst of starts, no
+   * slot would otherwise be freed until all have joined. The queue takes one copy with each join, and the original then
+   * changes nothing.
+   */
+  hurry(kind: string, tell: Leave | ChangeWork): void {
+    const { tells, now } = this.#shard;
+    if (tells.hasEarlier(streamOf(QUEUE_KIND, kind), now() - QUEUE_LAG_MS)) {
+      this.#send(kind, { name: "desk.hurry", tell });
+    }
+  }
+
+  #send(kind: string, operation: DeskOperation): void {
+    const send = async () => await this.#routes.operate(streamOf(QUEUE_KIND, kind), operation);
+    send().catch(ignore("The stored tell frees the slot too"));
+  }
+}
