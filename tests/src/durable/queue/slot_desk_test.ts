@@ -1,0 +1,57 @@
+// Who gets a pass from the desk of a queue, and who is recalled.
+
+import { assertEquals } from "@std/assert";
+import { AHEAD } from "../../../../src/durable/common/limits.ts";
+import type { Ticket } from "../../../../src/durable/queue/messages.ts";
+import { SlotDesk } from "../../../../src/durable/queue/slot_desk.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { test } from "../workflow/jobs.ts";
+
+/** The group of a job is the first letter of its key. */
+const jobOf = (key: string): Ticket => ({ key, startedAt: 0, group: key[0]!, priority: 0 });
+
+/** A desk with these jobs ahead, while other jobs have all slots. */
+function deskWith(...keys: string[]): { desk: SlotDesk; clock: ManualClock; states: () => string } {
+  const clock = new ManualClock();
+  const desk = new SlotDesk(clock);
+  desk.update({ spare: -keys.length, stopped: [], admitted: keys.map(jobOf) });
+  return {
+    desk,
+    clock,
+    states: () => desk.withoutPass.map(({ ticket, state }) => `${ticket.key} ${state}`).join(", "),
+  };
+}
+
+test("a free slot goes to the first job, whose pass only one delivery gets and only it can return", async () => {
+  const { desk, states } = deskWith("a1", "a2", "a3");
+  desk.update({ spare: -2, stopped: ["other"], admitted: [] });
+  assertEquals([await desk.takePass(jobOf("a1")), desk.takePass(jobOf("a1"))], [true, undefined]);
+  desk.returnPass(jobOf("a3"));
+  desk.returnPass({ key: "a1", startedAt: 1 });
+  assertEquals(states(), "a2 waits, a3 waits");
+  desk.returnPass(jobOf("a1"));
+  assertEquals(states(), "a1 done, a3 waits");
+});
+
+test("jobs that wait too long are recalled, and so are those whose admission was being stored", async () => {
+  const { desk, clock, states } = deskWith("a1");
+  await clock.advance(AHEAD.waitMs);
+  desk.update({ spare: 0, stopped: [], admitted: [jobOf("a2")] });
+  assertEquals([states(), await desk.takePass(jobOf("a2"))], ["a1 recalled, a2 recalled", false]);
+  for (const [ms, window] of [[AHEAD.restMs - 1, 0], [1, 2 + 4]] as const) {
+    await clock.advance(ms);
+    desk.ended();
+    desk.ended();
+    assertEquals(desk.windowFor(2), window);
+  }
+});
+
+test("a new group recalls the jobs only if another group has a second turn among them", () => {
+  const cases = [[["a1", "b1"], "c1", false], [["a1", "a2"], "a3", false], [["a1", "a2"], "c1", true]] as const;
+  for (const [keys, newcomer, recalls] of cases) {
+    const { desk, states } = deskWith(...keys);
+    desk.arrived(jobOf(newcomer), true);
+    assertEquals(states().includes("recalled"), recalls);
+  }
+  return Promise.resolve();
+});
