@@ -2,6 +2,7 @@
 
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { MemoryStore, type QueueOptions, type StepContext } from "../../../../src/durable/mod.ts";
+import { ShardDesks } from "../../../../src/durable/queue/shard_desks.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { killEverywhere, SeededRandom } from "../../../../src/testing/mod.ts";
 import { isLong } from "../../../support/long.ts";
@@ -159,6 +160,45 @@ test("after a crash, a job that was ahead is not undone, loses no try, and is no
   }, world);
   assertEquals(effects.sort(), ["a 1", "b 1", "c 1", "d 1", "undo a", "undo b"]);
   assertEquals(log.records.filter(({ message }) => /\/job\/[cde]/.test(message)), []);
+});
+
+test("after a crash, a job that had a pass asks the queue again, or gives its slot back", async () => {
+  using _open = forceWindow();
+  const [world, worked] = [{ ...newWorld(), options }, [] as string[]];
+  const hangs: Code = (_, { key, step }) => step("work", () => "ab".includes(key) ? undefined : hang());
+  await liveAndDie(hangs, async (_, clock, entities) => {
+    await entities.pauseQueue(Jobs);
+    for (const key of "abcd") await at(entities, key).start(0);
+    await entities.resumeQueue(Jobs);
+    await clock.advance(100);
+    await Promise.all([at(entities, "d").pause(), entities.pauseQueue(Jobs)]);
+    await clock.advance(0);
+  }, world);
+  await live((_, { key, step }) => step("work", () => void worked.push(key)), async (_, clock, entities) => {
+    await clock.advance(100);
+    const { running, idle, waiting } = await entities.queue(Jobs);
+    assertEquals([worked, running, idle, waiting], [[], 0, 1, 1]);
+    await entities.resumeQueue(Jobs);
+    await at(entities, "c").result();
+  }, world);
+});
+
+test("a job whose node knows no passes is not overtaken by those that are ahead behind it", async () => {
+  using stack = new DisposableStack();
+  stack.use(forceWindow());
+  const { deliver } = ShardDesks.prototype;
+  stack.defer(() => void (ShardDesks.prototype.deliver = deliver));
+  ShardDesks.prototype.deliver = function (target, message, send) {
+    return deliver.call(this, target, message, (changed) => send(target === "job/2" ? message : changed));
+  };
+  await play(async ({ entities, clock }) => {
+    const [keys, began] = [keysUpTo(8), [] as string[]];
+    entities.host(Jobs, (_, { key, step }) => step("work", () => delay(clock, 50 * began.push(key))), options);
+    await fill(entities, keys);
+    await entities.resumeQueue(Jobs);
+    await awaitEnds(entities, keys);
+    assertEquals(began, keys);
+  });
 });
 
 test("the limit holds, and no slot is lost, at whichever commit a process with jobs ahead is killed", async () => {
