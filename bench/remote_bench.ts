@@ -1,6 +1,6 @@
 /**
  * Between two processes: what an ask and a tell cost, beside raw TCP. For latencies pin both to one core, or wake-ups
- * between cores are all that is seen: `taskset -c 1 deno task bench remote`.
+ * between cores are all that is seen: `taskset -c 1 deno bench -A bench/remote_bench.ts`.
  *
  * @module
  */
