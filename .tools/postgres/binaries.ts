@@ -1,5 +1,6 @@
 /**
- * Finds the installed programs of a PostgreSQL server, in Debian's folders or on `PATH`.
+ * Finds the programs of a PostgreSQL server: in the folder that the variable `POSTGRES_BIN` names, or else in Debian's
+ * folders or on `PATH`.
  *
  * @module
  */
@@ -28,7 +29,18 @@ export function binariesFolder(): string {
 
 function installed(): string | undefined {
   if (Deno.build.os === "windows") return undefined;
-  return [...debianFolders(), ...Deno.env.get("PATH")?.split(":") ?? []].find((bin) => versionIn(bin) >= VERSION_MIN);
+  const chosen = Deno.env.get("POSTGRES_BIN");
+  if (!chosen) {
+    return [...debianFolders(), ...Deno.env.get("PATH")?.split(":") ?? []].find((bin) => versionIn(bin) >= VERSION_MIN);
+  }
+  // To skip the tests, or to take another server, would pass for a test of the chosen version.
+  if (versionIn(chosen) < VERSION_MIN) {
+    throw new Error(
+      `Cannot use POSTGRES_BIN: "${chosen}" has no program "postgres" of version ${VERSION_MIN} or later`,
+    );
+  }
+  // A server runs in a folder of its own, where a relative path means something else.
+  return Deno.realPathSync(chosen);
 }
 
 /** The newest version comes first. */
