@@ -29,7 +29,6 @@ jobs:
           - test:slow browser
           - test:slow examples
           - test:slow long
-          - test:slow postgres
           - test:slow protobufjs
           - test:slow rolling
           - test:slow runtimes
@@ -44,3 +43,30 @@ jobs:
         with:
           node-version: 24
       - run: npx -y deno@2.9.6 task ${{ matrix.task }}
+
+  # The oldest and the newest version, and one between them. The suite includes the gate's tests of PostgreSQL.
+  postgres:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: [14, 15, 18]
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    env:
+      NEWEST: 18
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install the server, and the newest one for pg_upgrade
+        run: |
+          add() {
+            "$CONDA/bin/conda" create --yes --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/$1" "postgresql=$2"
+            echo "$1=$RUNNER_TEMP/$1/bin" >> "$GITHUB_ENV"
+          }
+          add POSTGRES_BIN ${{ matrix.version }}
+          if [ ${{ matrix.version }} != "$NEWEST" ]; then add NEWER_POSTGRES "$NEWEST"; fi
+      - run: npx -y deno@2.9.6 task test:slow postgres

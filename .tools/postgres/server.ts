@@ -44,6 +44,8 @@ export interface ServerOptions {
    * machine that allows mounts.
    */
   readonly diskBytes?: number;
+  /** The port, in place of a free one. */
+  readonly port?: number;
 }
 
 /** A server with an empty database. `await using` ends it and removes its files. */
@@ -63,7 +65,7 @@ export class PostgresServer implements AsyncDisposable {
   private constructor({ folder, bin }: { folder: string; bin: string }, password: string, options: ServerOptions) {
     this.folder = folder;
     this.#bin = bin;
-    this.port = freePort();
+    this.port = options.port ?? freePort();
     this.url = `postgres://tests:${password}@127.0.0.1:${this.port}/postgres`;
     this.#options = options;
   }
@@ -125,10 +127,10 @@ export class PostgresServer implements AsyncDisposable {
   /** Starts a server from the files that `fill` writes to `data`, with the same user and password. */
   copy(
     fill: (data: string, as: Deno.CommandOptions) => Promise<unknown>,
-    bin: string = this.#bin,
+    { bin = this.#bin, ...options }: ServerOptions & { readonly bin?: string } = {},
   ): Promise<PostgresServer> {
     const write = async (folder: string): Promise<void> => void await fill(`${folder}/data`, asServer(folder));
-    return PostgresServer.#start(new URL(this.url).password, {}, write, bin);
+    return PostgresServer.#start(new URL(this.url).password, options, write, bin);
   }
 
   /** Makes commits wait for a replica, or no longer. Resolves when the setting is in force. */

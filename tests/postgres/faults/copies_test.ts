@@ -1,9 +1,8 @@
-// Stores that were copied, moved and upgraded with PostgreSQL's own tools. Each works, or open() says what to do.
-// `pg_upgrade` is tried if NEWER_POSTGRES names the folder with the programs of a later major version.
+// Stores that were copied and moved with PostgreSQL's own tools. Each works, or open() says what to do.
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { PostgresStore } from "@cinema/cinema/durable";
-import { binariesFolder, succeed, whyNoServer } from "../../../.tools/postgres/binaries.ts";
+import { whyNoServer } from "../../../.tools/postgres/binaries.ts";
 import { postgresJs } from "../clients.ts";
 import { assertSample, refusalAt, warningsOf, writeSample } from "../sample_store.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
@@ -131,22 +130,5 @@ Deno.test("Logical replication", { ignore }, async () => {
   await client.run("alter table cinema.item drop constraint refuses");
   await retried(async () => assertMatch(await warningsOf(client.client), /"move" still writes/));
   await client.run("drop subscription move");
-  await assertSample(next.url);
-});
-
-const newer = Deno.env.get("NEWER_POSTGRES");
-
-Deno.test("pg_upgrade", { ignore: ignore || newer === undefined }, async () => {
-  await using old = await serverWithSample();
-  const hasChecksums = await old.value("show data_checksums") === "on";
-  await old.stop();
-  await using next = await old.copy(async (data, as) => {
-    await succeed(`${newer}/initdb`, ["-D", data, "-U", "tests", "-A", "trust", "-E", "UTF8", "--no-locale", "-N"], as);
-    const isSummed = /checksum version: +1/.test(await succeed(`${newer}/pg_controldata`, [data], as));
-    if (isSummed !== hasChecksums) await succeed(`${newer}/pg_checksums`, [hasChecksums ? "-e" : "-d", "-N", data], as);
-    const env = { ...as.env, PGPASSWORD: new URL(old.url).password };
-    const from = ["-b", binariesFolder(), "-d", `${old.folder}/data`];
-    await succeed(`${newer}/pg_upgrade`, [...from, "-D", data, "-U", "tests", "--no-sync"], { ...as, env });
-  }, newer);
   await assertSample(next.url);
 });
