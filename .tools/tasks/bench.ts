@@ -33,8 +33,9 @@ export const BENCHMARKS: Choices = {
     commands: ["run --allow-run --allow-read --allow-write bench/backlog.ts"],
   },
   "capacity": {
-    description: "What an actor, a waiting workflow and a finished one take on disk, in SQLite and PostgreSQL",
-    commands: [`${POSTGRES} bench/postgres/capacity_bench.ts`],
+    description:
+      "What actors, workflows, jobs and replicas cost on disk, and in a PostgreSQL server's CPU, log and connections; in ten minutes; parts can be named",
+    commands: [`${POSTGRES} bench/postgres/capacity/main.ts`],
   },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
