@@ -45,7 +45,7 @@ const SCENES: readonly Scene[] = [
 ];
 
 /** The examples that a test of their own starts, with `commandOf`. */
-const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
+const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts", "tenants/main.ts"];
 /** The files that no page starts, and that no example imports. */
 const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
 /** The files that a suite of `deno task test:slow` runs. */

@@ -11,12 +11,18 @@ export interface Result {
   readonly stderr: string;
 }
 
+/** The folder that a program runs in, unless that is the root, and its further variables. */
+interface Surroundings {
+  readonly cwd?: string;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
 /** An example, as a user starts it; `args` begins with its path from the root. */
-function command(args: readonly string[], stdin: "null" | "piped", cwd: string | URL = ROOT): Deno.Command {
+function command(args: readonly string[], stdin: "null" | "piped", { cwd, env }: Surroundings = {}): Deno.Command {
   return new Deno.Command(Deno.execPath(), {
     args: ["run", ...args],
-    cwd,
-    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" },
+    cwd: cwd ?? ROOT,
+    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1", ...env },
     stdin,
     stdout: "piped",
     stderr: "piped",
@@ -40,10 +46,10 @@ export class Program implements AsyncDisposable {
   #seen = 0;
   #isOver = false;
 
-  /** Takes the arguments of `deno run`, after the folder to run in unless that is the root. */
-  constructor(...args: (string | { readonly cwd: string })[]) {
-    const cwd = args.find((arg) => typeof arg !== "string")?.cwd;
-    this.#child = command(args.filter((arg) => typeof arg === "string"), "piped", cwd).spawn();
+  /** Takes the arguments of `deno run`, after its surroundings, if any. */
+  constructor(...args: (string | Surroundings)[]) {
+    const surroundings = args.find((arg) => typeof arg !== "string");
+    this.#child = command(args.filter((arg) => typeof arg === "string"), "piped", surroundings).spawn();
     this.#input = this.#child.stdin.getWriter();
     this.#reading = Promise.all([this.#read(), new Response(this.#child.stderr).text()]);
   }

@@ -1,0 +1,50 @@
+/**
+ * What each store hosts: an account for each of its tenants, and their payments to tenants of any store.
+ *
+ * @module
+ */
+
+import { ask, type MessagesOf } from "@cinema/cinema";
+import {
+  DurableMethodActor,
+  type Entities,
+  type Entity,
+  entity,
+  type Workflow,
+  workflow,
+} from "@cinema/cinema/durable";
+
+/** Money that goes from one tenant to another. */
+export interface Payment {
+  from: string;
+  to: string;
+  cents: number;
+}
+
+/** The key is the tenant. */
+export const Accounts: Entity<MessagesOf<Account>> = entity<Account>("account");
+/** The key is `TENANT/ID`, with the tenant who pays. */
+export const Payments: Workflow<Payment, void> = workflow<Payment, void>("payment");
+
+class Account extends DurableMethodActor<{ cents: number }> {
+  add({ cents }: { cents: number }): void {
+    this.state.cents += cents;
+  }
+
+  balance(): number {
+    return this.state.cents;
+  }
+}
+
+/** Hosts the kinds in one store. `entitiesOf` finds the store of any tenant, and throws if it is not open. */
+export function hostPayments(entities: Entities, entitiesOf: (tenant: string) => Entities): void {
+  entities.host(Accounts, () => new Account({ cents: 0 }));
+  entities.host(Payments, async ({ from, to, cents }, { step }) => {
+    await step("debit", ({ at }) => ask(at(Accounts, from)).add({ cents: -cents }));
+    // The step's `at` stays in this store, where it would create a second account for the payee. While the payee's
+    // store is away, the step is retried, and the key makes all its attempts count once.
+    await step("credit", ({ idempotencyKey }) => {
+      return ask(entitiesOf(to).at(Accounts, to, { idempotencyKey })).add({ cents });
+    });
+  }, { queue: { concurrency: 100, group: ({ from }) => from }, keep: 30 * 86_400_000 });
+}
