@@ -8,9 +8,12 @@
  * @module
  */
 
-import table from "./tenants.json" with { type: "json" };
-
-const STORES: ReadonlyMap<string, string> = new Map(Object.entries(table));
+const STORES: ReadonlyMap<string, string> = new Map([
+  ["ada", "east"],
+  ["bob", "west"],
+  ["cyd", "east"],
+  ["dee", "west"],
+]);
 
 /** The name of a tenant's store; undefined if there is no such tenant. */
 export function storeOf(tenant: string): string | undefined {
