@@ -64,8 +64,9 @@ export class Deployment implements AsyncDisposable {
       this.#replicas.push({ child, input: child.stdin.getWriter(), lines: toLines(child.stdout).getReader() });
       await answerOf(this.#replicas.at(-1)!);
     }
+    while (await this.#number("select count(distinct owner) from cinema.shard") < size) await delay(500);
     const epochs = () => this.#number("select sum(epoch) from cinema.shard");
-    for (let before = -1; before !== (before = await epochs());) await delay(5_000);
+    for (let before = -1; before !== (before = await epochs());) await delay(3_000);
   }
 
   /** Divides an order among the replicas, and returns what each piece of its work has used. */

@@ -14,7 +14,7 @@ import { CALLERS, type LoadName, LOADS } from "./loads.ts";
 import type { Order } from "./replica.ts";
 
 const COUNT = Number(Deno.args.find((arg) => /^\d+$/.test(arg)) ?? 5_000);
-const IDLE_S = 20;
+const IDLE_S = 10;
 
 const busy = (load: LoadName, count = COUNT): Order => ({ load, count, callers: CALLERS });
 
