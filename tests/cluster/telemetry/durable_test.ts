@@ -239,3 +239,21 @@ Deno.test("the length and the oldest age of a queue are metrics", async () => {
   assertEquals(await otel.awaitedMetric("cinema.queue.waiting"), { order: [2] });
   assertEquals(await otel.awaitedMetric("cinema.queue.oldest_age"), { order: [30] });
 });
+
+Deno.test("stores with the same kind have one series of its queue and schedule, which hides none of them", async () => {
+  using otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  const clock = new ManualClock();
+  await using stack = new AsyncDisposableStack();
+  for (const [keys, cron] of [[["a", "b", "c"], "0 1 * * *"], [["a", "b"], "0 2 * * *"]] as const) {
+    const system = stack.use(new ActorSystem({ clock }));
+    const entities = stack.use(await Entities.open(system, { store: new MemoryStore() }));
+    entities.host(Orders, (_, { sleep }) => sleep(60_000), { queue: { limit: 1 } });
+    await entities.schedule(Orders, "nightly").set({ cron, input: 0 });
+    for (const key of keys) await entities.at(Orders, key).start(0);
+    await clock.advance(10_000);
+  }
+  assertEquals(await otel.awaitedMetric("cinema.queue.waiting"), { order: [3] });
+  assertEquals(await otel.awaitedMetric("cinema.queue.oldest_age"), { order: [20] });
+  assertEquals(Object.values(await otel.awaitedMetric("cinema.schedule.next_run")), [[3_600]]);
+});
