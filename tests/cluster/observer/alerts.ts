@@ -29,6 +29,7 @@ const DAYS: [Values, string?][] = [
   [{ up: "1x60 0x10" }, "NoProcessUp"],
   [{ up: "1x60 stale" }, "NoProcessUp"],
   [{ 'cinema_durable_troubles_total{event="changes-lost"}': lately(1) }, "ChangesLost"],
+  [{ 'cinema_durable_troubles_total{event="store-silent"}': lately(1) }, "StoreSilent"],
   [{ [ended("failed")]: lately(1) }, "JobsFailed"],
   [{ [ended("timeout")]: lately(1) }, "JobsFailed"],
   [{ cinema_aborted_steps_total: lately(1) }, "StepsAborted"],
