@@ -9,7 +9,7 @@ import type { Entities } from "@cinema/cinema/durable";
 import { storeOf } from "./directory.ts";
 import { TenantStore } from "./store.ts";
 
-const { PORT = "8080", OBSERVER_TOKEN: observerToken } = process.env;
+const { HOST = "127.0.0.1", PORT = "8080", OBSERVER_TOKEN: observerToken } = process.env;
 
 const named = Deno.args.map((arg) => /^(\w+)=(.+)$/.exec(arg) ?? []);
 const urls = new Map(named.map(([, name = "", url = ""]) => [name, url]));
@@ -39,9 +39,9 @@ function route(request: Request, info: Deno.ServeHandlerInfo<Deno.NetAddr>): Res
 }
 
 const server = Deno.serve({
-  hostname: "127.0.0.1",
+  hostname: HOST,
   port: Number(PORT),
-  onListen: ({ port }) => console.log(JSON.stringify({ kind: "listening", url: `http://127.0.0.1:${port}` })),
+  onListen: ({ port }) => console.log(JSON.stringify({ kind: "listening", url: `http://${HOST}:${port}` })),
 }, route);
 
 await new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));

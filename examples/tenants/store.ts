@@ -5,10 +5,11 @@
  */
 
 import { delay } from "@std/async";
-import { Entities } from "@cinema/cinema/durable";
+import type { Entities } from "@cinema/cinema/durable";
 import { type Observer, observer } from "@cinema/cinema/observer";
 import type { Gateway } from "@cinema/cinema/web";
 import { openApi } from "./api.ts";
+import { openAs } from "./named_store.ts";
 import { hostPayments } from "./payments.ts";
 
 const RETRY_MS = 2_000;
@@ -54,14 +55,14 @@ export class TenantStore {
     await this.parts?.entities.close(GRACE);
   }
 
-  async #open({ url, observerToken, entitiesOf }: TenantStoreOptions): Promise<void> {
+  async #open({ url, observerToken: token, entitiesOf }: TenantStoreOptions): Promise<void> {
     let entities: Entities | undefined;
     while (entities === undefined) {
       if (this.#isClosing) return;
       try {
-        entities = await Entities.open(url);
+        entities = await openAs(this.#name, url);
       } catch (error) {
-        if (error instanceof TypeError) throw error; // no later attempt can read that URL
+        if (error instanceof TypeError) throw error; // the URL is wrong, so no later attempt can succeed
         this.#log("open-failed", error);
         await delay(RETRY_MS);
       }
@@ -69,7 +70,12 @@ export class TenantStore {
     // The process has one log for all stores. Their events tell them apart.
     entities.events.pipeTo(new WritableStream({ write: (event) => this.#report(event) })).catch(console.error);
     hostPayments(entities, entitiesOf);
-    const page = observer(entities.system, { name: this.#name, cluster: entities.node, token: observerToken });
+    const page = observer(entities.system, {
+      name: this.#name,
+      cluster: entities.node,
+      token,
+      data: token !== undefined,
+    });
     this.parts = { entities, api: openApi(this.#name, entities), page };
     this.#log("open");
   }

@@ -132,22 +132,29 @@ Deno.test("When one of two servers is killed, the other's tenants see no failure
   await Promise.all([first.stop(), second.stop()]);
 });
 
-Deno.test("The service starts and closes while one server is down", { ignore }, async () => {
-  await using east = await PostgresServer.start();
-  await using west = await PostgresServer.start();
-  await west.stop();
-  await using service = await Service.start({ east: east.url, west: west.url }, "east");
-  assertEquals([await service.pay("ada", "bob"), await service.pay("bob", "ada")], [true, false]);
-  await west.run();
-  await service.logs("west", "open");
-  await assertBalances(service, { ada: -1, bob: 1 });
-  // The path of another store's tenant leads to a gateway that does not know this one.
-  assertEquals((await service.call("ada", "POST", "bob/account/ada", { type: "balance" })).status, 401);
+Deno.test(
+  "The service starts and closes while one server is down, and refuses another store's URL",
+  { ignore },
+  async () => {
+    await using east = await PostgresServer.start();
+    await using west = await PostgresServer.start();
+    await west.stop();
+    await using service = await Service.start({ east: east.url, west: west.url }, "east");
+    assertEquals([await service.pay("ada", "bob"), await service.pay("bob", "ada")], [true, false]);
+    await west.run();
+    await service.logs("west", "open");
+    await assertBalances(service, { ada: -1, bob: 1 });
+    // The path of another store's tenant leads to a gateway that does not know this one.
+    assertEquals((await service.call("ada", "POST", "bob/account/ada", { type: "balance" })).status, 401);
 
-  await west.stop("crash");
-  await service.stop();
-  assertEquals(await east.value("select count(*)::int from cinema.node"), 0);
-});
+    await west.stop("crash");
+    await service.stop();
+    assertEquals(await east.value("select count(*)::int from cinema.node"), 0);
+
+    await using misled = await Service.start({ west: east.url });
+    assertMatch((await misled.program.ended()).stderr, /the store "west": its URL leads to the store "east"/);
+  },
+);
 
 Deno.test("A store in a schema moves to another server with its unfinished payments", { ignore }, async () => {
   await using east = await PostgresServer.start();
