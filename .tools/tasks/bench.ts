@@ -34,7 +34,7 @@ export const BENCHMARKS: Choices = {
   },
   "capacity": {
     description:
-      "What actors, workflows, jobs and replicas cost on disk, and in a PostgreSQL server's CPU, log and connections; in ten minutes; parts can be named",
+      "What actors, workflows, jobs and replicas cost on disk, and in a PostgreSQL server's CPU, log and connections; in ten minutes; a count and parts can be named",
     commands: [`${POSTGRES} bench/postgres/capacity/main.ts`],
   },
   "schedules": {
