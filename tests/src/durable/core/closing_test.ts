@@ -82,10 +82,10 @@ Deno.test("close gives up on a silent store a second after its timeout, and a ca
   const mailer = ask(entities.at(Mailers, "smtp"));
   await nodes.run(mailer.mail({ n: 0, ms: 0 }));
   nodes.stop("a");
-  const outcome = mailer.mail({ n: 1, ms: 0 }, { timeout: Infinity }).catch((error) => error.outcome);
+  const outcome = mailer.mail({ n: 1, ms: 0 }, { timeout: Infinity }).catch((e) => `${e.outcome} ${e.name}`);
   await nodes.clock.advance(100);
   await nodes.run(entities.close({ timeout: 2_000 }), 3_300);
-  assertEquals([await outcome, giveUpsIn(log).length, nodes.failures], ["unknown", 1, []]);
+  assertEquals([await outcome, giveUpsIn(log).length, nodes.failures], ["unknown StoreLostError", 1, []]);
 });
 
 Deno.test("a slow store that makes progress gets the last commits and all shards back", async () => {
@@ -98,6 +98,16 @@ Deno.test("a slow store that makes progress gets the last commits and all shards
   const replies = [0, 1, 2].map((n) => mailers[0]!.mail({ n, ms: 0 }));
   await nodes.run(entities.close({ timeout: 500 }), 5_000);
   assertEquals([await Promise.all(replies), giveUpsIn(log)], [[1, 2, 3], []]);
+});
+
+Deno.test("a handler that outlasts the timeout is not taken for a silent store", async () => {
+  using log = recordLog();
+  await using nodes = new Nodes();
+  const entities = await nodes.start("a", hostMailers(nodes));
+  const reply = ask(entities.at(Mailers, "smtp")).mail({ n: 0, ms: 8_000 }, { timeout: Infinity });
+  await nodes.clock.advance(100);
+  await nodes.run(entities.close({ timeout: 100 }));
+  assertEquals([await reply, giveUpsIn(log)], [1, []]);
 });
 
 Deno.test("close waits for a backlog that it has passed on for as long as the next owner answers", async () => {
