@@ -54,46 +54,15 @@ async function attemptsThrough(
   return attempts;
 }
 
-async function restart(server: PostgresServer, how?: "crash"): Promise<void> {
-  await server.stop(how);
-  await server.run();
-}
-
-const RESTARTS: Record<string, [attempts: number, disturb: (scene: Scene, endStep: () => void) => Promise<void>]> = {
-  "a clean restart": [1, ({ server }) => restart(server)],
-  "a clean restart during which it ends": [1, async ({ server }, endStep) => {
+test("A step runs again after a clean restart, which may have lost nothing but its own write", async (scene) => {
+  const { server } = scene;
+  const restart = async () => {
+    // So it would be on a copy of the files from before the write.
+    await server.value("delete from sale");
     await server.stop();
-    endStep();
     await server.run();
-  }],
-  "a crash": [2, ({ server }) => restart(server, "crash")],
-  "a crash that a clean restart hides": [2, ({ server, address }) =>
-    address.cut(async () => {
-      await restart(server, "crash");
-      await server.value("delete from sale");
-      await restart(server);
-    })],
-  "a clean restart from files that lack its last heartbeat": [2, ({ server, address }) =>
-    address.cut(async () => {
-      await server.value("update cinema.node set heard_at = heard_at - interval '3 s'");
-      await server.value("delete from sale");
-      await restart(server);
-    })],
-  "a clean restart after another node has had its shard": [2, ({ server, address }) =>
-    address.cut(async () => {
-      await server.value("update cinema.shard set epoch = epoch + 1, claim = '3:other', owner = null");
-      await restart(server);
-    })],
-};
-
-for (const [what, [attempts, disturb]] of Object.entries(RESTARTS)) {
-  test(`A step runs ${attempts === 1 ? "once" : "again"} after ${what}`, async (scene) => {
-    assertEquals(await attemptsThrough(scene, "step", (endStep) => disturb(scene, endStep)), attempts);
-  }, { schema: "cinema" });
-}
-
-test("A transaction runs again after a clean restart", async (scene) => {
-  assertEquals(await attemptsThrough(scene, "transaction", () => restart(scene.server)), 2);
+  };
+  assertEquals(await attemptsThrough(scene, "step", restart), 2);
 });
 
 test("A transaction that an outage has rolled back costs its step no try", async (scene) => {

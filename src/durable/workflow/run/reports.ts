@@ -30,17 +30,22 @@ export function reportEnd({ plan, shard, emit }: RunHost, reports: Reports, end:
   reports.log({ level: "error", code: "entities.undone", subject, message, error }, `${workflow} ${cause}`);
 }
 
-const REPEATS = {
-  running: "Steps were aborted, and will run again",
-  // A commit without an answer may have stored them.
-  ended: "Steps have ended, but the store has not confirmed that, so they may run again",
-} as const;
+/** Reports the steps that are running in a shard that stops. */
+export function reportAbortedSteps(host: RunHost, reports: Reports): void {
+  reportRepeats(host, reports, { steps: [...host.attempts.running], what: "Steps were aborted, and will run again" });
+}
+
+/** Reports the steps that had ended when their shard stopped. A commit without an answer may have stored them. */
+export function reportUnstoredSteps(host: RunHost, reports: Reports, steps: readonly RunningStep[]): void {
+  const what = "Steps have ended, but the store has not confirmed that, so they may run again";
+  reportRepeats(host, reports, { steps, what });
+}
 
 /** Counts attempts that are thrown away, and logs them unless the program has asked for that. */
-export function reportRepeats(
+function reportRepeats(
   { plan: { name, process }, shard }: RunHost,
   reports: Reports,
-  { steps, state }: { readonly steps: readonly RunningStep[]; readonly state: keyof typeof REPEATS },
+  { steps, what }: { readonly steps: readonly RunningStep[]; readonly what: string },
 ): void {
   shard.workload.abortedSteps += steps.length;
   if (steps.length === 0 || process.isClosedAtOnce) return;
@@ -49,8 +54,8 @@ export function reportRepeats(
   const reason = error instanceof Error
     ? error.message
     : "They had not ended when this process gave up their shard. To wait longer, pass a timeout to entities.close()";
-  const message = `${REPEATS[state]}: ${oneLine(nameSteps(steps))}. ${reason}`;
-  reports.log({ level: "warn", code: "steps-aborted", subject: name, message }, `${name} ${state} ${reason}`);
+  const message = `${what}: ${oneLine(nameSteps(steps))}. ${reason}`;
+  reports.log({ level: "warn", code: "steps-aborted", subject: name, message }, `${name} ${what} ${reason}`);
 }
 
 /** Writes a line of the context's `log`. */

@@ -58,13 +58,11 @@ export type Occurrence =
   | { readonly type: "cleared"; readonly attempt: Try; readonly isLast: boolean }
   /** The rate of its queue allows the retry only much later. */
   | { readonly type: "deferred"; readonly retryAt: number; readonly now: number }
-  /** The code of the attempt has returned, thrown or timed out. One of the next four follows. */
+  /** The code of the attempt has returned, thrown or timed out. One of the next three follows. */
   | { readonly type: "attemptEnded" }
   /** The attempt has a result, or was refused. */
   | { readonly type: "answered"; readonly outcome: Outcome }
   | { readonly type: "brokeRule"; readonly error: HeldError }
-  /** It was adopted, and has failed. The retry that it has stood in for begins after all. */
-  | { readonly type: "stoodInVain"; readonly isRetry: boolean }
   /** It has thrown or timed out. The user's `backoff` must be asked only if another attempt follows. */
   | { readonly type: "threw"; readonly backoff: () => Backoff; readonly now: number }
   | { readonly type: "failureStored"; readonly now: number }
@@ -122,8 +120,6 @@ export function nextState(state: TaskState, on: Occurrence): TaskState {
       return state.is === "flushing" ? { is: "ending", outcome: on.outcome } : state;
     case "brokeRule":
       return state.is === "flushing" ? { is: "held", error: on.error, isRetry: false } : state;
-    case "stoodInVain":
-      return state.is === "flushing" ? { is: "queued", isRetry: on.isRetry, isLast: state.isLast } : state;
     case "threw": {
       if (state.is !== "flushing") return state;
       if (state.isLast) return { is: "failed" };

@@ -2,20 +2,17 @@
 
 import type { Clock } from "../../../../mod.ts";
 import { MemoryStore, type Store } from "../../../../src/durable/mod.ts";
-import type { SharedShard, SharedStore } from "../../../../src/durable/store/shared_store.ts";
+import type { SharedShard } from "../../../../src/durable/store/shared_store.ts";
 import type { Claim } from "../../../../src/durable/store/store.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 
 /** Keeps all data through a restart, which only begins a new timeline. */
 export class RestartingStore {
   readonly store: Store;
-  /** What the store says of its restarts. */
-  isClean: boolean | Promise<boolean> = false;
-  readonly #shared: SharedStore;
   #restarts = 0;
 
   constructor(clock: Clock, shards: number) {
-    const store = this.#shared = sharedStoreOf(new MemoryStore({ shards }), clock);
+    const store = sharedStoreOf(new MemoryStore({ shards }), clock);
     const [renewLease, shardAt] = [store.renewLease.bind(store), store.shard.bind(store)];
     let ownTimeline: string;
     store.renewLease = async (node) => {
@@ -23,7 +20,6 @@ export class RestartingStore {
       ownTimeline = lease.timeline;
       return { ...lease, timeline: this.#timeline };
     };
-    store.hasRestartedCleanly = async () => await this.isClean;
     store.shard = (kind, index) => {
       const shard = shardAt(kind, index);
       const { take, commit } = Object.getPrototypeOf(shard) as SharedShard;
@@ -38,12 +34,6 @@ export class RestartingStore {
       return shard;
     };
     this.store = onlyShared(store);
-  }
-
-  /** Gives a shard to a node, as if the lease of its owner had run out. */
-  async takeAway(kind: string, index: number, node: string): Promise<void> {
-    const [owned] = (await this.#shared.owned([kind])).filter((shard) => shard.index === index);
-    await this.#shared.shard(kind, index).take(node, { over: owned!.epoch, isNewest: true });
   }
 
   restart(): void {
