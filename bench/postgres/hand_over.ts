@@ -7,7 +7,7 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
-import { placesOf } from "../../src/durable/sharding/placement.ts";
+import { assignShards } from "../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../src/durable/store/shard_of.ts";
 import { Program } from "../../tests/support/program.ts";
 import { inStore } from "../../tests/postgres/clients.ts";
@@ -80,7 +80,7 @@ await inStore(async ({ store, schema, engine }) => {
 
   const third = await start("third");
   const claimsBefore = await claims();
-  const share = placesOf("counter", engine.shards, ["first", "third"]).filter((id) => id === "third").length;
+  const share = assignShards("counter", engine.shards, ["first", "third"]).filter((id) => id === "third").length;
   from = performance.now();
   while ((await shardsOf("third")).length === 0) await pause(100);
   const movingFrom = performance.now() - 200;

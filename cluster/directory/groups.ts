@@ -68,7 +68,7 @@ export class Groups {
 
   /** The actor for a key, the same on every node. When an actor joins or leaves, only its keys move. */
   place(name: string, key: string): Location | undefined {
-    return placeAmong(name, key, this.hosts(name));
+    return chooseAmong(name, key, this.hosts(name));
   }
 }
 
@@ -79,11 +79,11 @@ export function receiversAmong(hosts: readonly Location[]): readonly Location[] 
 }
 
 /** Which of some actors of a name gets a key. */
-export function placeAmong(name: string, key: string, hosts: readonly Location[]): Location | undefined {
-  return rendezvous(key, receiversAmong(hosts), (host) => placeName(name, host));
+export function chooseAmong(name: string, key: string, hosts: readonly Location[]): Location | undefined {
+  return rendezvous(key, receiversAmong(hosts), (host) => hashedName(name, host));
 }
 
 /** The identity of a group's actor in rendezvous hashing: its node, and its number on that node. */
-export function placeName(group: string, { node, name }: Location): string {
+export function hashedName(group: string, { node, name }: Location): string {
   return node + name.slice(group.length);
 }

@@ -7,6 +7,6 @@ import { rendezvous } from "../../src/spi.ts";
 import type { Location } from "./entry.ts";
 
 /** The host of a key; the same on every node. When a host comes or goes, only the keys that it gains or had move. */
-export function placeOf(key: string, hosts: readonly Location[]): Location | undefined {
+export function hostOfKey(key: string, hosts: readonly Location[]): Location | undefined {
   return rendezvous(key, hosts, ({ node }) => node);
 }

@@ -10,7 +10,7 @@ import { Fetches, type Wanted } from "../directory/fetches.ts";
 import { type Handover, Handovers } from "../directory/handovers.ts";
 import { LostNames } from "../directory/lost_names.ts";
 import { OwnEntries } from "../directory/own_entries.ts";
-import { placeOf } from "../directory/placement.ts";
+import { hostOfKey } from "../directory/placement.ts";
 import { RecentChanges } from "../directory/recent_changes.ts";
 import { type Fate, isAlive, type MemberRecord } from "../membership/member.ts";
 import type { Effect as SwimEffect, MemberEvent } from "../membership/messages.ts";
@@ -237,7 +237,7 @@ export class Core {
   lookup(name: string, key: string): Location | undefined {
     const hosts = this.hosts(name);
     const winner = winnerOf(hosts);
-    return winner === undefined || winner.entryUid > 0 ? winner : placeOf(key, hosts);
+    return winner === undefined || winner.entryUid > 0 ? winner : hostOfKey(key, hosts);
   }
 
   /** All actors registered under a name, including those that lost a name conflict. */

@@ -8,7 +8,7 @@ import type { Watchable } from "../../src/spi.ts";
 import type { Peering } from "../compat/peering.ts";
 import { isSameActor, type Location } from "../directory/entry.ts";
 import type { Wanted } from "../directory/fetches.ts";
-import { Groups, placeAmong, placeName, receiversAmong } from "../directory/groups.ts";
+import { chooseAmong, Groups, hashedName, receiversAmong } from "../directory/groups.ts";
 import type { ActorConnections } from "./actor_connections.ts";
 import { ActorWatches } from "./actor_watches.ts";
 import type { Core, CoreEvent } from "./core.ts";
@@ -137,7 +137,7 @@ export class Locator implements ClusterHome {
   }
 
   #choose(name: string, key: string, hosts: readonly Location[]): Location | undefined {
-    return placeAmong(name, key, this.#withoutStopping(hosts)) ?? this.#parts.peers()?.lookup(name);
+    return chooseAmong(name, key, this.#withoutStopping(hosts)) ?? this.#parts.peers()?.lookup(name);
   }
 
   /** A home for each actor that is registered under `name` now, bound to that actor alone. */
@@ -148,7 +148,7 @@ export class Locator implements ClusterHome {
   /** Like `each`, without the losers of a name conflict. `place` identifies the actor in rendezvous hashing. */
   receivers(name: string): { readonly place: string; readonly home: ClusterHome }[] {
     return receiversAmong(this.#withoutStopping(this.#usable(name))).map((host) => ({
-      place: placeName(name, host),
+      place: hashedName(name, host),
       home: this.#homeAt(host),
     }));
   }

@@ -113,7 +113,7 @@ export class RemoteClient implements AsyncDisposable {
   readonly #options: ClientOptions;
   readonly #context: ClientContext;
   // The suffix of actor ids. In a cluster it includes the node id, because a node may return at another address.
-  readonly #place: string;
+  readonly #serverLabel: string;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   readonly #stop: AbortController = new AbortController();
   #link: ClientLink | undefined;
@@ -140,7 +140,7 @@ export class RemoteClient implements AsyncDisposable {
       if (client.#large !== undefined) checkClient(client.#large, withinMs);
     };
     keyedAddr = (client, { target: name, service, key }, protocol) => {
-      const target = client.#outbox.target(name, `${service ?? name}@${client.#place}`);
+      const target = client.#outbox.target(name, `${service ?? name}@${client.#serverLabel}`);
       target.isService = service !== undefined;
       return new ClientAddr(client.#context, target, CodecTable.of(protocol), key);
     };
@@ -165,7 +165,7 @@ export class RemoteClient implements AsyncDisposable {
     this.#clock = clock;
     this.#node = node;
     const place = `${options.hostname}:${options.port}`;
-    this.#place = first === undefined ? `${node} (${place})` : place;
+    this.#serverLabel = first === undefined ? `${node} (${place})` : place;
     this.#frameBytesMax = first?.peer.frameBytesMax ?? FRAME_BYTES_MAX;
     this.#outbox = new Outbox({
       clock,
@@ -241,7 +241,7 @@ export class RemoteClient implements AsyncDisposable {
    */
   remoteAddr<M extends AnyMessage>(name: string, protocol: Protocol<M>): RemoteAddr<M> {
     const table = CodecTable.of(protocol);
-    const target = this.#outbox.target(checkName("an actor", name), `${name}@${this.#place}`);
+    const target = this.#outbox.target(checkName("an actor", name), `${name}@${this.#serverLabel}`);
     return new ClientAddr(this.#context, target, table) as unknown as RemoteAddr<M>;
   }
 

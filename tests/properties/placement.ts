@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
 import * as fc from "fast-check";
 import { type Location, winnerOf, wins } from "../../cluster/directory/entry.ts";
-import { placeOf } from "../../cluster/directory/placement.ts";
+import { hostOfKey } from "../../cluster/directory/placement.ts";
 import { locationOf } from "../support/cluster_records.ts";
 import { anyText, type Property, property } from "./property.ts";
 
@@ -31,8 +31,8 @@ export const PLACEMENT: readonly Property[] = [
       fc.tuple(fc.constant(hosts), fc.shuffledSubarray(hosts, { minLength: hosts.length }), fc.constant(key))
     ),
     ([hosts, others, key]) => {
-      const place = placeOf(key, hosts);
-      assertEquals(placeOf(key, others), place);
+      const place = hostOfKey(key, hosts);
+      assertEquals(hostOfKey(key, others), place);
       assertEquals(place === undefined, hosts.length === 0);
     },
   ),
@@ -43,7 +43,7 @@ export const PLACEMENT: readonly Property[] = [
     ([hosts, key, n]) => {
       const gone = hosts[n % hosts.length]!;
       const rest = hosts.filter((host) => host !== gone);
-      const [before, after] = [placeOf(key, hosts), placeOf(key, rest)];
+      const [before, after] = [hostOfKey(key, hosts), hostOfKey(key, rest)];
       if (before === gone) assert(after !== undefined && after !== gone);
       else assertEquals(after, before);
     },
@@ -57,7 +57,7 @@ export const PLACEMENT: readonly Property[] = [
       const counts = new Map(nodes.map((node) => [node, 0]));
       const keys = 1_000 * nodes.length;
       for (let n = 0; n < keys; n++) {
-        const { node } = placeOf(`${prefix}${n}`, hosts)!;
+        const { node } = hostOfKey(`${prefix}${n}`, hosts)!;
         counts.set(node, counts.get(node)! + 1);
       }
       // Ten standard deviations and more.

@@ -9,7 +9,7 @@ import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexWrites } from "./layout.ts";
 
 /** An actor's place in one index. */
-interface Place {
+interface IndexEntry {
   readonly index: OpenIndex;
   entry: string | undefined;
   /** The values of the entry, once they are known. */
@@ -22,19 +22,19 @@ interface Place {
 export class ActorEntries implements Entries {
   readonly #indexes: KindIndexes;
   readonly #key: string;
-  readonly #places: readonly Place[];
+  readonly #entries: readonly IndexEntry[];
 
-  private constructor(indexes: KindIndexes, key: string, places: readonly Place[]) {
+  private constructor(indexes: KindIndexes, key: string, places: readonly IndexEntry[]) {
     this.#indexes = indexes;
     this.#key = key;
-    this.#places = places;
+    this.#entries = places;
   }
 
   /** Reads the entries of an actor, after adding those that a build has not reached yet. */
   static async load(indexes: KindIndexes, key: string): Promise<ActorEntries> {
     await indexes.open();
     const misfits = indexes.incomplete.length === 0 ? undefined : await indexes.fill(key);
-    const places = indexes.all.map(async (index): Promise<Place> => {
+    const places = indexes.all.map(async (index): Promise<IndexEntry> => {
       const entry = await indexes.store.entryOf(index, key);
       return { index, entry, values: undefined, isExcused: entry === undefined && misfits?.has(index) === true };
     });
@@ -44,7 +44,7 @@ export class ActorEntries implements Entries {
   write(turn: Turn, state: object | undefined): Error | undefined {
     let writes: IndexWrites | undefined;
     let refusal: Error | undefined;
-    for (const place of this.#places) {
+    for (const place of this.#entries) {
       const { index } = place;
       if (state && place.values && index.declared.isUnchanged(state, place.values)) continue;
       const values = state && index.declared.valuesIn(state);

@@ -64,7 +64,7 @@ export function whereOf(given: unknown): Where {
 const SELECTING = ["host", "port", "dbname", "user", "schema", "options"];
 
 /** A name that is the same whenever a store is opened again, even with another password or other settings. */
-export function placeNameOf(where: Where): string | undefined {
+export function storeIdentityOf(where: Where): string | undefined {
   if (where.is === "memory") return undefined;
   if (where.is === "sqlite") return platform().absolutePath(where.path);
   // Poolers tell their customers apart by the user.

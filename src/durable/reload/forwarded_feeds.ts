@@ -18,14 +18,14 @@ import {
 } from "../feed/feeds.ts";
 import type { PresenceSink } from "../feed/presence.ts";
 import type { EventSink, Sink } from "../feed/reader.ts";
-import type { Forwarder } from "./forwarder.ts";
+import type { ReloadRoutes } from "./reload_routes.ts";
 import type { Generation } from "./generation.ts";
 
 /** The feeds of whichever generation serves a place. */
 export class ForwardedFeeds implements FeedReaders {
-  readonly #forwarder: Forwarder;
+  readonly #forwarder: ReloadRoutes;
 
-  constructor(forwarder: Forwarder) {
+  constructor(forwarder: ReloadRoutes) {
     this.#forwarder = forwarder;
   }
 
@@ -83,7 +83,7 @@ export class ForwardedFeeds implements FeedReaders {
 /** Subscribes as soon as its kind is served, and again whenever its generation is replaced. */
 class Lasting<S extends Subscription> implements Subscription {
   current: S | undefined;
-  readonly #forwarder: Forwarder;
+  readonly #forwarder: ReloadRoutes;
   readonly #kind: string;
   readonly #sink: Sink;
   readonly #subscribe: (feeds: Feeds, ended: Sink["ended"]) => S;
@@ -91,7 +91,7 @@ class Lasting<S extends Subscription> implements Subscription {
   #isClosed = false;
 
   constructor(
-    forwarder: Forwarder,
+    forwarder: ReloadRoutes,
     { kind, key, sink }: { readonly kind: Kind; readonly key: string; readonly sink: Sink },
     subscribe: (feeds: Feeds, ended: Sink["ended"]) => S,
   ) {

@@ -11,10 +11,10 @@ import { writeLog } from "../../log.ts";
 import { StoreError } from "../common/errors.ts";
 import { BUILD_LOCK_MS, BUILD_OPEN_MS } from "../common/limits.ts";
 import type { Generation } from "./generation.ts";
-import type { Place } from "./place.ts";
+import type { OpenStore } from "./open_store.ts";
 
 /** Opens the store for calls, and closes it soon after. */
-export class BuildPlace implements Place {
+export class BuildStore implements OpenStore {
   latest: Generation;
   isBetween = true;
   readonly #open: () => Promise<Generation>;

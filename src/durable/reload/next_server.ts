@@ -12,18 +12,18 @@ import { warn } from "../../log.ts";
 import { RELOAD_HOSTING_MS } from "../common/limits.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
-import type { Place, SharedPlace } from "./place.ts";
+import type { OpenStore, SharedOpenStore } from "./open_store.ts";
 
 /** Routes calls to the running entities. A guest's own generation is in memory, and only checks what it hosts. */
-export class GuestPlace implements Place {
+export class GuestStore implements OpenStore {
   readonly isGuest = true;
-  readonly #shared: SharedPlace;
+  readonly #shared: SharedOpenStore;
   /** For each kind that the guest has hosted: the wait for the first load, which may not have hosted it yet. */
   readonly #kinds: Map<string, Promise<void>> = new Map();
   readonly #limits: Set<Delay> = new Set();
   #isClosed = false;
 
-  constructor(shared: SharedPlace) {
+  constructor(shared: SharedOpenStore) {
     this.#shared = shared;
   }
 

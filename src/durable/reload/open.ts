@@ -7,12 +7,12 @@ import { refuseUnknown } from "../../internal/options/check_options.ts";
 import { OPTIONS } from "../common/known_options.ts";
 import type { OpenOptions } from "../opening/parts.ts";
 import { platform } from "../opening/platform.ts";
-import { placeNameOf, type Where, whereOf } from "../opening/where.ts";
-import { Forwarder } from "./forwarder.ts";
+import { storeIdentityOf, type Where, whereOf } from "../opening/where.ts";
+import { ReloadRoutes } from "./reload_routes.ts";
 import { Generation, type OpenCore } from "./generation.ts";
-import { BuildPlace } from "./next_build.ts";
-import { GuestPlace } from "./next_server.ts";
-import { placeAt } from "./place.ts";
+import { BuildStore } from "./next_build.ts";
+import { GuestStore } from "./next_server.ts";
+import { openStoreNamed } from "./open_store.ts";
 
 const MEMORY: Where = { is: "memory" };
 
@@ -20,18 +20,18 @@ const MEMORY: Where = { is: "memory" };
 export async function openReplaceable(
   given: readonly [unknown?, OpenOptions?],
   openCore: OpenCore,
-): Promise<Forwarder> {
+): Promise<ReloadRoutes> {
   const [first, options = {}] = given;
   refuseUnknown(OPTIONS.open, options);
   if (given.length > 0 && platform().isNextBuild()) {
     const standIn = await Generation.open(MEMORY, {}, openCore);
-    const place = new BuildPlace(standIn, () => Generation.open(whereOf(first), options, openCore));
-    return new Forwarder(place, standIn);
+    const place = new BuildStore(standIn, () => Generation.open(whereOf(first), options, openCore));
+    return new ReloadRoutes(place, standIn);
   }
   const where = given.length === 0 ? MEMORY : whereOf(first);
-  const place = placeAt(placeNameOf(where));
+  const place = openStoreNamed(storeIdentityOf(where));
   const own = await place.open(() => Generation.open(where, options, openCore), platform().isNextProduction());
-  if (own !== undefined) return new Forwarder(place, own);
+  if (own !== undefined) return new ReloadRoutes(place, own);
   const { listen } = place.latest.options;
   if (where.is === "postgres" && options.listen !== listen) {
     throw new TypeError(
@@ -39,5 +39,5 @@ export async function openReplaceable(
         "Call Entities.open() in only one module",
     );
   }
-  return new Forwarder(new GuestPlace(place), await Generation.open(MEMORY, options, openCore));
+  return new ReloadRoutes(new GuestStore(place), await Generation.open(MEMORY, options, openCore));
 }

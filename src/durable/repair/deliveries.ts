@@ -30,7 +30,7 @@ export async function readTimers(
   shard: Shard,
   stream: string,
   { after, limit }: Read<"timers">,
-): Promise<Page<PendingDelivery, TimerPlace>> {
+): Promise<Page<PendingDelivery, TimerPosition>> {
   const timers = (await shard.store.load(stream)).timers
     .filter((timer) => timer.dueAt !== AT_START && (after === undefined || compareTimers(timer, after) > 0))
     .sort(compareTimers);
@@ -112,13 +112,13 @@ export function* troublesOf(shard: Shard): IterableIterator<Trouble> {
 }
 
 /** Where a timer stands among those of its actor. */
-export type TimerPlace = Pick<TimerRow, "name" | "dueAt">;
+export type TimerPosition = Pick<TimerRow, "name" | "dueAt">;
 
-function compareTimers(a: TimerPlace, b: TimerPlace): number {
+function compareTimers(a: TimerPosition, b: TimerPosition): number {
   return a.dueAt - b.dueAt || compareText(a.name, b.name);
 }
 
-function timerId({ name, dueAt }: TimerPlace): string {
+function timerId({ name, dueAt }: TimerPosition): string {
   return textOfId({ source: "timer", name, dueAt });
 }
 

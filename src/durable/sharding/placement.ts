@@ -18,7 +18,7 @@ const SLACK = 1.25;
  * @param versions The version of each shard.
  * @param hosts The version of each host's code.
  */
-export function placesByVersion(
+export function assignByVersion(
   kind: string,
   versions: readonly number[],
   hosts: ReadonlyMap<string, number>,
@@ -26,13 +26,13 @@ export function placesByVersion(
   const newest = Math.max(...hosts.values());
   const among = new Map<number, readonly string[]>();
   // Nodes that know no versions compute these first places, so they are kept wherever they fit.
-  return placesOf(kind, versions.length, [...hosts.keys()]).map((place, index) => {
+  return assignShards(kind, versions.length, [...hosts.keys()]).map((place, index) => {
     const needed = Math.min(versions[index]!, newest);
     if (hosts.get(place)! >= needed) return place;
     if (!among.has(needed)) {
       among.set(
         needed,
-        placesOf(kind, versions.length, [...hosts.keys()].filter((node) => hosts.get(node)! >= needed)),
+        assignShards(kind, versions.length, [...hosts.keys()].filter((node) => hosts.get(node)! >= needed)),
       );
     }
     return among.get(needed)![index]!;
@@ -45,7 +45,7 @@ export function placesByVersion(
  * Rendezvous hashing (Thaler and Ravishankar, 1998) with bounded loads: each shard goes to the node with the highest
  * score that has room for it. So a node that comes or goes moves little more than its own share.
  */
-export function placesOf(kind: string, shards: number, nodes: readonly string[]): readonly string[] {
+export function assignShards(kind: string, shards: number, nodes: readonly string[]): readonly string[] {
   if (nodes.length === 0) return [];
   const most = Math.ceil(SLACK * shards / nodes.length);
   const loads = new Map(nodes.map((node) => [node, 0]));

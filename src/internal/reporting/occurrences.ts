@@ -19,7 +19,7 @@ const FRAMES_MAX = 10;
  * The innermost frames, which identify where an error was thrown. With fewer, all callers of a helper would share one
  * group.
  */
-const PLACE_FRAMES = 3;
+const ORIGIN_FRAMES = 3;
 
 /** A thrown value, as text that is safe for a terminal. */
 interface Thrown {
@@ -35,7 +35,7 @@ export interface FailureNotes {
 }
 
 /** A record whose message is complete. Without an error or a place, all records of its code form one group. */
-export function occurrenceOf(record: LogRecord, place: string = placeOf(chainOf(record.error))): Occurrence {
+export function occurrenceOf(record: LogRecord, place: string = originOf(chainOf(record.error))): Occurrence {
   return { record, place, variant: record.message };
 }
 
@@ -51,7 +51,7 @@ export function occurrenceOfFailure(failure: UnobservedFailure, { code, remedy }
     record: { level: "error", code: code ?? ownCode, subject, message, error },
     details: `${heading}: ${stacks.join("\n  Caused by ")}${remedy === undefined ? "" : `\n  ${remedy}`}`,
     // The texts about dropped tells differ by their count, so those are told apart by reason and actor instead.
-    place: dropped?.reason ?? `${what} ${placeOf(chain)}`,
+    place: dropped?.reason ?? `${what} ${originOf(chain)}`,
     variant: dropped === undefined ? chain.at(-1)!.text : heading,
     lost: dropped?.count,
   };
@@ -63,9 +63,9 @@ function outcomeOf({ reason, isFatal, dropped }: UnobservedFailure): [code: LogC
 }
 
 /** Where the root cause was thrown. */
-function placeOf(chain: readonly Thrown[]): string {
+function originOf(chain: readonly Thrown[]): string {
   const { frames, text } = chain.at(-1)!;
-  return frames.slice(0, PLACE_FRAMES).join() || text;
+  return frames.slice(0, ORIGIN_FRAMES).join() || text;
 }
 
 /** An error and its causes, outermost first. Never throws, whatever was thrown. */

@@ -11,7 +11,7 @@ import { type Ending, subscribe } from "./streams.ts";
 import { nameOf, type Target } from "./wire.ts";
 
 /** What a client shows at one key, for as long as it has subscriptions there. */
-interface Place {
+interface ShownEntry {
   /** The number of those subscriptions. */
   size: number;
   /** Aborts when the last of them has ended. */
@@ -34,7 +34,7 @@ export interface Presences {
 
 /** Makes the presences of a client. */
 export function presencesOf(link: Link, call: Caller): Presences {
-  const places = new Map<string, Place>();
+  const places = new Map<string, ShownEntry>();
   let tab: string | undefined;
   return {
     join(target, ending, put) {

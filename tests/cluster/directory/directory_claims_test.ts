@@ -4,7 +4,7 @@ import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import { Directory } from "../../../cluster/directory/directory.ts";
 import { winnerOf } from "../../../cluster/directory/entry.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
-import { placeOf } from "../../../cluster/directory/placement.ts";
+import { hostOfKey } from "../../../cluster/directory/placement.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import { catchUp, knownLocations, ownLocations, pageOf, present, removed } from "../../support/cluster_records.ts";
 import { forSeeds, type Seeded } from "../../support/seeded.ts";
@@ -79,10 +79,10 @@ Deno.test({
     const hosts = directory.lookup("pool");
     assertEquals(hosts.map(({ node, entryUid }) => [node, entryUid]), [["a", 0], ["b", 0], ["c", 0]]);
     const keys = Array.from({ length: 100 }, (_, i) => `key-${i}`);
-    const before = keys.map((key) => placeOf(key, hosts)!.node);
+    const before = keys.map((key) => hostOfKey(key, hosts)!.node);
     assertEquals(new Set(before), new Set(["a", "b", "c"]));
     directory.remove("b");
-    const after = keys.map((key) => placeOf(key, directory.lookup("pool"))!.node);
+    const after = keys.map((key) => hostOfKey(key, directory.lookup("pool"))!.node);
     for (const [i, node] of before.entries()) assert(node === "b" ? after[i] !== "b" : after[i] === node);
   },
 });

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Location } from "../../../cluster/directory/entry.ts";
-import { placeOf } from "../../../cluster/directory/placement.ts";
+import { hostOfKey } from "../../../cluster/directory/placement.ts";
 import { locationOf } from "../../support/cluster_records.ts";
 
 const permissions = "none";
@@ -14,7 +14,7 @@ function hostsOf(count: number): Location[] {
 function countByNode(keys: readonly string[], hosts: readonly Location[]): Map<string, number> {
   const counts = new Map(hosts.map(({ node }) => [node, 0]));
   for (const key of keys) {
-    const { node } = placeOf(key, hosts)!;
+    const { node } = hostOfKey(key, hosts)!;
     counts.set(node, counts.get(node)! + 1);
   }
   return counts;
@@ -43,8 +43,8 @@ Deno.test({
     const hosts = hostsOf(10);
     const left = hosts.filter(({ node }) => node !== "node-4");
     const moved = KEYS.filter((key) => {
-      const before = placeOf(key, hosts)!.node;
-      const after = placeOf(key, left)!.node;
+      const before = hostOfKey(key, hosts)!.node;
+      const after = hostOfKey(key, left)!.node;
       if (before !== "node-4") assertEquals(after, before);
       return before === "node-4";
     });
@@ -61,9 +61,9 @@ Deno.test({
     const [before, after] = [hostsOf(4), hostsOf(5)];
     let gained = 0;
     for (const key of KEYS) {
-      const now = placeOf(key, after)!.node;
+      const now = hostOfKey(key, after)!.node;
       if (now === "node-5") gained++;
-      else assertEquals(now, placeOf(key, before)!.node);
+      else assertEquals(now, hostOfKey(key, before)!.node);
     }
     assert(Math.abs(gained - KEYS.length / 5) < 0.1 * KEYS.length / 5, `${gained}`);
   },
@@ -75,7 +75,7 @@ Deno.test({
   fn() {
     const hosts = hostsOf(7);
     const others = hosts.toReversed().map((host) => ({ ...host, uid: 99, actorType: "Other", entryUid: 5 }));
-    for (const key of KEYS.slice(0, 1_000)) assertEquals(placeOf(key, hosts)?.node, placeOf(key, others)?.node);
+    for (const key of KEYS.slice(0, 1_000)) assertEquals(hostOfKey(key, hosts)?.node, hostOfKey(key, others)?.node);
   },
 });
 
@@ -84,7 +84,7 @@ Deno.test({
   permissions,
   fn() {
     const hosts = hostsOf(5);
-    const places = ["", "a", "b", "alice", "bob", "ключ", "😀"].map((key) => placeOf(key, hosts)?.node);
+    const places = ["", "a", "b", "alice", "bob", "ключ", "😀"].map((key) => hostOfKey(key, hosts)?.node);
     assertEquals(places, ["node-5", "node-2", "node-5", "node-4", "node-4", "node-2", "node-4"]);
   },
 });
@@ -93,8 +93,8 @@ Deno.test({
   name: "placeOf places nothing where there is no host, and everything where there is one",
   permissions,
   fn() {
-    assertEquals(placeOf("a", []), undefined);
+    assertEquals(hostOfKey("a", []), undefined);
     const [only] = hostsOf(1);
-    assertEquals(placeOf("a", [only!]), only);
+    assertEquals(hostOfKey("a", [only!]), only);
   },
 });

@@ -125,7 +125,7 @@ export class Releases {
       for (; version < release.version; version++) {
         const migration = this.#migrations[version]!;
         if (migration.state === undefined) continue;
-        const trace = (path: Path) => placesAfter(migration, fields, path);
+        const trace = (path: Path) => pathsAfter(migration, fields, path);
         added = added.flatMap((path) => trace(path) ?? []);
         deleted = deleted.flatMap((path) => trace(path) ?? [path]);
         const before = copyOf(fields);
@@ -244,7 +244,7 @@ function isReadable(text: string): boolean {
 }
 
 /** Where a migration puts a field; undefined if it drops the field or computes something from it. */
-function placesAfter({ state }: Migration, fields: Fields, path: Path): Path[] | undefined {
+function pathsAfter({ state }: Migration, fields: Fields, path: Path): Path[] | undefined {
   const traced = copyOf(fields);
   setAt(traced, path, TRACER);
   try {

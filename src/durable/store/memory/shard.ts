@@ -128,8 +128,8 @@ export class MemoryShard implements ExclusiveStore {
       for (const event of writes.events) happened.push({ ...event, stream });
     }
     for (const event of happened.sort((a, b) => a.id - b.id)) this.#history.push(event);
-    for (const tell of batch.tells) this.#tells.set(placeOf(tell), tell);
-    for (const tell of batch.handled) this.#outboxOf(tell)!.delete(placeOf(tell));
+    for (const tell of batch.tells) this.#tells.set(localIdOf(tell), tell);
+    for (const tell of batch.handled) this.#outboxOf(tell)!.delete(localIdOf(tell));
     for (const { stream, id } of batch.spent) {
       for (const shard of this.#commons.shards.values()) shard.#actors.get(stream)?.answered.delete(id);
     }
@@ -311,7 +311,7 @@ export class MemoryShard implements ExclusiveStore {
   /** Whether a batch handles a tell a second time, or answers an idempotency key that has an answer. */
   #hasDuplicate({ handled, actors }: Batch): boolean {
     if (new Set(handled.map(idOf)).size < handled.length) return true;
-    if (handled.some((tell) => !this.#outboxOf(tell)?.has(placeOf(tell)))) return true;
+    if (handled.some((tell) => !this.#outboxOf(tell)?.has(localIdOf(tell)))) return true;
     for (const [stream, { answered }] of actors) {
       for (const [id, { at }] of answered) {
         if ((this.#actors.get(stream)?.answered.get(id)?.until ?? 0) > at) return true;
@@ -370,7 +370,7 @@ function pageOf<T extends { readonly text: string }>(rows: readonly T[], isWante
 }
 
 /** The id of a tell within its shard. */
-function placeOf({ position, n }: TellId): string {
+function localIdOf({ position, n }: TellId): string {
   return idOf({ position, n });
 }
 

@@ -138,7 +138,7 @@ export class SharedMemory implements SharedStore {
 }
 
 /** What a shard needs to know besides its rows. */
-interface Place {
+interface ShardSetting {
   readonly kind: string;
   readonly index: number;
   readonly timeline: string;
@@ -147,24 +147,24 @@ interface Place {
 
 class OwnedMemoryShard extends MemoryShard implements SharedShard {
   readonly id: string;
-  readonly #place: Place;
+  readonly #setting: ShardSetting;
   #node: string | undefined;
   #version = 0;
 
-  constructor(commons: MemoryCommons, id: string, place: Place) {
+  constructor(commons: MemoryCommons, id: string, place: ShardSetting) {
     super(commons, id);
     this.id = id;
-    this.#place = place;
+    this.#setting = place;
   }
 
   get owned(): OwnedShard {
-    const { kind, index } = this.#place;
+    const { kind, index } = this.#setting;
     return { kind, index, epoch: this.owner.epoch, owner: this.#node, version: this.#version };
   }
 
   async take(node: string, { over, version = 0, isNewest = false }: TakeTerms = {}): Promise<Taken> {
     const { epoch } = this.owner;
-    const { lives, timeline } = this.#place;
+    const { lives, timeline } = this.#setting;
     const isOwned = this.#node !== undefined && this.#node !== node && epoch !== over && lives(this.#node);
     if (isOwned || (version < this.#version && !isNewest)) {
       return { owner: isOwned ? this.#node : undefined, epoch, version: this.#version };
@@ -175,7 +175,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   }
 
   override commit(claim: Claim, batch: Batch): Promise<Commit> {
-    return claim.timeline === this.#place.timeline
+    return claim.timeline === this.#setting.timeline
       ? super.commit(claim, batch)
       : Promise.resolve({ kind: "went-back" });
   }
@@ -186,7 +186,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   }
 
   override moveCursor(projection: string, id: number, claim?: Claim): Promise<void> {
-    const holds = claim === undefined || (claim.id === this.owner.id && claim.timeline === this.#place.timeline);
+    const holds = claim === undefined || (claim.id === this.owner.id && claim.timeline === this.#setting.timeline);
     return holds ? super.moveCursor(projection, id) : Promise.resolve();
   }
 

@@ -6,7 +6,7 @@
 
 import { fromBase64Url, toBase64Url } from "../../common/base64url.ts";
 import { shown } from "../../common/kind.ts";
-import { type RunPlace, type RunRow, STATUSES } from "../../store/runs.ts";
+import { type RunPosition, type RunRow, STATUSES } from "../../store/runs.ts";
 import { keyOf, streamOf } from "../../store/turn.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { FLAGS, tagOf } from "./run_row.ts";
@@ -44,7 +44,7 @@ export interface Selection {
   readonly without: readonly string[];
   readonly since: number;
   /** The exclusive end. */
-  readonly end: RunPlace;
+  readonly end: RunPosition;
 }
 
 const FIELDS: readonly (keyof WorkflowFilter)[] = ["status", "tags", "since", "until", "isPaused", "isFailing"];
@@ -121,7 +121,7 @@ function refusal(why: string): TypeError {
 }
 
 /** The cursor for a place: its time, a dot, and its key in base64url. */
-export function cursorOf({ startedAt, stream }: RunPlace): string {
+export function cursorOf({ startedAt, stream }: RunPosition): string {
   return `${startedAt}.${toBase64Url(keyOf(stream))}`;
 }
 
@@ -130,7 +130,7 @@ export function cursorOf({ startedAt, stream }: RunPlace): string {
  *
  * @throws {TypeError} If it is not a cursor.
  */
-export function placeOf(kind: string, cursor: string): RunPlace {
+export function positionOf(kind: string, cursor: string): RunPosition {
   const [, time, encoded] = /^(-?\d{1,15})\.(.*)$/.exec(cursor) ?? [];
   const key = encoded && fromBase64Url(encoded);
   if (key !== undefined) {

@@ -10,9 +10,9 @@ import { Delay } from "../../../internal/waiting/delay.ts";
 import { StoreError } from "../../common/errors.ts";
 import { INDEX_POLL, INDEX_WAIT_MS, LISTED_RUNS_MAX, TALLIED_RUNS_MAX } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
-import { compareRuns, type FoundRun, type RunPlace, type RunStore, type RunTally } from "../../store/runs.ts";
+import { compareRuns, type FoundRun, type RunPosition, type RunStore, type RunTally } from "../../store/runs.ts";
 import { keyOf } from "../../store/turn.ts";
-import { cursorOf, placeOf, type Selection, selectionOf, type WorkflowFilter } from "./filter.ts";
+import { cursorOf, positionOf, type Selection, selectionOf, type WorkflowFilter } from "./filter.ts";
 import { errorsOf, labelsOf } from "./run_row.ts";
 
 /** Options of {@linkcode Entities.count}. */
@@ -81,7 +81,7 @@ const OPTIONS: readonly (keyof ListOptions)[] = ["after", "limit", "timeout", "p
 interface Stretch {
   readonly rows: readonly FoundRun[];
   /** Where the next step begins; undefined at the end. */
-  readonly next: RunPlace | undefined;
+  readonly next: RunPosition | undefined;
 }
 
 /** Reads the workflows of one kind. */
@@ -102,7 +102,7 @@ export class WorkflowList {
     const { after, limit = Infinity, signal } = options;
     const selection = selectionOf(options, OPTIONS, this.#clock === systemClock);
     checkNumber("limit", limit, { isWhole: true, orInfinity: true });
-    const start = after === undefined ? selection.end : placeOf(this.#kind, after);
+    const start = after === undefined ? selection.end : positionOf(this.#kind, after);
     await this.#waitForIndex(options);
     const before = compareRuns(start, selection.end) < 0 ? start : selection.end;
     for await (const rows of this.#matches({ ...selection, end: before }, limit, signal)) yield* rows.map(listed);
@@ -121,7 +121,7 @@ export class WorkflowList {
     }
     // The statuses are read concurrently, so that the store can answer for all of them from one snapshot.
     await Promise.all(statuses.map(async (status) => {
-      for (let before: RunPlace | undefined = end; before !== undefined;) {
+      for (let before: RunPosition | undefined = end; before !== undefined;) {
         signal?.throwIfAborted();
         const range = { kind: this.#kind, tag: tags[0], since, before, limit: TALLIED_RUNS_MAX };
         const { count, last }: RunTally = await this.#store().tallyRuns(range, status);
@@ -139,7 +139,7 @@ export class WorkflowList {
       const own: readonly string[] = JSON.parse(row.tags);
       return tags.every((tag) => own.includes(tag)) && !without.some((tag) => own.includes(tag));
     };
-    let before: RunPlace | undefined = selection.end;
+    let before: RunPosition | undefined = selection.end;
     for (let [left, size] = [limit, limit]; left > 0 && before !== undefined; size *= 2) {
       signal?.throwIfAborted();
       const { rows, next }: Stretch = await this.#read(selection, before, Math.min(size, LISTED_RUNS_MAX));
@@ -154,7 +154,7 @@ export class WorkflowList {
    * Each index covers one tag. All are read, and the one that gets furthest is used, so the rarest tag decides the
    * cost.
    */
-  async #read({ statuses, tags, since }: Selection, before: RunPlace, limit: number): Promise<Stretch> {
+  async #read({ statuses, tags, since }: Selection, before: RunPosition, limit: number): Promise<Stretch> {
     const stretches = await Promise.all((tags.length === 0 ? [undefined] : tags).map(async (tag): Promise<Stretch> => {
       const rows = await this.#store().findRuns({ kind: this.#kind, tag, since, before, limit }, statuses);
       return { rows, next: rows[limit - 1] };

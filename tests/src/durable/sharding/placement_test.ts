@@ -1,6 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
 import { STABLE_MS } from "../../../../src/durable/common/limits.ts";
-import { placesByVersion, placesOf, shardsToGiveUp, shardsToTake } from "../../../../src/durable/sharding/placement.ts";
+import {
+  assignByVersion,
+  assignShards,
+  shardsToGiveUp,
+  shardsToTake,
+} from "../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 
 const nodes = (count: number) => Array.from({ length: count }, (_, at) => `node-${at}`);
@@ -24,14 +29,14 @@ Deno.test("keys that are alike are spread over all shards", () => {
 
 Deno.test("every node places each shard alike, whatever the order in which it knows the nodes", () => {
   const five = nodes(5);
-  assertEquals(placesOf("cart", 64, five), placesOf("cart", 64, five.toReversed()));
-  assertEquals(placesOf("cart", 64, []), []);
-  assertEquals(new Set(placesOf("cart", 64, nodes(1))), new Set(["node-0"]));
+  assertEquals(assignShards("cart", 64, five), assignShards("cart", 64, five.toReversed()));
+  assertEquals(assignShards("cart", 64, []), []);
+  assertEquals(new Set(assignShards("cart", 64, nodes(1))), new Set(["node-0"]));
 });
 
 Deno.test("no node gets much more than its share", () => {
   for (const count of [2, 3, 5, 10, 30]) {
-    const loads = loadsOf(placesOf("cart", 64, nodes(count)));
+    const loads = loadsOf(assignShards("cart", 64, nodes(count)));
     assert(Math.max(...loads) <= Math.ceil(1.25 * 64 / count), `${count} nodes: ${loads}`);
   }
 });
@@ -41,8 +46,8 @@ Deno.test("a node that comes moves little more than its own share", () => {
   let share = 0;
   for (let kind = 0; kind < 50; kind++) {
     for (const count of [2, 3, 5, 9]) {
-      const before = placesOf(`kind-${kind}`, 64, nodes(count));
-      const after = placesOf(`kind-${kind}`, 64, nodes(count + 1));
+      const before = assignShards(`kind-${kind}`, 64, nodes(count));
+      const after = assignShards(`kind-${kind}`, 64, nodes(count + 1));
       moved += before.filter((node, index) => node !== after[index]).length;
       share += 64 / (count + 1);
     }
@@ -55,7 +60,7 @@ Deno.test("no shard is placed on older code than it has had, in a rolling deploy
     const hosts = new Map(Array.from({ length: size }, (_, n) => [`shop-${n}`, 1]));
     let versions = new Array(64).fill(1);
     const settle = () => {
-      const next = placesByVersion("cart", versions, hosts).map((place) => hosts.get(place)!);
+      const next = assignByVersion("cart", versions, hosts).map((place) => hosts.get(place)!);
       assertEquals(next.filter((version, index) => version < versions[index]), [], `${size} nodes`);
       versions = next;
     };
@@ -65,7 +70,7 @@ Deno.test("no shard is placed on older code than it has had, in a rolling deploy
       hosts.set(node, 2);
       settle();
     }
-    assertEquals(placesByVersion("cart", versions, hosts), placesOf("cart", 64, [...hosts.keys()]));
+    assertEquals(assignByVersion("cart", versions, hosts), assignShards("cart", 64, [...hosts.keys()]));
   }
 });
 

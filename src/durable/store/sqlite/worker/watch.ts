@@ -38,7 +38,7 @@ export class FileWatch {
 
   /** The first of the connection's files that its name no longer leads to; undefined if all are in place. */
   findLost(): Suffix | undefined {
-    const lost = SUFFIXES.find((suffix) => !this.#isInPlace(suffix));
+    const lost = SUFFIXES.find((suffix) => !this.#isAtPath(suffix));
     return lost === undefined || this.hasMoved() ? undefined : lost;
   }
 
@@ -59,7 +59,7 @@ export class FileWatch {
 
   /** Whether another connection has written to a new log of the same name. */
   hasRivalLog(): boolean {
-    return !this.#isInPlace("-wal") && hasLog(this.#path);
+    return !this.#isAtPath("-wal") && hasLog(this.#path);
   }
 
   /**
@@ -82,7 +82,7 @@ export class FileWatch {
     this.#log?.close();
   }
 
-  #isInPlace(suffix: Suffix): boolean {
+  #isAtPath(suffix: Suffix): boolean {
     const id = this.#idOf(suffix);
     return id !== undefined && id === this.#ids.get(suffix);
   }

@@ -12,7 +12,7 @@ import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
 
 /** Where the calls of entities go. */
-export interface Place {
+export interface OpenStore {
   readonly latest: Generation;
   /** Whether `latest` has closed or is closing, and a successor will serve the calls. */
   readonly isBetween: boolean;
@@ -31,18 +31,21 @@ export interface Place {
 }
 
 /** Next.js loads several copies of this library. Raise the number when copies can no longer work together. */
-const PLACES = Symbol.for("@cinema/cinema places 2");
+const OPEN_STORES = Symbol.for("@cinema/cinema places 2");
 
 /** The place of a name, for all copies of this library; without a name, one that nobody can open again. */
-export function placeAt(name: string | undefined): SharedPlace {
-  if (name === undefined) return new SharedPlace(ignore("No list has it"));
-  const places = (globalThis as { [PLACES]?: Map<string, SharedPlace> })[PLACES] ??= new Map<string, SharedPlace>();
-  if (!places.has(name)) places.set(name, new SharedPlace(() => places.delete(name)));
+export function openStoreNamed(name: string | undefined): SharedOpenStore {
+  if (name === undefined) return new SharedOpenStore(ignore("No list has it"));
+  const places = (globalThis as { [OPEN_STORES]?: Map<string, SharedOpenStore> })[OPEN_STORES] ??= new Map<
+    string,
+    SharedOpenStore
+  >();
+  if (!places.has(name)) places.set(name, new SharedOpenStore(() => places.delete(name)));
   return places.get(name)!;
 }
 
 /** Opens one generation at a time, and holds calls back from the end of one until the next hosts their kind. */
-export class SharedPlace implements Place {
+export class SharedOpenStore implements OpenStore {
   latest!: Generation;
   isBetween = false;
   /** Whether the latest generation is still closing. */

@@ -27,25 +27,25 @@ import { throwWithOwnClass, withOwnClasses } from "./crossing.ts";
 import { DeclaredTwice } from "./declared_twice.ts";
 import { ForwardedFeeds } from "./forwarded_feeds.ts";
 import type { Generation } from "./generation.ts";
-import type { Place } from "./place.ts";
+import type { OpenStore } from "./open_store.ts";
 
 /** The operations that only wait for a workflow, perhaps forever. They are repeated in the next generation. */
 const WAITS: readonly string[] = ["wait", "reply"] satisfies WorkflowOperation["name"][];
 
 /** The routes of entities that own their parts. They own one generation, and call the latest. */
-export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
+export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   readonly own: Core;
   readonly actors: OperationRoutes = this;
   readonly feeds: ForwardedFeeds;
-  readonly #place: Place;
+  readonly #openStore: OpenStore;
   readonly #own: Generation;
   readonly #declaredTwice: DeclaredTwice;
   #closing: Promise<void> | undefined;
   /** Set once these entities have closed. They then follow no other generation. */
   #isReleased = false;
 
-  constructor(place: Place, own: Generation) {
-    this.#place = place;
+  constructor(place: OpenStore, own: Generation) {
+    this.#openStore = place;
     this.#own = own;
     this.#declaredTwice = new DeclaredTwice(own);
     this.own = own.core;
@@ -53,7 +53,7 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
   }
 
   get current(): Generation {
-    return this.#isReleased ? this.#own : this.#place.latest;
+    return this.#isReleased ? this.#own : this.#openStore.latest;
   }
 
   get core(): Core {
@@ -62,15 +62,15 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
 
   /** Their own until it is replaced. During a build, the latest ones come and go. */
   get lasting(): Core {
-    return this.#own.isReplaced || this.#place.isGuest ? this.core : this.own;
+    return this.#own.isReplaced || this.#openStore.isGuest ? this.core : this.own;
   }
 
   get isBetween(): boolean {
-    return !this.#isReleased && this.#place.isBetween;
+    return !this.#isReleased && this.#openStore.isBetween;
   }
 
   expects(kind: string): boolean {
-    return this.#place.expects(kind);
+    return this.#openStore.expects(kind);
   }
 
   host(kind: Kind, host: (core: Core) => void): void {
@@ -85,7 +85,7 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
     const { name } = args;
     const projection = this.#install(`start the projection "${name}"`, (on) => on.project(args)) ??
       stoppedProjection(name);
-    return this.#place.projectionFor?.(projection) ?? projection;
+    return this.#openStore.projectionFor?.(projection) ?? projection;
   }
 
   addressed(kind: Kind): void {
@@ -93,12 +93,12 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
   }
 
   close(timeoutMs: number = CLOSING_STEPS_MS): Promise<void> {
-    return this.#closing ??= this.#place.close(this.#own, timeoutMs).finally(() => this.#isReleased = true);
+    return this.#closing ??= this.#openStore.close(this.#own, timeoutMs).finally(() => this.#isReleased = true);
   }
 
-  /** See {@linkcode Place.delayOf}. */
+  /** See {@linkcode OpenStore.delayOf}. */
   delayOf(kind: string): Promise<void> | undefined {
-    return this.#isReleased ? undefined : this.#place.delayOf(kind);
+    return this.#isReleased ? undefined : this.#openStore.delayOf(kind);
   }
 
   call<R>(kind: string, options: SendOptions | undefined, call: (on: Generation) => Promise<R>): Promise<R> {
@@ -171,7 +171,7 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
 
   /** Code is never passed on to a later generation, because it is older than that generation's own. */
   #install<R>(action: string, install: (into: Generation) => R): R | undefined {
-    if (!this.#own.isReplaced || this.#closing !== undefined) return this.#place.install(this.#own, install);
+    if (!this.#own.isReplaced || this.#closing !== undefined) return this.#openStore.install(this.#own, install);
     // Throwing would fail a module of Next.js only because another copy of it was loaded at the same time.
     warn(
       "entities-replaced",
@@ -183,7 +183,7 @@ export class Forwarder implements CoreRoutes, OperationRoutes, Mailboxes {
 
   /** Whether a generation runs another load of the program's modules. */
   #hasOtherClasses(on: Generation): boolean {
-    return on !== this.#own && (this.#own.isReplaced || this.#place.isGuest === true);
+    return on !== this.#own && (this.#own.isReplaced || this.#openStore.isGuest === true);
   }
 
   /** A call that runs out of time or is aborted goes to the current generation, which has the right error for it. */
