@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { SlotMemory } from "./slot.ts";
+import type { ChannelMemory } from "./shared_memory_channel.ts";
 
 /** A file that a thread has locked. */
 export interface LockedFile {
@@ -20,7 +20,7 @@ export interface OpenRequest {
   readonly path: string;
   /** Whether to open the file read-only, alongside the thread that holds the lock. */
   readonly isReader: boolean;
-  readonly slot?: SlotMemory | undefined;
+  readonly slot?: ChannelMemory | undefined;
 }
 
 /** A file whose log is to be checked, with its first `HEAD_BYTES` bytes. */

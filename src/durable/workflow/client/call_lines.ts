@@ -7,7 +7,7 @@ import type { SendOptions } from "../../../addr.ts";
 import { AskTimeoutError } from "../../../ask_timeout_error.ts";
 import type { Clock } from "../../../clock.ts";
 import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
-import { type Place, Semaphore } from "../../../internal/waiting/semaphore.ts";
+import { Semaphore, type SemaphoreWaiter } from "../../../internal/waiting/semaphore.ts";
 import { MailboxFullError } from "../../../message_errors.ts";
 import { overloadError } from "../../actor/messages/overload.ts";
 import type { Workload } from "../../actor/workload.ts";
@@ -94,7 +94,7 @@ export class CallLines {
 }
 
 /** Rejects if `signal` aborts first. It takes as many microtasks without a signal, so no call overtakes another. */
-function turnOf(line: Semaphore, place: Place, signal: AbortSignal | undefined): Promise<void> {
+function turnOf(line: Semaphore, place: SemaphoreWaiter, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
     const forget = signal && onAbort(signal, () => line.leave(place) && reject(signal.reason));
     place.granted.then(() => (forget?.(), resolve()));

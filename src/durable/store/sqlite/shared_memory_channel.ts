@@ -14,13 +14,13 @@ const SLOT_BYTES = 131_072;
 const RESULT_LENGTH_MAX = 8_192;
 
 /** The requests that can take the slot. The argument of each is a text. */
-export const SLOT_REQUESTS: readonly string[] = ["write", "read"];
+export const CHANNEL_REQUESTS: readonly string[] = ["write", "read"];
 
 /** The memory that both threads share. Each `Int32Array` is one word. Ids of requests wrap around at 32 bits. */
-export interface SlotMemory {
+export interface ChannelMemory {
   /** 0 while the thread does not wait here, -1 while it does, and then the length of the request in `bytes`. */
   readonly state: Int32Array;
-  /** The index of the request in `SLOT_REQUESTS`. */
+  /** The index of the request in `CHANNEL_REQUESTS`. */
   readonly request: Int32Array;
   /** The id of the last request that was sent as a message. */
   readonly posted: Int32Array;
@@ -34,8 +34,8 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** The store's side of the slot. */
-export class Slot {
-  readonly memory: SlotMemory;
+export class SharedMemoryChannel {
+  readonly memory: ChannelMemory;
   readonly #onResult: (id: number, result: unknown) => void;
   #pendingId: number | undefined;
   #isClosed = false;
@@ -52,7 +52,7 @@ export class Slot {
   /** Hands a request over if it fits and the thread is waiting. No other request may be unanswered. */
   offer(id: number, name: string, argument: unknown): boolean {
     const { state, request, bytes } = this.memory;
-    const index = SLOT_REQUESTS.indexOf(name);
+    const index = CHANNEL_REQUESTS.indexOf(name);
     const text = typeof argument === "string" ? argument : "";
     if (index === -1 || text === "" || text.length > SLOT_BYTES || Atomics.load(state, 0) !== -1) return false;
     request[0] = index;
@@ -96,7 +96,7 @@ export class Slot {
 }
 
 /** What the thread does with a request from the slot. */
-export interface SlotServer {
+export interface ChannelServer {
   /** Returns the result of a request, or throws. */
   perform(name: string, argument: string): unknown;
   /** Answer with a message. */
@@ -108,7 +108,7 @@ export interface SlotServer {
  * The side of the thread, after it has answered the message `lastId`: runs requests from the slot until none comes in
  * time, or a message comes or goes.
  */
-export function serveSlot(memory: SlotMemory, lastId: number, { perform, reply, fail }: SlotServer): void {
+export function serveChannel(memory: ChannelMemory, lastId: number, { perform, reply, fail }: ChannelServer): void {
   /** The thread sleeps meanwhile, and a message ends the wait at once. */
   const WAIT_MS = 5;
   const { state, request, posted, answered, resultLength, bytes } = memory;
@@ -120,7 +120,7 @@ export function serveSlot(memory: SlotMemory, lastId: number, { perform, reply, 
     const length = Atomics.exchange(state, 0, 0);
     if (length <= 0) return;
     try {
-      const result = perform(SLOT_REQUESTS[request[0]!]!, textIn(bytes, length));
+      const result = perform(CHANNEL_REQUESTS[request[0]!]!, textIn(bytes, length));
       if (lengthOf(result) > RESULT_LENGTH_MAX) return reply(id, result);
       // JSON takes at most six bytes for a character, so it fits.
       resultLength[0] = result === undefined ? 0 : encoder.encodeInto(JSON.stringify(result), bytes).written;

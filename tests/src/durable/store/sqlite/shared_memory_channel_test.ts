@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { serveSlot, Slot } from "../../../../../src/durable/store/sqlite/slot.ts";
+import { serveChannel, SharedMemoryChannel } from "../../../../../src/durable/store/sqlite/shared_memory_channel.ts";
 import { SqliteError, SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
@@ -70,10 +70,10 @@ Deno.test("commits and queries run and are answered in their order, by whichever
   }));
 
 Deno.test("the slot takes no commit before the thread waits for one, nor after it has stopped waiting", () => {
-  const slot = new Slot(() => {});
+  const slot = new SharedMemoryChannel(() => {});
   assertEquals(slot.offer(1, "write", "early"), false);
   slot.interrupt(1);
-  serveSlot(slot.memory, 1, { perform() {}, reply() {}, fail() {} });
+  serveChannel(slot.memory, 1, { perform() {}, reply() {}, fail() {} });
   assertEquals(slot.offer(2, "write", "late"), false);
   slot.close();
 });

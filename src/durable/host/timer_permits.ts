@@ -13,22 +13,22 @@ interface Party {
 }
 
 /** An actor handles one timer after another, so those that are due together need only one place. */
-export class TimerPlaces {
-  readonly #places: Semaphore = new Semaphore(TIMERS_MAX);
+export class TimerPermits {
+  readonly #permits: Semaphore = new Semaphore(TIMERS_MAX);
   /** A party can be joined until its first timer is handled. Otherwise an actor could keep its place for ever. */
   readonly #open: Map<string, Party> = new Map();
 
   /** Delivers a timer once its actor has a place. */
   async run(stream: string, deliver: () => Promise<void>): Promise<void> {
     let party = this.#open.get(stream);
-    if (party === undefined) this.#open.set(stream, party = { queued: this.#places.acquire(), size: 0 });
+    if (party === undefined) this.#open.set(stream, party = { queued: this.#permits.acquire(), size: 0 });
     party.size++;
     if (party.queued !== undefined) await party.queued;
     try {
       await deliver();
     } finally {
       if (this.#open.get(stream) === party) this.#open.delete(stream);
-      if (--party.size === 0) this.#places.release();
+      if (--party.size === 0) this.#permits.release();
     }
   }
 }
