@@ -6,12 +6,12 @@
 import { brand, CinemaError } from "../../src/spi.ts";
 
 /** A lazily formatted line, since most lines are never read. */
-type Line = () => string;
+type TraceLine = () => string;
 
 /** A ring buffer of the most recent log lines. */
 export class Trace {
   readonly #max: number;
-  readonly #lines: (readonly [at: number, line: Line])[] = [];
+  readonly #lines: (readonly [at: number, line: TraceLine])[] = [];
   #next = 0;
 
   /** Keeps `max` lines. */
@@ -25,7 +25,7 @@ export class Trace {
   }
 
   /** Adds a line. */
-  add(at: number, line: Line): void {
+  add(at: number, line: TraceLine): void {
     if (this.#max === 0) return;
     if (this.#lines.length < this.#max) this.#lines.push([at, line]);
     else this.#lines[this.#next++ % this.#max] = [at, line];

@@ -51,7 +51,7 @@ export class Downlink {
   readonly #clock: Clock;
   readonly #connection: Connection;
   #isClosed = false;
-  #line: Set<Sender> | undefined;
+  #waitingSenders: Set<Sender> | undefined;
   /** An upper bound of the bytes that are unsent. Asking the socket each time would slow a broadcast down. */
   #unsentBytes = 0;
   /** While the socket is full, this timer polls for room. */
@@ -103,11 +103,11 @@ export class Downlink {
 
   /** Gives a subscription a turn, after those that already wait. */
   join(sender: Sender): void {
-    (this.#line ??= new Set()).add(sender);
+    (this.#waitingSenders ??= new Set()).add(sender);
   }
 
   leave(sender: Sender): void {
-    this.#line?.delete(sender);
+    this.#waitingSenders?.delete(sender);
   }
 
   /** Writes a frame at once. A short one passes what is queued; a long one cannot, and takes that along. */
@@ -168,9 +168,9 @@ export class Downlink {
   }
 
   #serve(): void {
-    for (const sender of this.#line ?? []) {
+    for (const sender of this.#waitingSenders ?? []) {
       if (this.isBusy()) return;
-      this.#line!.delete(sender);
+      this.#waitingSenders!.delete(sender);
       sender.takeTurn();
     }
   }

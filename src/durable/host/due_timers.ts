@@ -11,7 +11,7 @@ import { virtualTimes } from "../../internal/waiting/virtual_time.ts";
 import {
   DELIVERIES_MAX,
   DELIVERIES_PER_ACTOR,
-  LINE_MAX,
+  QUEUED_DELIVERIES_MAX,
   RETRY,
   SURPLUS_TIMERS_MAX,
   TIME_CHECK_MS,
@@ -50,7 +50,7 @@ export class DueTimers {
   readonly #options: DueTimersOptions;
   readonly #pending: Map<string, PendingTimer> = new Map();
   /** The first attempts, by actor. */
-  readonly #lines: Map<string, Semaphore> = new Map();
+  readonly #queues: Map<string, Semaphore> = new Map();
   #surplus = 0;
   readonly #retries: Retries;
   readonly #retrying: Semaphore = new Semaphore(TIMER_RETRIES_AT_A_TIME);
@@ -146,13 +146,13 @@ export class DueTimers {
         if (this.#pending.has(id) || !isHosted(row)) return;
         const pending = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isRenewed: false };
         this.#pending.set(id, pending);
-        let line = this.#lines.get(stream);
-        if (line === undefined) this.#lines.set(stream, line = new Semaphore(LINE_MAX));
+        let line = this.#queues.get(stream);
+        if (line === undefined) this.#queues.set(stream, line = new Semaphore(QUEUED_DELIVERIES_MAX));
         const isSurplus = line.size >= DELIVERIES_PER_ACTOR && this.#surplus < SURPLUS_TIMERS_MAX;
         if (isSurplus) this.#surplus++;
         else trying++;
         (limit ?? line).run(() => this.#try(pending)).then(() => {
-          if (this.#lines.get(stream)?.size === 0) this.#lines.delete(stream);
+          if (this.#queues.get(stream)?.size === 0) this.#queues.delete(stream);
           if (isSurplus) this.#surplus--;
           else trying--;
           scan.resume();

@@ -47,7 +47,7 @@ export interface Returning extends Member {
 export type Rank = [needsSlot: number, priority: number];
 
 /** The name of a line, and then what orders its members. */
-export type LineKey = (string | number)[];
+export type OrderKey = (string | number)[];
 
 /** A key or the name of a group, short enough for the key of a row. */
 export function idOf(text: string): string {
@@ -75,7 +75,7 @@ export function rankOf({ slot, priority }: Member): Rank {
 }
 
 /** The keys of a member in `lines`. One that waits is in the line of its group, and in that of its next lender. */
-export function linesOf(member: Member | undefined): LineKey[] {
+export function orderKeysOf(member: Member | undefined): OrderKey[] {
   if (member === undefined) return [];
   const { group, priority, startedAt, serial, slot, groupSlot, work } = member;
   if (member.isRunning) {
@@ -93,6 +93,6 @@ export function linesOf(member: Member | undefined): LineKey[] {
 }
 
 /** Whether two keys are equal. */
-export function isSame(one: LineKey, other: LineKey): boolean {
+export function isSame(one: OrderKey, other: OrderKey): boolean {
   return one.length === other.length && one.every((part, at) => part === other[at]);
 }

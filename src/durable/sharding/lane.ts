@@ -70,7 +70,7 @@ export class Lane<in out T> {
   /** The place that the lane is changing to. `timer` limits the wait for messages at earlier places. */
   #next: { readonly to: T; isConfirmed: boolean; timer?: ClockTimer } | undefined;
   #emptied: PromiseWithResolvers<void> | undefined;
-  #line: Item<T>[] = [];
+  #queue: Item<T>[] = [];
   #last = 0;
   /** How many in-flight items were sent after the first queued one. */
   #behind = 0;
@@ -88,13 +88,13 @@ export class Lane<in out T> {
 
   /** Where a message would go now; undefined if it would have to wait. May start a claim, or ask a node. */
   locate(): T | undefined {
-    const to = this.#line.length === 0 ? this.#locator.find() : undefined;
+    const to = this.#queue.length === 0 ? this.#locator.find() : undefined;
     return to !== undefined && this.#changeTo(to) ? to : undefined;
   }
 
   /** How many items are queued. */
   get length(): number {
-    return this.#line.length;
+    return this.#queue.length;
   }
 
   /** Sends an item, or queues it until the shard is found. */
@@ -103,8 +103,8 @@ export class Lane<in out T> {
     const item = { outgoing, number: ++this.#last, isBehind: false };
     const to = this.locate();
     if (to !== undefined) return this.#deliver(item, to);
-    this.#line.push(item);
-    if (this.#line.length >= this.#pruneAt) this.#prune();
+    this.#queue.push(item);
+    if (this.#queue.length >= this.#pruneAt) this.#prune();
   }
 
   /** Retries without back-off, because the shard's location may have changed. */
@@ -118,7 +118,7 @@ export class Lane<in out T> {
   /** Resolves when the queue is empty. */
   async emptied(): Promise<void> {
     this.#prune();
-    if (this.#line.length > 0) await (this.#emptied ??= Promise.withResolvers()).promise;
+    if (this.#queue.length > 0) await (this.#emptied ??= Promise.withResolvers()).promise;
   }
 
   /** Stops sending, and closes the queued items. */
@@ -126,7 +126,7 @@ export class Lane<in out T> {
     this.#isClosed = true;
     this.#pause?.cancel();
     this.#setCurrent(undefined);
-    for (const { outgoing } of this.#takeLine()) outgoing.close();
+    for (const { outgoing } of this.#takeQueue()) outgoing.close();
   }
 
   /** Whether messages may go to a place now. If not, the lane prepares for that, and then sends its queue. */
@@ -154,7 +154,7 @@ export class Lane<in out T> {
     this.#locator.confirm(to).then((isThere) => {
       if (this.#next !== next) return;
       next.isConfirmed = isThere;
-      if (isThere) return this.#sendLine();
+      if (isThere) return this.#sendQueue();
       this.#next = undefined;
       this.#tries++;
       this.#retry();
@@ -169,28 +169,28 @@ export class Lane<in out T> {
 
   /** Resends the queue once no later item is in flight, with back-off after repeated attempts. */
   #retry(): void {
-    if (this.#line.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
-    if (this.#tries < QUICK_TRIES) return this.#sendLine();
+    if (this.#queue.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
+    if (this.#tries < QUICK_TRIES) return this.#sendQueue();
     const pauseMs = backoffMs(this.#tries - QUICK_TRIES + 1, RESEND);
     this.#pause = this.#clock.schedule(pauseMs, () => {
       this.#pause = undefined;
-      this.#sendLine();
+      this.#sendQueue();
     });
   }
 
-  #sendLine(): void {
+  #sendQueue(): void {
     if (this.#behind > 0) return;
-    if (this.#line.every(({ outgoing }) => outgoing.isOver)) return void this.#takeLine();
+    if (this.#queue.every(({ outgoing }) => outgoing.isOver)) return void this.#takeQueue();
     const to = this.#locator.find();
     if (to === undefined || !this.#changeTo(to)) return;
     this.#tries++;
-    for (const item of this.#takeLine()) if (!item.outgoing.isOver) this.#deliver(item, to);
+    for (const item of this.#takeQueue()) if (!item.outgoing.isOver) this.#deliver(item, to);
   }
 
-  #takeLine(): Item<T>[] {
+  #takeQueue(): Item<T>[] {
     this.#emptied?.resolve();
     this.#emptied = undefined;
-    return this.#line.splice(0);
+    return this.#queue.splice(0);
   }
 
   #deliver(item: Item<T>, to: T): void {
@@ -208,7 +208,7 @@ export class Lane<in out T> {
 
   #putBack(item: Item<T>): void {
     this.#current = undefined;
-    if (item.number < (this.#line[0]?.number ?? Infinity)) {
+    if (item.number < (this.#queue[0]?.number ?? Infinity)) {
       for (const other of this.#inFlight.keys()) {
         if (other.isBehind || other.number < item.number) continue;
         other.isBehind = true;
@@ -216,13 +216,13 @@ export class Lane<in out T> {
       }
     }
     // Search from the end, because most items bounce in order.
-    let at = this.#line.length;
-    while (at > 0 && this.#line[at - 1]!.number > item.number) at--;
-    this.#line.splice(at, 0, item);
+    let at = this.#queue.length;
+    while (at > 0 && this.#queue[at - 1]!.number > item.number) at--;
+    this.#queue.splice(at, 0, item);
   }
 
   #prune(): void {
-    this.#line = this.#line.filter(({ outgoing }) => !outgoing.isOver);
-    this.#pruneAt = Math.max(PRUNE_MIN, 2 * this.#line.length);
+    this.#queue = this.#queue.filter(({ outgoing }) => !outgoing.isOver);
+    this.#pruneAt = Math.max(PRUNE_MIN, 2 * this.#queue.length);
   }
 }

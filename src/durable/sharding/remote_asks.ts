@@ -11,7 +11,7 @@ import { OVERLOAD, REMOTE_ASKS_MAX } from "../common/limits.ts";
 import type { ShardTask } from "./shard_task.ts";
 
 /** The requests to one node. */
-interface Line {
+interface NodeLoad {
   open: number;
   /** The timeout that has proved too short. Asks with more patience are not refused. */
   timeoutMs: number;
@@ -26,7 +26,7 @@ interface Line {
 export class RemoteAsks {
   readonly #clock: Clock;
   readonly #workload: Workload;
-  readonly #lines: Map<string, Line> = new Map();
+  readonly #loads: Map<string, NodeLoad> = new Map();
 
   constructor(clock: Clock, workload: Workload) {
     this.#clock = clock;
@@ -35,8 +35,8 @@ export class RemoteAsks {
 
   /** Calls `send` synchronously, unless the task is refused. */
   async run(node: string, task: ShardTask, timeoutMs: number, send: () => Promise<unknown>): Promise<unknown> {
-    let line = this.#lines.get(node);
-    if (line === undefined) this.#lines.set(node, line = { open: 0, timeoutMs: 0, seenAt: 0 });
+    let line = this.#loads.get(node);
+    if (line === undefined) this.#loads.set(node, line = { open: 0, timeoutMs: 0, seenAt: 0 });
     if (line.open >= REMOTE_ASKS_MAX && isAsk(task) && this.#refuses(line, timeoutMs)) {
       this.#workload.refusedCalls++;
       throw overloadError(`/${task.stream}`, task.messageType, `for the node ${node}`);
@@ -51,11 +51,11 @@ export class RemoteAsks {
       }
       throw error;
     } finally {
-      if (--line.open === 0) this.#lines.delete(node);
+      if (--line.open === 0) this.#loads.delete(node);
     }
   }
 
-  #refuses(line: Line, timeoutMs: number): boolean {
+  #refuses(line: NodeLoad, timeoutMs: number): boolean {
     const now = this.#clock.now();
     if (now - line.seenAt > line.timeoutMs) line.timeoutMs = 0;
     if (timeoutMs * OVERLOAD.nearly > line.timeoutMs) return false;

@@ -10,7 +10,7 @@ import type { Cell } from "../life/cell.ts";
 import { Deadline, type Deadlines } from "../waiting/deadlines.ts";
 import { isWaiting, type Wait } from "./deadlocks.ts";
 import { enveloped, isWrapped, type Queued } from "./envelope.ts";
-import type { WaitingLine } from "./waiting_line.ts";
+import type { WaitingSenders } from "./waiting_senders.ts";
 
 /** How a wait for room can end. */
 export type WaitResult = Extract<SendResult, "sent" | "closed" | "timeout" | "aborted">;
@@ -26,7 +26,7 @@ export class Waiter implements Abortable, Deadline, Wait {
   /** Whether it is no longer waiting. */
   isDone = false;
   /** The queue that it waits in. */
-  line: WaitingLine | undefined;
+  line: WaitingSenders | undefined;
   /** The next waiter. */
   next: Waiter | undefined;
   /** The previous waiter. */

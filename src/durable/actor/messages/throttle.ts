@@ -14,7 +14,7 @@ import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../limits.ts";
 import { COMMITS_AHEAD_MIN, OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
-import { CommitLine } from "./commit_line.ts";
+import { CommitQueue } from "./commit_queue.ts";
 import { Overload } from "./overload.ts";
 
 /** A message whose handler is about to be called. */
@@ -32,7 +32,7 @@ export class Throttle {
   readonly #clock: Clock;
   readonly #refuse: (ask: Ask) => void;
   readonly #overload: Overload = new Overload();
-  readonly #commitLines: WeakMap<Gate, CommitLine> = new WeakMap();
+  readonly #commitQueues: WeakMap<Gate, CommitQueue> = new WeakMap();
   readonly #cpu: Semaphore = new Semaphore(1);
   /** The handlers that have changed something. The others need not wait for the store. */
   readonly #writers: Set<string> = new Set();
@@ -81,7 +81,7 @@ export class Throttle {
     const earlierMs = this.#delaysMs.get(ask.to) ?? 0;
     let since = this.#clock.now() - earlierMs;
     if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
-    const line = this.#writers.has(call.handler) ? this.#lineOf(call.gate) : undefined;
+    const line = this.#writers.has(call.handler) ? this.#queueOf(call.gate) : undefined;
     const isAtFront = await line?.enter(ask, this.#storingMs(ask, call.gate));
     since = Math.max(since, line?.waitedForOthersUntil(ask.to) ?? since);
     await this.#takeCpu();
@@ -104,9 +104,9 @@ export class Throttle {
     return Math.max(share * ask.timeoutMs, Math.min(COMMITS_AHEAD_MIN * this.#quickestMs, ask.timeoutMs));
   }
 
-  #lineOf(gate: Gate): CommitLine {
-    let line = this.#commitLines.get(gate);
-    if (line === undefined) this.#commitLines.set(gate, line = new CommitLine(gate, this.#clock));
+  #queueOf(gate: Gate): CommitQueue {
+    let line = this.#commitQueues.get(gate);
+    if (line === undefined) this.#commitQueues.set(gate, line = new CommitQueue(gate, this.#clock));
     return line;
   }
 
@@ -127,7 +127,7 @@ export class Throttle {
   }
 
   /** Calls the handler, and notes whether it writes. */
-  #handle(ask: Ask, { gate, stream, handler, handle }: HandlerCall, line: CommitLine | undefined): unknown {
+  #handle(ask: Ask, { gate, stream, handler, handle }: HandlerCall, line: CommitQueue | undefined): unknown {
     const { waiting } = gate;
     const result = handle();
     if (gate.waiting > waiting) this.#writers.add(handler);

@@ -1,7 +1,7 @@
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { LocalEnvelope } from "../../../../src/internal/sending/envelope.ts";
 import { Waiter, type WaitResult } from "../../../../src/internal/sending/waiter.ts";
-import type { WaitingLine } from "../../../../src/internal/sending/waiting_line.ts";
+import type { WaitingSenders } from "../../../../src/internal/sending/waiting_senders.ts";
 import { Mailbox } from "../../../../src/mailbox.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 import { take } from "../../../support/taker.ts";
@@ -10,7 +10,7 @@ function waiter(n: number, size = 1): Waiter {
   return new Waiter(new LocalEnvelope(take(n), size));
 }
 
-function inLine({ first }: WaitingLine): Waiter[] {
+function inLine({ first }: WaitingSenders): Waiter[] {
   const found: Waiter[] = [];
   for (let next = first; next !== undefined; next = next.next) found.push(next);
   return found;

@@ -15,7 +15,7 @@ interface Recorder {
 }
 
 /** The steps that are in the history, and may have to begin. */
-export class Line {
+export class PendingSteps {
   readonly names: Queue<string> = new Queue();
   /** See `History.admitted`. */
   admitted: number | undefined;

@@ -12,7 +12,7 @@ import { OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
 
 /** Lets asks pass one by one, while the turns ahead of them can be stored in time. */
-export class CommitLine {
+export class CommitQueue {
   readonly #gate: Gate;
   readonly #clock: Clock;
   readonly #front: Semaphore = new Semaphore(1);

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { DELIVERIES_PER_ACTOR, LINE_MAX, PAGE_LENGTH } from "../common/limits.ts";
+import { DELIVERIES_PER_ACTOR, PAGE_LENGTH, QUEUED_DELIVERIES_MAX } from "../common/limits.ts";
 import type { TellRow } from "../store/turn.ts";
 import type { Pending } from "./retries.ts";
 
@@ -17,7 +17,7 @@ export interface PendingTell extends Pending<TellRow> {
 }
 
 /** Tells in their order. It is a linked list, because most lines have a single tell, and last for one commit. */
-export class Line {
+export class TellQueue {
   readonly target: string;
   /** How many tells it has. */
   size = 0;
@@ -45,7 +45,7 @@ export class Line {
 
   /** Whether it has enough to keep its actor busy. */
   get isFull(): boolean {
-    return this.size >= (this.#length < PAGE_LENGTH ? LINE_MAX : DELIVERIES_PER_ACTOR);
+    return this.size >= (this.#length < PAGE_LENGTH ? QUEUED_DELIVERIES_MAX : DELIVERIES_PER_ACTOR);
   }
 
   /** Appends a tell. */

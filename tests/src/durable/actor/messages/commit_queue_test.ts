@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { CommitPace } from "../../../../../src/durable/actor/commit_pace.ts";
-import { CommitLine } from "../../../../../src/durable/actor/messages/commit_line.ts";
+import { CommitQueue } from "../../../../../src/durable/actor/messages/commit_queue.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { upTo } from "../../workers.ts";
 
@@ -8,7 +8,7 @@ import { upTo } from "../../workers.ts";
 async function admittedAfter(turns: number): Promise<number> {
   const [clock, gate] = [new ManualClock(), { waiting: 0, pace: new CommitPace() }];
   gate.pace.ended(1_000, turns);
-  const line = new CommitLine(gate as never, clock);
+  const line = new CommitQueue(gate as never, clock);
   for (const _ of upTo(200)) {
     line.enter({ onFailure: () => {} } as never, 1_500).then(() => {
       gate.waiting++;

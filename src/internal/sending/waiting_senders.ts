@@ -13,7 +13,7 @@ import type { Waiter } from "./waiter.ts";
  * The waiting senders of one mailbox, and the turns of the runtime that came after them: a doubly linked list, so that
  * leaving from the middle costs nothing.
  */
-export class WaitingLine implements Resumable {
+export class WaitingSenders implements Resumable {
   /** How many senders are waiting. Turns are not counted: an actor with many timers must not refuse senders. */
   senders = 0;
   /** The sum of their sizes. */
