@@ -49,7 +49,7 @@ export interface StreamHandler<in T> {
 }
 
 /** The part of the incarnation that an attached stream uses. */
-export interface StreamHome {
+export interface StreamHost {
   /** Whether the incarnation is stopping, draining or restarting. */
   readonly isEnding: boolean;
   /** Whether the incarnation has been closed by a failure, a restart or a drain, rather than by a plain stop. */
@@ -68,7 +68,7 @@ export interface StreamHome {
 
 /** Reads a stream for an actor, one item ahead at most. */
 export class StreamPump<T> implements Disposable {
-  readonly #home: StreamHome;
+  readonly #host: StreamHost;
   readonly #reader: Source<T>;
   readonly #handler: StreamHandler<T>;
   #isOver = false;
@@ -78,11 +78,11 @@ export class StreamPump<T> implements Disposable {
   #reportsLoss = false;
 
   /** Starts to read; throws a `TypeError` when the stream is locked. */
-  constructor(home: StreamHome, items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<T>) {
+  constructor(home: StreamHost, items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<T>) {
     if (typeof handler === "function" && !("item" in handler)) {
       throw new TypeError("Cannot attach a stream to a function: write addStream(stream, { item: (item) => ... })");
     }
-    this.#home = home;
+    this.#host = home;
     this.#reader = sourceOf(items);
     this.#handler = handler;
     this.#pull();
@@ -95,7 +95,7 @@ export class StreamPump<T> implements Disposable {
 
   /** An actor that is ending takes nothing more from the source, so at most one item is left for it to handle. */
   #pull(): void {
-    if (this.#isOver || this.#home.isEnding) return;
+    if (this.#isOver || this.#host.isEnding) return;
     this.#reader.read().then(
       (next) => next.done ? this.#end(() => this.#handler.finished?.()) : this.#arrived(next.value),
       (error) => this.#end(() => this.#break(error)),
@@ -105,18 +105,18 @@ export class StreamPump<T> implements Disposable {
   #arrived(item: T): void {
     if (this.#isOver) return this.#drop(item);
     this.#unhandled = { item };
-    this.#home.pushItem(this.#turnOf(() => this.#take(item)));
+    this.#host.pushItem(this.#turnOf(() => this.#take(item)));
   }
 
   #take(item: T): unknown {
     this.#unhandled = undefined;
     // After a failure the next read waits for a turn, which comes only if the strategy lets this incarnation continue.
-    const pullIfResumed = (): void => this.#home.push(this.#turnOf(() => this.#pull()));
+    const pullIfResumed = (): void => this.#host.push(this.#turnOf(() => this.#pull()));
     return runThen(() => this.#handler.item(item), () => this.#pull(), pullIfResumed);
   }
 
   #drop(item: T): void {
-    if (this.#reportsLoss) this.#home.dropItem(item);
+    if (this.#reportsLoss) this.#host.dropItem(item);
   }
 
   #break(error: unknown): unknown {
@@ -126,7 +126,7 @@ export class StreamPump<T> implements Disposable {
 
   #end(last: () => unknown): void {
     if (this.#isOver) return;
-    this.#home.push(this.#turnOf(() => {
+    this.#host.push(this.#turnOf(() => {
       this.#close(false);
       return last();
     }));
@@ -140,11 +140,11 @@ export class StreamPump<T> implements Disposable {
   #close(cancel: boolean): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#reportsLoss = this.#home.reportsLostItems;
+    this.#reportsLoss = this.#host.reportsLostItems;
     if (this.#unhandled !== undefined) this.#drop(this.#unhandled.item);
     this.#unhandled = undefined;
-    this.#home.forget(this);
-    if (cancel) this.#reader.cancel().catch((error) => this.#home.report(error));
+    this.#host.forget(this);
+    if (cancel) this.#reader.cancel().catch((error) => this.#host.report(error));
     this.#reader.releaseLock();
   }
 }

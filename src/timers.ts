@@ -46,7 +46,7 @@ export interface TimerHandle extends Disposable {
 }
 
 /** The part of the incarnation that a timer uses. */
-export interface TimerHome {
+export interface TimerHost {
   /** The clock of the system. */
   readonly clock: Clock;
   /** Whether the actor waits for the promise of a handler or hook. */
@@ -62,7 +62,7 @@ export interface TimerHome {
  * unhandled.
  */
 export class Timer implements TimerHandle, Turn {
-  readonly #home: TimerHome;
+  readonly #host: TimerHost;
   readonly #message: AnyMessage;
   readonly #everyMs: number | undefined;
   readonly #envelope: LocalEnvelope;
@@ -73,8 +73,8 @@ export class Timer implements TimerHandle, Turn {
   #isOver = false;
 
   /** Starts a timer that fires after `ms`, and then every `everyMs` where that is given. */
-  constructor(home: TimerHome, message: AnyMessage, ms: number, everyMs?: number) {
-    this.#home = home;
+  constructor(home: TimerHost, message: AnyMessage, ms: number, everyMs?: number) {
+    this.#host = home;
     this.#message = message;
     this.#everyMs = everyMs;
     this.#envelope = new LocalEnvelope(message, 0, undefined, this);
@@ -97,7 +97,7 @@ export class Timer implements TimerHandle, Turn {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
-    this.#home.forget(this);
+    this.#host.forget(this);
   }
 
   /** The same as `cancel()`. */
@@ -117,16 +117,16 @@ export class Timer implements TimerHandle, Turn {
   #fire(): void {
     if (this.#everyMs !== undefined) this.#repeat(this.#everyMs);
     // Fake time can jump over many ticks before the actor has had a chance to run. That does not make the actor slow.
-    if (this.#pending > 0 && (this.#home.isBusy || !isFaked(this.#home.clock))) return;
+    if (this.#pending > 0 && (this.#host.isBusy || !isFaked(this.#host.clock))) return;
     this.#pending++;
-    this.#home.push(this.#envelope);
+    this.#host.push(this.#envelope);
   }
 
   /** Schedules relative to the first tick, so that an interval does not drift. Missed ticks are skipped. */
   #repeat(everyMs: number): void {
-    const now = this.#home.clock.now();
+    const now = this.#host.clock.now();
     const missed = Math.max(0, Math.floor((now - this.#dueAt) / everyMs));
     this.#dueAt += (missed + 1) * everyMs;
-    this.#timer = this.#home.clock.schedule(this.#dueAt - now, () => this.#fire());
+    this.#timer = this.#host.clock.schedule(this.#dueAt - now, () => this.#fire());
   }
 }

@@ -14,7 +14,7 @@ export interface PeerActor {
 }
 
 /** Who hosts an actor. */
-export interface PeerActorHost {
+export interface PeerActorNode {
   /** The id of the peer. */
   readonly node: string;
   /** What kind of actor it is. */
@@ -36,7 +36,7 @@ export interface PeerActorChange {
 export class PeerActors {
   readonly #actorsMax: number;
   // The claims of a name in the order in which they came.
-  readonly #hosts: Map<string, Map<string, PeerActorHost>> = new Map();
+  readonly #hosts: Map<string, Map<string, PeerActorNode>> = new Map();
   readonly #names: Map<string, Set<string>> = new Map();
   #size = 0;
 
@@ -51,7 +51,7 @@ export class PeerActors {
   }
 
   /** Who hosts an actor. */
-  lookup(name: string): PeerActorHost | undefined {
+  lookup(name: string): PeerActorNode | undefined {
     return this.#hosts.get(name)?.values().next().value;
   }
 
@@ -77,7 +77,7 @@ export class PeerActors {
     return this.take(node, [], true);
   }
 
-  #claim(name: string, host: PeerActorHost, changes: PeerActorChange[]): void {
+  #claim(name: string, host: PeerActorNode, changes: PeerActorChange[]): void {
     const hosts = this.#hosts.get(name);
     if (hosts?.has(host.node)) hosts.set(host.node, host);
     else if (this.#size < this.#actorsMax) {

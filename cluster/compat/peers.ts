@@ -11,7 +11,7 @@ import { parseAddress } from "../../remote/spi.ts";
 import type { Gossip, NodeInfo, NodeStatus } from "./cluster_frame.ts";
 import { Contacts } from "./contacts.ts";
 import { FORGET_MS, NAME_MAX, PEERS_MAX } from "./limits.ts";
-import { type PeerActorChange, type PeerActorHost, PeerActors } from "./peer_actors.ts";
+import { type PeerActorChange, type PeerActorNode, PeerActors } from "./peer_actors.ts";
 import { Repeats } from "./repeats.ts";
 
 /** Received gossip and its origin. */
@@ -92,7 +92,7 @@ export class Peers {
   }
 
   /** Which peer hosts an actor. */
-  lookup(name: string): PeerActorHost | undefined {
+  lookup(name: string): PeerActorNode | undefined {
     return this.#actors.lookup(name);
   }
 

@@ -8,7 +8,13 @@ import type { Protocol } from "../../remote/mod.ts";
 import { checkName, writableTo } from "../../remote/spi.ts";
 import { PoolAddr, type PoolWorker } from "../../src/spi.ts";
 import { type ClusterNode, engineOf } from "./cluster_node.ts";
-import { type Choice, type ClusterHome, type ClusterRemoteAddr, dropTell, FollowingAddr } from "./following_addr.ts";
+import {
+  type Choice,
+  type ClusterAddrHost,
+  type ClusterRemoteAddr,
+  dropTell,
+  FollowingAddr,
+} from "./following_addr.ts";
 
 /** Options of {@linkcode ClusterClient.remoteAddr}. */
 export interface ClusterAddrOptions {
@@ -124,7 +130,7 @@ export class ClusterClient {
    */
   pool<M extends AnyMessage>(name: string, protocol: Protocol<M>, options?: PoolOptions<NoInfer<M>>): ActorRef<M> {
     const { locator } = engineOf(this.#node);
-    const refAt = (home: ClusterHome, choice?: Partial<Choice>) =>
+    const refAt = (home: ClusterAddrHost, choice?: Partial<Choice>) =>
       this.#addrAt(home, name, protocol, choice) as ActorRef<never> as ActorRef<AnyMessage>;
     const fallback = refAt(locator, { pool: () => pool });
     let workers: readonly PoolWorker[] = [];
@@ -143,7 +149,7 @@ export class ClusterClient {
   }
 
   #addrAt<M extends AnyMessage>(
-    home: ClusterHome,
+    home: ClusterAddrHost,
     name: string,
     protocol: Protocol<M>,
     given?: Partial<Choice>,

@@ -1,5 +1,5 @@
 /**
- * The address of a name. For each message it asks its node where the name leads ({@linkcode ClusterHome.locate}).
+ * The address of a name. For each message it asks its node where the name leads ({@linkcode ClusterAddrHost.locate}).
  * @module
  */
 
@@ -65,7 +65,7 @@ export type ResolvedName =
   | { readonly client: RemoteClient; readonly name: string };
 
 /** The node as seen by an address. Implemented by `Locator`. */
-export interface ClusterHome {
+export interface ClusterAddrHost {
   /** Where a name leads at the moment. */
   locate(name: string, key: string): ResolvedName | undefined;
   /** A change counter: lookups can be cached until it changes. If undefined, each message needs a lookup. */
@@ -115,7 +115,7 @@ const SENT_KEY_MAX = 1_000;
 export class FollowingAddr implements Loaded {
   readonly id: string;
   readonly name: string;
-  readonly #home: ClusterHome;
+  readonly #host: ClusterAddrHost;
   readonly #key: string;
   readonly #pool: Choice["pool"];
   readonly #sentKey: string | undefined;
@@ -129,9 +129,9 @@ export class FollowingAddr implements Loaded {
   #nameThere: string | undefined;
   #there: ActorRef<AnyMessage> | undefined;
 
-  constructor(home: ClusterHome, name: string, { key, chooser, pool }: Choice, protocol: Protocol<AnyMessage>) {
+  constructor(home: ClusterAddrHost, name: string, { key, chooser, pool }: Choice, protocol: Protocol<AnyMessage>) {
     this.#pool = pool;
-    this.#home = home;
+    this.#host = home;
     // A key that is too long to send still selects the actor.
     this.#sentKey = (key?.length ?? 0) > SENT_KEY_MAX ? undefined : key;
     this.#key = key ?? chooser;
@@ -143,7 +143,7 @@ export class FollowingAddr implements Loaded {
   }
 
   get node(): string | undefined {
-    return this.#home.nodeOf(this.name, this.#key);
+    return this.#host.nodeOf(this.name, this.#key);
   }
 
   get "~load"(): number {
@@ -161,7 +161,7 @@ export class FollowingAddr implements Loaded {
     const ref = this.#refFor(msg);
     if (!(ref instanceof Error)) return ref.send(msg, options);
     if (!this.#mayLookUp(ref, options)) return Promise.reject(ref);
-    const { timeout = this.#home.unknownNames!.askTimeoutMs, signal } = options ?? {};
+    const { timeout = this.#host.unknownNames!.askTimeoutMs, signal } = options ?? {};
     return this.#afterLookup(msg, { ...options, timeout }, (found, rest) => {
       signal?.throwIfAborted();
       return found === undefined ? Promise.reject(this.#noActor(msg)) : found.send(msg, rest);
@@ -187,7 +187,7 @@ export class FollowingAddr implements Loaded {
     const ref = this.#refFor(msg);
     if (!(ref instanceof Error)) return ref.trySend(msg);
     // A sender may rely on "closed" for a name that nobody has, so only a name that is known to exist is waited for.
-    const names = this.#home.unknownNames;
+    const names = this.#host.unknownNames;
     if (!this.#mayLookUp(ref, undefined) || !names!.isAnnounced(this.name)) return resultOf(ref);
     if (this.#encode(msg) === undefined) return "refused";
     if (!names!.lookups.hasRoomForTry(this.name)) return "full";
@@ -204,7 +204,7 @@ export class FollowingAddr implements Loaded {
   }
 
   #drop(message: AnyMessage, result: Exclude<SendResult, "sent">, error: unknown): Promise<SendResult> {
-    dropTell(this.#home, this, { message, error });
+    dropTell(this.#host, this, { message, error });
     return Promise.resolve(result);
   }
 
@@ -212,7 +212,7 @@ export class FollowingAddr implements Loaded {
   #mayLookUp(error: Unsent, options: SendOptions | undefined): boolean {
     const { timeout = Infinity, signal } = options ?? {};
     const canWait = timeout > 0 && !signal?.aborted;
-    return error instanceof NoActorError && canWait && this.#home.unknownNames?.lookups.isBehind === true;
+    return error instanceof NoActorError && canWait && this.#host.unknownNames?.lookups.isBehind === true;
   }
 
   /**
@@ -233,7 +233,7 @@ export class FollowingAddr implements Loaded {
         const found = this.#locate() === undefined ? undefined : named;
         resolve(Promise.try(send, found, { ...options, timeout: Math.max(0, timeoutMs - waitedMs), encoded }));
       };
-      this.#home.unknownNames!.lookups.hold(this.name, { bytes: encoded?.length ?? 0, timeoutMs, signal, resume });
+      this.#host.unknownNames!.lookups.hold(this.name, { bytes: encoded?.length ?? 0, timeoutMs, signal, resume });
     });
   }
 
@@ -248,9 +248,9 @@ export class FollowingAddr implements Loaded {
   }
 
   #locate(): ResolvedName | undefined {
-    const { changes } = this.#home;
+    const { changes } = this.#host;
     if (changes === undefined || changes !== this.#foundAt) {
-      this.#found = this.#home.locate(this.name, this.#key);
+      this.#found = this.#host.locate(this.name, this.#key);
       this.#foundAt = changes;
     }
     return this.#found;
@@ -277,7 +277,7 @@ export class FollowingAddr implements Loaded {
 
   #noActor(message: AnyMessage): NoActorError {
     const about = { target: this.id, messageType: typeOf(message) };
-    const hasLeft = this.#home.hasLeft || this.#home.unknownNames?.lookups.isClosed;
+    const hasLeft = this.#host.hasLeft || this.#host.unknownNames?.lookups.isClosed;
     const why = hasLeft ? "this node has left the cluster" : `no node of the cluster has an actor "${this.name}"`;
     return new NoActorError(`Cannot send "${about.messageType}": ${why}`, about);
   }
@@ -296,7 +296,7 @@ export class FollowingAddr implements Loaded {
 
 /** Records a tell that has not left this node: as an event, or else as a default report. */
 export function dropTell(
-  home: ClusterHome,
+  home: ClusterAddrHost,
   to: { readonly id: string },
   { message, error }: { readonly message: AnyMessage; readonly error: unknown },
 ): void {

@@ -13,7 +13,7 @@ import type { ActorConnections } from "./actor_connections.ts";
 import { ActorWatches } from "./actor_watches.ts";
 import type { Core, CoreEvent } from "./core.ts";
 import type { ClusterEvent } from "./events.ts";
-import type { ClusterHome, ResolvedName, UnknownNames } from "./following_addr.ts";
+import type { ClusterAddrHost, ResolvedName, UnknownNames } from "./following_addr.ts";
 import type { NameLookups } from "./name_lookups.ts";
 import type { OwnActors } from "./own_actors.ts";
 import { isOffer } from "./services.ts";
@@ -21,7 +21,7 @@ import { isStopping } from "./stopping_marks.ts";
 import { WatchTargets } from "./watch_targets.ts";
 
 /** What a locator needs of its node. */
-interface LocatorParts {
+interface LocatorHost {
   readonly core: Core;
   readonly own: OwnActors;
   readonly connections: ActorConnections;
@@ -37,21 +37,21 @@ interface LocatorParts {
 }
 
 /** Resolves names from the node's copy of the directory. */
-export class Locator implements ClusterHome {
+export class Locator implements ClusterAddrHost {
   readonly emit: (event: ClusterEvent) => void;
   readonly clusterName: string;
   readonly losses: Losses;
   readonly watches: ActorWatches;
   readonly unknownNames: UnknownNames;
   hasLeft = false;
-  readonly #parts: LocatorParts;
+  readonly #host: LocatorHost;
   readonly #core: Core;
   readonly #groups: Groups;
   #changes = 0;
 
-  constructor(parts: LocatorParts) {
+  constructor(parts: LocatorHost) {
     const hosts = (name: string) => parts.core.hosts(name);
-    this.#parts = parts;
+    this.#host = parts;
     this.#core = parts.core;
     this.emit = parts.emit;
     this.losses = parts.losses;
@@ -86,17 +86,17 @@ export class Locator implements ClusterHome {
   /** Where a name leads: to an actor of this cluster, or else of a Cinema-rs peer. */
   lookup(name: string, key: string): Location | undefined {
     const found = this.#groups.has(name) ? this.#groups.place(name, key) : this.#core.lookup(name, key);
-    return found ?? this.#parts.peers()?.lookup(name);
+    return found ?? this.#host.peers()?.lookup(name);
   }
 
   /** How many actors have a name. */
   countOf(name: string): number {
-    return this.#groups.hosts(name).length + (this.#parts.peers()?.lookup(name) === undefined ? 0 : 1);
+    return this.#groups.hosts(name).length + (this.#host.peers()?.lookup(name) === undefined ? 0 : 1);
   }
 
   /** Connections to Cinema-rs peers are replaced without an event, so with those there is no count. */
   get changes(): number | undefined {
-    return this.#parts.peers() === undefined ? this.#changes : undefined;
+    return this.#host.peers() === undefined ? this.#changes : undefined;
   }
 
   locate(name: string, key: string): ResolvedName | undefined {
@@ -123,7 +123,7 @@ export class Locator implements ClusterHome {
     // The answer depends on more than the directory, so it must not be cached.
     this.#changes++;
     // Unless a successor may be among the missing names, the old node is the best guess: it may have the name again.
-    return this.#parts.lookups.isBehind ? [] : hosts;
+    return this.#host.lookups.isBehind ? [] : hosts;
   }
 
   /** Leaves out the actors that are stopping, unless all are: then their refusal is the best explanation. */
@@ -137,23 +137,23 @@ export class Locator implements ClusterHome {
   }
 
   #choose(name: string, key: string, hosts: readonly Location[]): Location | undefined {
-    return chooseAmong(name, key, this.#withoutStopping(hosts)) ?? this.#parts.peers()?.lookup(name);
+    return chooseAmong(name, key, this.#withoutStopping(hosts)) ?? this.#host.peers()?.lookup(name);
   }
 
   /** A home for each actor that is registered under `name` now, bound to that actor alone. */
-  each(name: string): ClusterHome[] {
-    return this.#groups.hosts(name).map((location) => this.#homeAt(location));
+  each(name: string): ClusterAddrHost[] {
+    return this.#groups.hosts(name).map((location) => this.#hostAt(location));
   }
 
   /** Like `each`, without the losers of a name conflict. `place` identifies the actor in rendezvous hashing. */
-  receivers(name: string): { readonly place: string; readonly home: ClusterHome }[] {
+  receivers(name: string): { readonly place: string; readonly home: ClusterAddrHost }[] {
     return receiversAmong(this.#withoutStopping(this.#usable(name))).map((host) => ({
       place: hashedName(name, host),
-      home: this.#homeAt(host),
+      home: this.#hostAt(host),
     }));
   }
 
-  #homeAt(location: Location): ClusterHome {
+  #hostAt(location: Location): ClusterAddrHost {
     const { name, node } = location;
     const isThere = () => this.#core.hosts(name).some((host) => isSameActor(host, location));
     const hasLeft = () => this.hasLeft;
@@ -177,11 +177,11 @@ export class Locator implements ClusterHome {
   #locate(found: Location | undefined): ResolvedName | undefined {
     if (found === undefined || this.hasLeft) return undefined;
     const { node, uid } = found;
-    if (node === this.#core.self.id) return { route: (messageType) => this.#parts.own.find(found.name, messageType) };
+    if (node === this.#core.self.id) return { route: (messageType) => this.#host.own.find(found.name, messageType) };
     const member = this.#core.member(node);
     const client = member === undefined
-      ? this.#parts.peers()?.client(node)
-      : this.#parts.connections.to({ ...member, uid });
+      ? this.#host.peers()?.client(node)
+      : this.#host.connections.to({ ...member, uid });
     return client && { client, name: found.name };
   }
 

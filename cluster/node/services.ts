@@ -69,7 +69,7 @@ export interface ServiceSendOptions extends KeyedSendOptions {
 }
 
 /** What services need of their node. */
-export interface ServicesHome {
+export interface ServicesHost {
   /** The record of the node itself. */
   readonly self: () => MemberRecord;
   /** The record of a member. */
@@ -102,12 +102,12 @@ export function isOffer(name: string): boolean {
 
 /** The services of a node. */
 export class Services {
-  readonly #home: ServicesHome;
+  readonly #host: ServicesHost;
   readonly #services: Map<string, OpenService> = new Map();
   readonly #lanes: Map<string, Receiver> = new Map();
 
-  constructor(home: ServicesHome) {
-    this.#home = home;
+  constructor(home: ServicesHost) {
+    this.#host = home;
   }
 
   /**
@@ -119,7 +119,7 @@ export class Services {
     const { name } = options;
     if (this.#services.has(name)) throw new CinemaError(`Cannot open the service "${name}" twice on one node`);
     const given = options as unknown as ServiceOptions<AnyMessage>;
-    const service = new OpenService(this.#home, given, () => {
+    const service = new OpenService(this.#host, given, () => {
       this.#services.delete(name);
       for (const lane of lanesOf(name)) this.#lanes.delete(lane);
     });
@@ -146,7 +146,7 @@ export class Services {
     if (this.#services.size === 0) return;
     if (event.kind === "status") {
       const { id, uid } = event.member;
-      const change = { kind: "fate", node: { id, uid }, fate: this.#home.fateOf(id, uid) } as const;
+      const change = { kind: "fate", node: { id, uid }, fate: this.#host.fateOf(id, uid) } as const;
       for (const { options } of this.#services.values()) options.changed?.(change);
     } else if (event.kind === "appeared" || event.kind === "gone") {
       const { name, node: id, uid } = event.location;
@@ -190,14 +190,14 @@ class OpenService implements Service<AnyMessage>, Receiver {
   readonly options: ServiceOptions<AnyMessage>;
   readonly codecs: ReadonlyMap<string, MessageCodecs>;
   readonly receive: Receiver["receive"];
-  readonly #home: ServicesHome;
+  readonly #host: ServicesHost;
   readonly #closed: () => void;
   readonly #offers: Set<string> = new Set();
   // Keyed by client, because a restarted node gets a new client.
   readonly #addrs: WeakMap<RemoteClient, KeyedAddr[]> = new WeakMap();
 
-  constructor(home: ServicesHome, options: ServiceOptions<AnyMessage>, closed: () => void) {
-    this.#home = home;
+  constructor(home: ServicesHost, options: ServiceOptions<AnyMessage>, closed: () => void) {
+    this.#host = home;
     this.options = options;
     this.receive = options.receive;
     this.#closed = closed;
@@ -205,7 +205,7 @@ class OpenService implements Service<AnyMessage>, Receiver {
   }
 
   get self(): NodeStart {
-    const { id, uid } = this.#home.self();
+    const { id, uid } = this.#host.self();
     return { id, uid };
   }
 
@@ -224,22 +224,22 @@ class OpenService implements Service<AnyMessage>, Receiver {
 
   offer(what: string, version = 0): void {
     if (this.#offers.has(what)) return;
-    this.#home.register(offerName(this.options.name, what), `${version}`);
+    this.#host.register(offerName(this.options.name, what), `${version}`);
     this.#offers.add(what);
   }
 
   withdraw(what: string): void {
-    if (this.#offers.delete(what)) this.#home.unregister(offerName(this.options.name, what));
+    if (this.#offers.delete(what)) this.#host.unregister(offerName(this.options.name, what));
   }
 
   offeredBy(what: string): readonly Offerer[] {
-    const entries = this.#home.hosts(offerName(this.options.name, what));
+    const entries = this.#host.hosts(offerName(this.options.name, what));
     // Nodes of earlier releases label their offers with a word instead of a version.
     return entries.map(({ node: id, uid, actorType }) => ({ id, uid, version: Number(actorType) || 0 }));
   }
 
   fateOf({ id, uid }: NodeStart): Fate {
-    return this.#home.fateOf(id, uid);
+    return this.#host.fateOf(id, uid);
   }
 
   close(): void {
@@ -248,9 +248,9 @@ class OpenService implements Service<AnyMessage>, Receiver {
   }
 
   #addrOf(node: string, key: string): KeyedAddr | undefined {
-    const member = this.#home.member(node);
-    if (member === undefined || this.#home.fateOf(node, member.uid) !== "alive") return undefined;
-    const client = this.#home.clientOf(member);
+    const member = this.#host.member(node);
+    if (member === undefined || this.#host.fateOf(node, member.uid) !== "alive") return undefined;
+    const client = this.#host.clientOf(member);
     let addrs = this.#addrs.get(client);
     if (addrs === undefined) this.#addrs.set(client, addrs = []);
     const { name, protocol } = this.options;
@@ -260,7 +260,7 @@ class OpenService implements Service<AnyMessage>, Receiver {
 
   #gone(node: string, message: AnyMessage, options: ServiceSendOptions): ConnectionLostError {
     const about = options.about ?? { target: `${this.options.name}@${node}`, messageType: typeOf(message) };
-    const why = `the node ${node} is ${this.#home.member(node) === undefined ? "unknown" : "down"}`;
+    const why = `the node ${node} is ${this.#host.member(node) === undefined ? "unknown" : "down"}`;
     return new ConnectionLostError(`Cannot send "${about.messageType}" to ${about.target}: ${why}`, {
       ...about,
       outcome: "not-delivered",

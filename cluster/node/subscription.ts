@@ -20,7 +20,7 @@ export interface Watch {
 export type FindTarget = (found: (target: WatchTarget) => void) => { cancel(): void } | undefined;
 
 /** What a subscription needs of its node. */
-export interface SubscriptionHome {
+export interface SubscriptionHost {
   readonly find: FindTarget;
   readonly add: (watch: Watch) => void;
   readonly remove: (watch: Watch) => void;
@@ -49,7 +49,7 @@ const REASONS: Readonly<Record<StopReason, true>> = {
 
 /** Finds the target of each watch, and drops those that repeat a watch whose notice the watcher had not taken yet. */
 export class Subscription implements RemoteWatch {
-  readonly #home: SubscriptionHome;
+  readonly #host: SubscriptionHost;
   /** The watches whose target is not found yet, by their number. */
   readonly #searches: Map<number, ReturnType<FindTarget>> = new Map();
   readonly #notices: Set<Notice> = new Set();
@@ -58,14 +58,14 @@ export class Subscription implements RemoteWatch {
   #begun = 0;
   #isCancelled = false;
 
-  constructor(home: SubscriptionHome) {
-    this.#home = home;
+  constructor(home: SubscriptionHost) {
+    this.#host = home;
   }
 
   again(ended: (reason: StopReason) => void): void {
     const number = ++this.#begun;
     this.#searches.set(number, undefined);
-    const search = this.#home.find((target) => {
+    const search = this.#host.find((target) => {
       this.#searches.delete(number);
       if (!this.#isRepeat(number, target)) this.#watch(target, ended);
       this.#prune();
@@ -82,7 +82,7 @@ export class Subscription implements RemoteWatch {
   cancel(): void {
     this.#isCancelled = true;
     for (const search of this.#searches.values()) search?.cancel();
-    for (const { watch } of this.#notices) if (watch !== undefined) this.#home.remove(watch);
+    for (const { watch } of this.#notices) if (watch !== undefined) this.#host.remove(watch);
   }
 
   #isRepeat(number: number, { location, reason }: WatchTarget): boolean {
@@ -107,7 +107,7 @@ export class Subscription implements RemoteWatch {
     this.#notices.add(notice);
     if (location === undefined || reason !== undefined) return queueRealMicrotask(() => end(reason ?? "stopped"));
     notice.watch = { location, end };
-    this.#home.add(notice.watch);
+    this.#host.add(notice.watch);
   }
 
   /** Forgets the notices that were taken before the oldest search began. */

@@ -23,7 +23,7 @@ interface Event {
 }
 
 /** The parts of the simulation that the engine uses. */
-export interface EngineParts {
+export interface EngineHost {
   /** All hosts, by their names. */
   readonly hosts: ReadonlyMap<string, SimulatedHost>;
   /** The network. */
@@ -53,7 +53,7 @@ const ADMIT_ALL: JoinCheck = {
 export class Engine {
   /** The time, in ms. */
   now = 0;
-  readonly #parts: EngineParts;
+  readonly #simulation: EngineHost;
   readonly #events: Heap<Event> = new Heap<Event>(isDueBefore);
   readonly #connections: Set<Connection> = new Set();
   // Only used to describe packets in the trace.
@@ -61,8 +61,8 @@ export class Engine {
   #order = 0;
   #processed = 0;
 
-  constructor(parts: EngineParts) {
-    this.#parts = parts;
+  constructor(parts: EngineHost) {
+    this.#simulation = parts;
   }
 
   /** How many events there have been. */
@@ -116,7 +116,7 @@ export class Engine {
   pause(host: SimulatedHost): void {
     host.state = "paused";
     host.pausedAt = Infinity;
-    this.#parts.judge.stopped();
+    this.#simulation.judge.stopped();
   }
 
   /** Resumes a paused process, and gives it the timers and the input that have waited. */
@@ -125,10 +125,10 @@ export class Engine {
     host.pausedAt = this.now;
     const [timers, packets] = [host.timers.splice(0), host.inbox.splice(0)];
     // A real runtime may serve either the timers or the sockets first.
-    const isTimerFirst = this.#parts.random.next() < 0.5;
+    const isTimerFirst = this.#simulation.random.next() < 0.5;
     for (const act of isTimerFirst ? [...timers, ...packets] : [...packets, ...timers]) act();
     this.#checkUid(host);
-    this.#parts.judge.stopped();
+    this.#simulation.judge.stopped();
   }
 
   /** Asks the seeds once a second, until one has answered. */
@@ -148,7 +148,7 @@ export class Engine {
    * otherwise the peers reconnect and find the port closed.
    */
   endConnections(ended: SimulatedHost, isLeft: boolean): void {
-    const { network, trace } = this.#parts;
+    const { network, trace } = this.#simulation;
     for (const connection of this.#connections) {
       const { from, to } = connection;
       if (to !== ended || !this.#isLinked(from, to)) continue;
@@ -195,11 +195,11 @@ export class Engine {
     const { self } = host.core;
     if (self.uid === host.uid) return;
     host.uid = self.uid;
-    this.#parts.judge.started(self);
+    this.#simulation.judge.started(self);
   }
 
   #onEvent(host: SimulatedHost, event: CoreEvent): void {
-    const { judge, trace } = this.#parts;
+    const { judge, trace } = this.#simulation;
     this.#checkUid(host);
     host.heard(event);
     trace.add(this.now, () => `${host.name} ${eventText(event)}`);
@@ -207,7 +207,7 @@ export class Engine {
   }
 
   #connect(from: SimulatedHost, addr: string, isBulk: boolean, events: GossipEvents): GossipChannel {
-    const { hosts, network } = this.#parts;
+    const { hosts, network } = this.#simulation;
     const to = hosts.get(hostOf(addr));
     // An unknown host never answers.
     if (to === undefined) return { say: () => false, close: () => {}, drained: () => Promise.resolve() };
@@ -219,7 +219,7 @@ export class Engine {
 
   /** Retries until the host answers or the attempt times out. */
   #dial(connection: Connection, endsAt: number): void {
-    const { network, trace } = this.#parts;
+    const { network, trace } = this.#simulation;
     const { from, to } = connection;
     if (this.#isGone(connection) || connection.isOpen) return;
     if (this.now >= endsAt) return this.#fail(connection, "the connection timed out", false);
@@ -275,7 +275,7 @@ export class Engine {
   }
 
   #send(connection: Connection, from: SimulatedHost, bytes: Uint8Array): void {
-    const { network, trace } = this.#parts;
+    const { network, trace } = this.#simulation;
     const to = from === connection.from ? connection.to : connection.from;
     from.sent(bytes.length);
     const arrive = (at: number) => this.at(at, () => this.#arrive(connection, to, bytes));
@@ -287,7 +287,7 @@ export class Engine {
 
   /** Whether a packet gets past firewalls and size limits. One that is too large blocks its sender permanently. */
   #passes(connection: Connection, host: SimulatedHost, bytes: number): boolean {
-    const { network } = this.#parts;
+    const { network } = this.#simulation;
     const { from, to, epoch, stuck } = connection;
     if (epoch < network.epoch && network.isForgotten(from.name, to.name, epoch)) return false;
     if (bytes > network.bytesMax(host.name, host === from ? to.name : from.name)) stuck.add(host);
@@ -300,14 +300,14 @@ export class Engine {
     if (!connection.isHeldBy(to)) return to === from ? this.#forget(connection) : this.#end(connection, false);
     const sender = to === from ? connection.to : from;
     this.#deliver(to, () => {
-      this.#parts.trace.add(this.now, () => `${to.name} has from ${sender.name}: ${this.#describe(bytes)}`);
+      this.#simulation.trace.add(this.now, () => `${to.name} has from ${sender.name}: ${this.#describe(bytes)}`);
       if (to !== from) to.driver.receive(bytes, connection.peerOf(to));
       else if (!connection.isClosed) connection.events.received(bytes, connection.peerOf(to));
     });
   }
 
   #isLinked(a: SimulatedHost, b: SimulatedHost): boolean {
-    const { network } = this.#parts;
+    const { network } = this.#simulation;
     return network.isOpen(a.name, b.name) && network.isOpen(b.name, a.name);
   }
 

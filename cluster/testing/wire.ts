@@ -13,7 +13,7 @@ const UNREAD_BYTES_MAX = 65_536;
 /** Data in transit: bytes, the end of the stream (FIN), or a reset (RST). */
 type Segment = Uint8Array | "end" | "reset";
 
-interface Parts {
+interface WireHost {
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
   /** How often connections had been forgotten when this one was made. */
@@ -24,7 +24,7 @@ interface Parts {
 export class Wire {
   readonly from: Process;
   readonly to: Process;
-  readonly #parts: Parts;
+  readonly #host: WireHost;
   readonly #over: (wire: Wire) => void;
   readonly #inFlight: { readonly at: number; readonly segment: Segment }[] = [];
   readonly #arrived: Segment[] = [];
@@ -35,10 +35,10 @@ export class Wire {
   #isReset = false;
   #isStopped = false;
 
-  constructor(from: Process, to: Process, parts: Parts, over: (wire: Wire) => void) {
+  constructor(from: Process, to: Process, parts: WireHost, over: (wire: Wire) => void) {
     this.from = from;
     this.to = to;
-    this.#parts = parts;
+    this.#host = parts;
     this.#over = over;
   }
 
@@ -58,7 +58,7 @@ export class Wire {
     if (this.#hasEnded) return;
     if (typeof segment === "string") this.#hasEnded = true;
     else this.#unreadBytes += segment.length;
-    const { timeline, network } = this.#parts;
+    const { timeline, network } = this.#host;
     const last = this.#inFlight.at(-1)?.at ?? 0;
     const at = Math.max(last, timeline.now + network.delay(this.from.host, this.to.host));
     this.#inFlight.push({ at, segment });
@@ -74,7 +74,7 @@ export class Wire {
 
   /** Delivers the segments that are due, unless the network holds them back. */
   deliver(): void {
-    const { timeline, network, epoch } = this.#parts;
+    const { timeline, network, epoch } = this.#host;
     const [from, to] = [this.from.host, this.to.host];
     if (from !== to && (!network.isOpen(from, to) || network.isForgotten(from, to, epoch))) return;
     while (this.#inFlight.length > 0 && this.#inFlight[0]!.at <= timeline.now) {
@@ -97,7 +97,7 @@ export class Wire {
     this.#isStopped = true;
     this.#over(this);
     this.#serveReader();
-    const { timeline, network } = this.#parts;
+    const { timeline, network } = this.#host;
     const resetWriter = () => {
       this.#isReset = true;
       this.#rejectWriters();

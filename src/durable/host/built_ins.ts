@@ -5,7 +5,7 @@
  */
 
 import type { HostedKind } from "../actor/hosted_kind.ts";
-import type { HomeContext } from "./home.ts";
+import type { HomeContext } from "./entities_home.ts";
 
 /** A kind of the library. Its actors must get all they need from messages, because any node may run them. */
 export interface BuiltIn {

@@ -13,7 +13,7 @@ import { checkIdleTimeout } from "../actor/hosted_kind.ts";
 import { checkKey } from "../common/kind.ts";
 import { IDLE_TIMEOUT_MS } from "../common/limits.ts";
 import { keyOf } from "../store/turn.ts";
-import type { HomeContext } from "./home.ts";
+import type { HomeContext } from "./entities_home.ts";
 
 /**
  * How a kind of ordinary actors by key is run.

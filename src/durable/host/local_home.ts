@@ -10,7 +10,7 @@ import type { Claim, ExclusiveStore, KeyRange, ProjectionStore, ReleaseStore } f
 import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
 import type { Hosting } from "./features.ts";
-import { type EntitiesHome, type HomeContext, inUseError } from "./home.ts";
+import { type EntitiesHome, type HomeContext, inUseError } from "./entities_home.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import { closedError, InMemoryActors } from "./living_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";

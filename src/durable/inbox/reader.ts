@@ -12,7 +12,7 @@ import { Delay } from "../../internal/waiting/delay.ts";
 import { StoreError } from "../common/errors.ts";
 import { BEAT_MS, DELIVERIES_MAX, HOSTING_GRACE_MS, INBOX_PACE } from "../common/limits.ts";
 import type { Hosting } from "../host/features.ts";
-import type { HomeContext, StuckInInbox } from "../host/home.ts";
+import type { HomeContext, StuckInInbox } from "../host/entities_home.ts";
 import type { KeyedKind } from "../host/keyed_actors.ts";
 import { deliveryFailed } from "../host/retries.ts";
 import type { Routes } from "../host/routes.ts";

@@ -9,7 +9,7 @@ import { warn, warnOnce } from "../../log.ts";
 import { HeldBy } from "../common/errors.ts";
 import { BUILD_REPORT_MS, MISFITS_MAX, PAGE_ROWS } from "../common/limits.ts";
 import { Passes } from "../host/passes.ts";
-import type { EntitiesHome } from "../host/home.ts";
+import type { EntitiesHome } from "../host/entities_home.ts";
 import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexAnswer } from "./protocol.ts";
 

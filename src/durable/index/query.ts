@@ -13,7 +13,7 @@ import type { HostedKind } from "../actor/hosted_kind.ts";
 import { codeOf } from "../common/error_codes.ts";
 import { StoreError } from "../common/errors.ts";
 import { INDEX_POLL, INDEX_WAIT_MS, PAGE_ROWS } from "../common/limits.ts";
-import type { EntitiesHome } from "../host/home.ts";
+import type { EntitiesHome } from "../host/entities_home.ts";
 import { decodeValues, type IndexValue } from "../store/index_keys.ts";
 import { NEXT } from "../store/row_keys.ts";
 import type { Span } from "../store/rows.ts";

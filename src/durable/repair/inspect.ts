@@ -7,7 +7,7 @@ import { checkNumber } from "../../internal/options/check_number.ts";
 import { refuseUnknown } from "../../internal/options/check_options.ts";
 import { OPTIONS } from "../common/known_options.ts";
 import { PAGE_ROWS } from "../common/limits.ts";
-import type { EntitiesHome } from "../host/home.ts";
+import type { EntitiesHome } from "../host/entities_home.ts";
 import { encodeKey, isCollectionName } from "../store/row_keys.ts";
 import { keyOf, kindOf, type TellId } from "../store/turn.ts";
 import type { WorkflowClient } from "../workflow/client/client.ts";

@@ -5,7 +5,7 @@
 
 import { MailboxClosedError } from "../../message_errors.ts";
 import { StoreError } from "../common/errors.ts";
-import { inUseError } from "../host/home.ts";
+import { inUseError } from "../host/entities_home.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import { newClaimId } from "../store/store.ts";
 import type { EntityNode, Peers } from "./peers.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
-import type { HomeContext } from "../host/home.ts";
+import type { HomeContext } from "../host/entities_home.ts";
 import type { KeyedKind } from "../host/keyed_actors.ts";
 import { InMemoryActors } from "../host/living_actors.ts";
 import type { Operation } from "../host/routes.ts";

@@ -13,7 +13,7 @@ import { Deadline, type Deadlines } from "../waiting/deadlines.ts";
 import { interceptRejections } from "./rejections.ts";
 
 /** Receives the error of an ask whose rejection was never handled. */
-export interface UnheardHome {
+export interface UnheardHost {
   /** Times the grace period in which the rejection may still be handled. */
   readonly deadlines: Deadlines;
   /** Reports the error. */
@@ -21,7 +21,7 @@ export interface UnheardHome {
 }
 
 /** Keyed by an ask's promise, or by its error to cover derived promises. `null` suppresses the report. */
-const homes = new WeakMap<object, UnheardHome | null>();
+const hosts = new WeakMap<object, UnheardHost | null>();
 
 /**
  * An ask fails: its `promise` rejects with `error`.
@@ -29,34 +29,34 @@ const homes = new WeakMap<object, UnheardHome | null>();
  * If an actor has asked (`isOfActor`), derived promises are covered too: a `Promise.all`, a `then`, an async function
  * that awaits the ask. Otherwise they are left to the platform, because a program whose `await` fails must end.
  */
-export function failUnheard(promise: Promise<unknown>, error: unknown, home: UnheardHome, isOfActor: boolean): void {
-  homes.set(promise, home);
-  if (!isObject(error) || homes.get(error) === null) return;
-  if (isOfActor) homes.set(error, home);
-  else homes.delete(error); // It may have come through an actor that had asked another one.
+export function failUnheard(promise: Promise<unknown>, error: unknown, home: UnheardHost, isOfActor: boolean): void {
+  hosts.set(promise, home);
+  if (!isObject(error) || hosts.get(error) === null) return;
+  if (isOfActor) hosts.set(error, home);
+  else hosts.delete(error); // It may have come through an actor that had asked another one.
 }
 
 /** Covers every promise that rejects with `error`, as {@linkcode failUnheard} does for an actor. */
-export function coverUnheard(error: unknown, home: UnheardHome): void {
-  if (isObject(error) && homes.get(error) !== null) homes.set(error, home);
+export function coverUnheard(error: unknown, home: UnheardHost): void {
+  if (isObject(error) && hosts.get(error) !== null) hosts.set(error, home);
 }
 
 /** Marks `reason` as an abort reason, so that unhandled rejections with it are ignored. */
 export function giveUpQuietly(reason: object): void {
-  homes.set(reason, null);
+  hosts.set(reason, null);
 }
 
 /** An unhandled rejection in its grace period. */
 class Unheard extends Deadline {
   override isDone = false;
   readonly #error: unknown;
-  readonly #home: UnheardHome;
+  readonly #host: UnheardHost;
 
-  constructor(error: unknown, home: UnheardHome) {
+  constructor(error: unknown, home: UnheardHost) {
     // A handler that first awaits another reply may take this long to get to this one.
     super(ASK_TIMEOUT_MS);
     this.#error = error;
-    this.#home = home;
+    this.#host = home;
   }
 
   /** The rejection was handled after all. */
@@ -68,7 +68,7 @@ class Unheard extends Deadline {
 
   override expire(): void {
     this.heard();
-    this.#home.tell(this.#error);
+    this.#host.tell(this.#error);
   }
 
   /** Reports the error at once when the system shuts down. */
@@ -82,8 +82,8 @@ const unheard = new Map<unknown, Unheard>();
 
 /** Takes an unhandled rejection if it belongs to an ask. */
 function claim(promise: Promise<unknown>, reason: unknown): boolean {
-  const ofError = isObject(reason) ? homes.get(reason) : undefined;
-  const home = ofError === undefined ? homes.get(promise) : ofError;
+  const ofError = isObject(reason) ? hosts.get(reason) : undefined;
+  const home = ofError === undefined ? hosts.get(promise) : ofError;
   if (home === undefined) return false;
   if (home === null || unheard.has(reason)) return true;
   const waiting = new Unheard(reason, home);

@@ -4,13 +4,13 @@
  */
 
 /** The signal on which each listener is registered. */
-export type ListenerHomes = WeakMap<object, AbortSignal>;
+export type ListenerSignals = WeakMap<object, AbortSignal>;
 
 /**
- * Among the signals that share `homes`, a listener is registered only on the one that it was added to last, and can be
+ * Among the signals that share `hosts`, a listener is registered only on the one that it was added to last, and can be
  * removed through any of them.
  */
-export function shareListeners(signal: AbortSignal, homes: ListenerHomes): void {
+export function shareListeners(signal: AbortSignal, homes: ListenerSignals): void {
   const { addEventListener: add, removeEventListener: remove } = EventTarget.prototype;
   signal.removeEventListener = (...[type, listener, options]: Parameters<typeof remove>): void => {
     remove.call((listener && homes.get(listener)) ?? signal, type, listener, options);

@@ -1,7 +1,7 @@
 // Runs the command line in this process, and a shop for it to look at.
 
 import { assertEquals, assertMatch } from "@std/assert";
-import { type Host, run } from "../../../cluster/cli/run.ts";
+import { type CliHost, run } from "../../../cluster/cli/run.ts";
 import { type Observer, observer, type ObserverOptions } from "../../../cluster/observer/mod.ts";
 import { registerClass, Rejection, systemClock } from "../../../mod.ts";
 import type { MessagesOf } from "../../../src/actor.ts";
@@ -26,7 +26,7 @@ export interface Ran {
   readonly err: string;
 }
 
-export interface RunOptions extends Partial<Pick<Host, "env" | "signal" | "clock">> {
+export interface RunOptions extends Partial<Pick<CliHost, "env" | "signal" | "clock">> {
   readonly stdin?: string | Uint8Array | ReadableStream<Uint8Array>;
   readonly columns?: number;
   readonly onError?: (text: string) => void;

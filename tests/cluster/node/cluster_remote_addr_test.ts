@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertInstanceOf, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
 import {
-  type ClusterHome,
+  type ClusterAddrHost,
   type ClusterRemoteAddr,
   FollowingAddr,
   type ResolvedName,
@@ -13,7 +13,7 @@ import { watchableOf } from "../../../src/internal/life/watchable.ts";
 import { Desk, type DeskMessage, DeskProtocol, Gates, untyped } from "../../support/desk.ts";
 
 /** A home whose names lead where the test says. */
-class House implements ClusterHome {
+class House implements ClusterAddrHost {
   readonly clusterName = "test";
   readonly hasLeft: boolean = false;
   readonly events: ClusterEvent[] = [];

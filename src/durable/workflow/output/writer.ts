@@ -20,14 +20,14 @@ import type { WriteToken } from "../history/history.ts";
 import { checkOutputKey, OUTPUTS, type Write, type Written } from "./actor.ts";
 
 /** The workflow whose step writes. */
-export interface OutputHome {
+export interface OutputWriterHost {
   readonly shard: Shard;
   readonly clock: Clock;
   readonly stream: string;
 }
 
 /** The attempt that writes. */
-export interface OutputOwner {
+export interface WritingAttempt {
   /** The name under which readers get its chunks. */
   readonly step: string;
   /** Stores that the step may have written, so that its next attempt replaces the text even if it writes nothing. */
@@ -41,8 +41,8 @@ type Encoded = string | { readonly error: unknown };
 /** Stores the first chunk at once, and then those of each `OUTPUT_FLUSH_MS` as one event. */
 export class OutputWriter {
   readonly stream: WritableStream<unknown>;
-  readonly #home: OutputHome;
-  readonly #owner: OutputOwner;
+  readonly #host: OutputWriterHost;
+  readonly #owner: WritingAttempt;
   /** For each chunk in the stream's own queue, its text or why it has none. */
   readonly #queued: Queue<Encoded> = new Queue();
   #controller!: WritableStreamDefaultController;
@@ -58,8 +58,8 @@ export class OutputWriter {
   #isFinishing = false;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(home: OutputHome, owner: OutputOwner) {
-    this.#home = home;
+  constructor(home: OutputWriterHost, owner: WritingAttempt) {
+    this.#host = home;
     this.#owner = owner;
     this.stream = new WritableStream({
       start: (controller) => void (this.#controller = controller),
@@ -86,7 +86,7 @@ export class OutputWriter {
       this.#pause?.end();
       await this.#flushing;
       // The stream passes on the chunks in its own queue in microtasks.
-      await this.#home.clock.yield();
+      await this.#host.clock.yield();
     } while (this.#flushing !== undefined);
     if (this.#failure !== undefined) throw this.#failure.error;
   }
@@ -104,7 +104,7 @@ export class OutputWriter {
 
   #encode(chunk: unknown): Encoded {
     try {
-      checkOutputKey(this.#home.stream);
+      checkOutputKey(this.#host.stream);
       return encodeChunk(chunk, `a chunk of the output of "${this.#owner.step}"`);
     } catch (error) {
       return { error };
@@ -133,10 +133,10 @@ export class OutputWriter {
         this.#chunks = [];
         this.#length = 0;
         this.#makeRoom();
-        const sentAt = this.#home.clock.now();
+        const sentAt = this.#host.clock.now();
         await this.#store({ type: "write", token, step: this.#owner.step, from: this.#written, chunks });
         this.#written += chunks.length;
-        const leftMs = sentAt + OUTPUT_FLUSH_MS - this.#home.clock.now();
+        const leftMs = sentAt + OUTPUT_FLUSH_MS - this.#host.clock.now();
         if (leftMs > 0 && !this.#isFinishing && this.#room === undefined) await this.#wait(leftMs);
       } while (this.#chunks.length > 0 && this.#failure === undefined);
     } catch (error) {
@@ -146,7 +146,7 @@ export class OutputWriter {
   }
 
   async #takeToken(): Promise<WriteToken> {
-    const { shard, stream } = this.#home;
+    const { shard, stream } = this.#host;
     shard.builtIns.need(OUTPUTS);
     const marked = this.#owner.mark();
     // This bypasses routing, so that a process that has lost the workflow gets no token from the new owner.
@@ -159,11 +159,11 @@ export class OutputWriter {
 
   /** Repeats a write that has failed, because another attempt of the step would cost far more. */
   async #store(write: Write): Promise<void> {
-    const stream = streamOf(OUTPUTS.name, this.#home.stream);
+    const stream = streamOf(OUTPUTS.name, this.#host.stream);
     for (let tries = 1; this.#failure === undefined; tries++) {
       let written: Written;
       try {
-        written = await this.#home.shard.routes.to(stream).send(stream, write) as Written;
+        written = await this.#host.shard.routes.to(stream).send(stream, write) as Written;
       } catch (error) {
         if (!(error instanceof MessageError) || tries >= OUTPUT_TRIES_MAX) throw error;
         await this.#wait(backoffMs(tries, FOLLOW_RETRY));
@@ -176,7 +176,7 @@ export class OutputWriter {
   }
 
   async #wait(ms: number): Promise<void> {
-    if (this.#failure === undefined) await (this.#pause = new Delay(this.#home.clock, ms)).over;
+    if (this.#failure === undefined) await (this.#pause = new Delay(this.#host.clock, ms)).over;
   }
 
   #makeRoom(): void {

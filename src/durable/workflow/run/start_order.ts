@@ -26,7 +26,7 @@ interface Chain {
 /** Paces the starts that the outbox of a shard delivers. */
 export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #shard: Shard;
-  readonly #home: OperationRoutes | undefined;
+  readonly #routes: OperationRoutes | undefined;
   readonly #chains: Map<string, Chain> = new Map();
   /** The kinds whose last reply has asked for no order. Another node may host them, so only a reply can tell. */
   readonly #unordered: Set<string> = new Set();
@@ -34,7 +34,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   /** `home` reaches the other shards, if the store is shared. */
   constructor(shard: Shard, home: OperationRoutes | undefined) {
     this.#shard = shard;
-    this.#home = home;
+    this.#routes = home;
   }
 
   /** Calls `send` when the tell has its turn, and resolves with the reply. */
@@ -42,7 +42,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     const sender = senderOf(message);
     if (sender === undefined) return send();
     const kind = kindOf(target);
-    if (this.#home !== undefined) {
+    if (this.#routes !== undefined) {
       if (this.#unordered.has(kind)) return this.#sendAndLearn(kind, send);
       return this.#inTurn(`${kind} ${sender}`, undefined, () => this.#sendAndLearn(kind, send), target);
     }
@@ -90,7 +90,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     let hasJoined = false;
     const joined = { name: "joined", ms: QUEUE_JOIN_MS } as const;
     const joining = reply.then(async (answer) => {
-      hasJoined = answer !== "in order" || await this.#home!.operate(target, joined) === true;
+      hasJoined = answer !== "in order" || await this.#routes!.operate(target, joined) === true;
     });
     await waitAtMost(this.#shard.clock, QUEUE_JOIN_MS, joining);
     return hasJoined;
