@@ -13,7 +13,7 @@ import {
   CONTENT,
   contentHash,
   type EntitiesInternals,
-  KeyedRef,
+  EntityAddress,
   outputTimerOf,
   READS_JSON,
   type Relay,
@@ -249,7 +249,7 @@ export class Door {
       const actor = this.entities.at(listed.kind as Entity<AnyMessage>, key, at);
       return (timed) => {
         const options = call.readsTags ? timed : { ...timed, [READS_JSON]: true };
-        return isRepeat && id ? KeyedRef.repeat(actor, message, options) : actor.send(message, options);
+        return isRepeat && id ? EntityAddress.repeat(actor, message, options) : actor.send(message, options);
       };
     }
     const workflow = this.entities.at(listed.kind as Workflow<unknown, unknown, AnyMessage>, key, at);

@@ -12,7 +12,7 @@ import { warn } from "../../log.ts";
 import type { LogRecord } from "../../log_record.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
 import { type DurableEvent, mereAdvice } from "../common/events.ts";
-import { KeyedRef } from "../host/entity_ref.ts";
+import { EntityAddress } from "../host/entity_ref.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { Routes } from "../host/routes.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
@@ -77,7 +77,7 @@ export class Reporter {
       : new CinemaError(`${text}: ${textOf(cause)}${remedy}`, { cause });
     // Its own stack would only point to this line.
     error.stack = `${error}`;
-    const addr = KeyedRef.of(NOWHERE, stream);
+    const addr = EntityAddress.of(NOWHERE, stream);
     const { reports } = runtimeOf(this.#system);
     reports.failed({ addr, reason: "failed", error, isFatal: false }, { code: `entities.${event.kind}` });
   }

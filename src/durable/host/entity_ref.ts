@@ -123,7 +123,7 @@ function noteStep(copy: AnyMessage): AnyMessage {
 }
 
 /** Implements {@linkcode EntityRef}: copies each message, attaches its idempotency key, and routes it. */
-export class KeyedRef {
+export class EntityAddress {
   readonly id: string;
   readonly #routes: Routes;
   readonly #stream: string;
@@ -146,12 +146,12 @@ export class KeyedRef {
     idempotencyKey?: KeyOf | string,
     content?: string,
   ): EntityRef<M> {
-    return new KeyedRef(routes, stream, idempotencyKey, content) as unknown as EntityRef<M>;
+    return new EntityAddress(routes, stream, idempotencyKey, content) as unknown as EntityRef<M>;
   }
 
   /** Like `send` with an idempotency key, for a message that may have been handled before. */
   static async repeat(ref: EntityRef<never>, msg: AnyMessage, options: SendOptions): Promise<unknown> {
-    const keyed = ref as unknown as KeyedRef;
+    const keyed = ref as unknown as EntityAddress;
     const { message, origin } = keyed.#copy(msg) as Delivery;
     const repeated = new Delivery(message, { ...origin, isRepeat: true } as Origin);
     return await keyed.#routes.to(keyed.#stream).send(keyed.#stream, repeated, options);
@@ -226,4 +226,4 @@ export class KeyedRef {
   }
 }
 
-showAs("EntityRef", KeyedRef.prototype);
+showAs("EntityRef", EntityAddress.prototype);

@@ -11,7 +11,7 @@ import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
 import type { Hosting } from "./features.ts";
 import { type EntitiesHome, type HomeContext, inUseError } from "./entities_home.ts";
-import type { KeyedKind } from "./keyed_actors.ts";
+import type { InMemoryKind } from "./in_memory_kind.ts";
 import { closedError, InMemoryActors } from "./living_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
 import type { Mailboxes, Operation } from "./routes.ts";
@@ -29,7 +29,7 @@ export class LocalHome implements EntitiesHome {
   /** The whole store is a single shard. */
   readonly #shard: Shard | undefined;
   /** Ordinary actors, by their kind. */
-  readonly #keyed: Map<string, InMemoryActors> = new Map();
+  readonly #inMemory: Map<string, InMemoryActors> = new Map();
 
   private constructor(context: HomeContext, store?: { readonly engine: ExclusiveStore; readonly claim: Claim }) {
     const { clock, emit } = context;
@@ -74,10 +74,10 @@ export class LocalHome implements EntitiesHome {
     this.#shard!.host(hosting);
   }
 
-  hostInMemory(kind: KeyedKind): void {
+  hostInMemory(kind: InMemoryKind): void {
     const { clock } = this.#context;
     const actors = new InMemoryActors(kind, this.#context);
-    this.#keyed.set(kind.name, actors);
+    this.#inMemory.set(kind.name, actors);
     for (const key of kind.always) actors.keep(streamOf(kind.name, key), clock);
   }
 
@@ -86,7 +86,7 @@ export class LocalHome implements EntitiesHome {
   }
 
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
-    const shard = this.#keyed.get(kindOf(stream)) ?? this.#shard!;
+    const shard = this.#inMemory.get(kindOf(stream)) ?? this.#shard!;
     return this.#context.features.operate(shard, stream, operation, options);
   }
 
@@ -104,18 +104,18 @@ export class LocalHome implements EntitiesHome {
 
   to(stream: string): Mailboxes {
     const kind = kindOf(stream);
-    const actors = this.#keyed.get(kind) ?? this.#shard?.actors;
+    const actors = this.#inMemory.get(kind) ?? this.#shard?.actors;
     if (actors === undefined) throw closedError(stream, `"${kind}" is not hosted here`);
     return actors;
   }
 
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
-    return this.#keyed.get(kind)?.keys(range) ?? await this.#store?.keys(kind, range) ?? [];
+    return this.#inMemory.get(kind)?.keys(range) ?? await this.#store?.keys(kind, range) ?? [];
   }
 
   async close(): Promise<void> {
     const { eventLoop, feeds } = this.#context;
-    await Promise.all([this.#shard?.close(), ...this.#keyed.values().map((actors) => actors.close(this.#context))]);
+    await Promise.all([this.#shard?.close(), ...this.#inMemory.values().map((actors) => actors.close(this.#context))]);
     eventLoop.close();
     feeds.close();
   }

@@ -5,7 +5,7 @@
 
 import { refuseUnknown } from "../../internal/options/check_options.ts";
 import { randomUuid } from "../../random.ts";
-import { KeyedRef } from "../host/entity_ref.ts";
+import { EntityAddress } from "../host/entity_ref.ts";
 import type { Routes } from "../host/routes.ts";
 import { checkKey } from "../common/kind.ts";
 import { OPTIONS } from "../common/known_options.ts";
@@ -41,7 +41,7 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
     );
   }
   const stream = streamOf(SCHEDULES.name, streamOf(kind, name));
-  const actor = KeyedRef.of<SchedulerMessage>(routes, stream);
+  const actor = EntityAddress.of<SchedulerMessage>(routes, stream);
   const send: typeof actor.send = async (message, options) => {
     refuseUnknown(OPTIONS.schedule, options);
     return await actor.send(message as never, options) as never;
@@ -52,7 +52,7 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
       const plan = planOf(schedule);
       refuseUnknown(OPTIONS.schedule, options);
       // Processes call `set` as they start, when shards move. With an idempotency key it can be sent to the next owner.
-      const keyed = KeyedRef.of<SchedulerMessage>(routes, stream, randomUuid());
+      const keyed = EntityAddress.of<SchedulerMessage>(routes, stream, randomUuid());
       const timeout = options?.timeout ?? OPERATION_TIMEOUT_MS;
       if (await keyed.send({ type: "set", plan }, { ...options, timeout })) return;
       throw new RangeError(`Cannot use "${schedule.cron}" as a cron expression: it names no time in the future`);
@@ -62,7 +62,10 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
     trigger: async ({ idempotencyKey, ...options } = {}) => {
       refuseUnknown(OPTIONS.trigger, options);
       if (idempotencyKey !== undefined) checkKey(idempotencyKey);
-      return await KeyedRef.of<SchedulerMessage>(routes, stream, idempotencyKey).send({ type: "trigger" }, options);
+      return await EntityAddress.of<SchedulerMessage>(routes, stream, idempotencyKey).send(
+        { type: "trigger" },
+        options,
+      );
     },
     backfill: async (first, last, options) => {
       const [from, to] = [timeOf(first), timeOf(last)];

@@ -5,7 +5,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import type { HomeContext } from "../host/entities_home.ts";
-import type { KeyedKind } from "../host/keyed_actors.ts";
+import type { InMemoryKind } from "../host/in_memory_kind.ts";
 import { InMemoryActors } from "../host/living_actors.ts";
 import type { Operation } from "../host/routes.ts";
 import { streamOf } from "../store/turn.ts";
@@ -29,7 +29,7 @@ export class InMemoryShard implements LocalShard {
   /** Starts the actors that always run. */
   constructor(
     context: HomeContext,
-    kind: KeyedKind,
+    kind: InMemoryKind,
     isHere: (key: string) => boolean,
     tenure: Tenure,
   ) {

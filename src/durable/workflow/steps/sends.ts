@@ -12,7 +12,7 @@ import { isKeyConflict, unwrapRead } from "../../actor/messages/answers.ts";
 import { Delivery, type Origin } from "../../actor/messages/delivery.ts";
 import { checkKey, type Entity } from "../../common/kind.ts";
 import { SAVED_COUNTS_MAX } from "../../common/limits.ts";
-import { type EntityRef, KeyedRef } from "../../host/entity_ref.ts";
+import { EntityAddress, type EntityRef } from "../../host/entity_ref.ts";
 import type { Mailboxes, Routes } from "../../host/routes.ts";
 import { type AnsweredId, kindOf, streamOf } from "../../store/turn.ts";
 import { uncheckedText } from "../../value/storable.ts";
@@ -39,7 +39,7 @@ export interface Sender {
 /** How an attempt has ended, as far as that matters to its messages. */
 export type TryEnd = "succeeded" | "refused" | "other";
 
-type KeyedDelivery = Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
+type IdempotentDelivery = Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
 
 /** The sends of one attempt. */
 export class Sends implements Mailboxes {
@@ -70,7 +70,7 @@ export class Sends implements Mailboxes {
   /** The address of a durable actor. */
   at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M> {
     const stream = streamOf(kind.name, checkKey(key));
-    return KeyedRef.of<M>({ to: () => this }, stream, (type) => this.#idOf(type, stream));
+    return EntityAddress.of<M>({ to: () => this }, stream, (type) => this.#idOf(type, stream));
   }
 
   /** Resolves when the messages so far have left; undefined if none had to wait. Never settles if the run stops. */
@@ -214,7 +214,7 @@ export class Sends implements Mailboxes {
   }
 
   async send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
-    const { message: content, origin } = message as KeyedDelivery;
+    const { message: content, origin } = message as IdempotentDelivery;
     const noting = this.#beforeSend(stream, message);
     if (noting !== undefined) await noting;
     const id = { stream, id: origin.id };
@@ -253,7 +253,7 @@ export class Sends implements Mailboxes {
    * that attempt must not assume that the step has changed nothing.
    */
   #beforeSend(stream: string, message: AnyMessage): Promise<unknown> | undefined {
-    this.#keepContent(stream, message as KeyedDelivery);
+    this.#keepContent(stream, message as IdempotentDelivery);
     const sent = this.#names.size;
     if (this.#reads.length > 0 && !this.#hasChanged && sent > (this.#sender.tries.sent ?? 0)) {
       this.#noting = this.#sender.note({ sent });
@@ -261,7 +261,7 @@ export class Sends implements Mailboxes {
     return this.#noting;
   }
 
-  #keepContent(stream: string, { message, origin }: KeyedDelivery): void {
+  #keepContent(stream: string, { message, origin }: IdempotentDelivery): void {
     const { changes, restarts, counts } = this.#sender.tries;
     // A step that saves its progress continues the count of its messages, and so may skip work.
     if ((changes ?? restarts) === undefined || counts !== undefined) return;

@@ -14,7 +14,7 @@ import type { TellKey } from "./delivery.ts";
  * The version in the row of such a tell. No kind has that many migrations, so a release that would ignore the key holds
  * the tell instead. It is below the offset that marks the rows with tags, which may be added to it.
  */
-export const KEYED_VERSION = 900_000_000;
+export const IDEMPOTENT_TELL_VERSION = 900_000_000;
 
 /** The field that is added to the stored message. */
 const FIELD = "~key";
@@ -30,12 +30,15 @@ export interface StoredKey {
 }
 
 /** The tell for an encoded message with a key. */
-export function keyedTell(text: string, key: StoredKey): Required<Pick<TellRow, "text" | "version">> {
-  return { text: `${text.slice(0, text.lastIndexOf("}"))},"${FIELD}":${JSON.stringify(key)}}`, version: KEYED_VERSION };
+export function idempotentTell(text: string, key: StoredKey): Required<Pick<TellRow, "text" | "version">> {
+  return {
+    text: `${text.slice(0, text.lastIndexOf("}"))},"${FIELD}":${JSON.stringify(key)}}`,
+    version: IDEMPOTENT_TELL_VERSION,
+  };
 }
 
-/** The parts of a tell whose row has {@linkcode KEYED_VERSION}. */
-export function readKeyedTell(stored: AnyMessage): { message: AnyMessage; version: number; key: TellKey } {
+/** The parts of a tell whose row has {@linkcode IDEMPOTENT_TELL_VERSION}. */
+export function readIdempotentTell(stored: AnyMessage): { message: AnyMessage; version: number; key: TellKey } {
   const { [FIELD]: { id, version, isForWorkflow }, ...message } = stored as AnyMessage & { [FIELD]: StoredKey };
   const direct = isForWorkflow ? { ...message, type: "deliver" } : message;
   // A direct message to a workflow counts as the same one with and without the option `early`.

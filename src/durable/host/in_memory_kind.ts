@@ -40,7 +40,7 @@ export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOpti
 export type AnyActor = Actor<AnyMessage>;
 
 /** A kind of ordinary actors that this process hosts. */
-export class KeyedKind {
+export class InMemoryKind {
   readonly name: string;
   /** The keys whose actors always run. */
   readonly always: readonly string[];
