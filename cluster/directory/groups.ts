@@ -11,23 +11,23 @@ import { type Location, winnerOf } from "./entry.ts";
 /**
  * Separates the group name from the number. It starts with an invisible character, to avoid clashes with users' names.
  */
-const MARK = "\u2063#";
+const NUMBER_SEPARATOR = "\u2063#";
 
 /** The directory name of a group's nth actor on a node, counting from 1. */
 export function numberedName(group: string, number: number): string {
-  return number === 1 ? group : `${group}${MARK}${number}`;
+  return number === 1 ? group : `${group}${NUMBER_SEPARATOR}${number}`;
 }
 
 /** The name that users know an actor by. */
 export function groupNameOf(name: string): string {
-  const at = name.lastIndexOf(MARK);
+  const at = name.lastIndexOf(NUMBER_SEPARATOR);
   return at === -1 ? name : name.slice(0, at);
 }
 
 /** The number in the name under which an actor is registered. */
 export function numberOf(name: string): number {
-  const at = name.lastIndexOf(MARK);
-  return at === -1 ? 1 : Number(name.slice(at + MARK.length));
+  const at = name.lastIndexOf(NUMBER_SEPARATOR);
+  return at === -1 ? 1 : Number(name.slice(at + NUMBER_SEPARATOR.length));
 }
 
 /** Finds all actors of a name, whatever their numbers. */

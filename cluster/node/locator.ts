@@ -17,7 +17,7 @@ import type { ClusterAddrHost, ResolvedName, UnknownNames } from "./following_ad
 import type { NameLookups } from "./name_lookups.ts";
 import type { OwnActors } from "./own_actors.ts";
 import { isOffer } from "./services.ts";
-import { isStopping } from "./stopping_marks.ts";
+import { isStopping } from "./stopping_flags.ts";
 import { WatchTargets } from "./watch_targets.ts";
 
 /** What a locator needs of its node. */

@@ -87,7 +87,7 @@ export interface ServicesHost {
 }
 
 /** The prefix of service names. It starts with an invisible character, to avoid clashes with users' names. */
-const MARK = "\u2063@";
+const SERVICE_PREFIX = "\u2063@";
 
 /**
  * Lanes per service and node. A slow receiver blocks its lane, and so only the keys that hash to that lane. A lane in
@@ -97,7 +97,7 @@ const LANES = 64;
 
 /** Whether a name of the directory is an offer of a service, which users do not see. */
 export function isOffer(name: string): boolean {
-  return name.startsWith(MARK);
+  return name.startsWith(SERVICE_PREFIX);
 }
 
 /** The services of a node. */
@@ -271,12 +271,12 @@ class OpenService implements Service<AnyMessage>, Receiver {
 
 /** The hidden name of an offer in the directory. */
 export function offerName(service: string, what: string): string {
-  return `${MARK}${service}/${what}`;
+  return `${SERVICE_PREFIX}${service}/${what}`;
 }
 
 /** What a lane is called on the wire. */
 function laneName(service: string, lane: number): string {
-  return `${MARK}${service}#${lane}`;
+  return `${SERVICE_PREFIX}${service}#${lane}`;
 }
 
 function lanesOf(service: string): string[] {

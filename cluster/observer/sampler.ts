@@ -34,7 +34,7 @@ export interface SamplerOptions {
 }
 
 /** An actor's message count at one snapshot. */
-interface Mark {
+interface CountSample {
   readonly look: number;
   readonly taken: number;
 }
@@ -43,7 +43,7 @@ interface Mark {
 export class Sampler {
   readonly #options: SamplerOptions;
   // Weak, so that ended actors can be collected while no snapshots are taken.
-  readonly #marks: WeakMap<AnyAddr, Mark> = new WeakMap();
+  readonly #samples: WeakMap<AnyAddr, CountSample> = new WeakMap();
   readonly #sweep: ActivitySweep;
   /** The ids of the held and failing workflows. Their actors are idle, but troubled. */
   #stuckWorkflows: ReadonlySet<string> = new Set();
@@ -120,8 +120,8 @@ export class Sampler {
 
   /** The messages that an actor has taken since the previous snapshot, or 0 if it was not in that snapshot. */
   #newlyTaken({ addr, taken }: ActorView): number {
-    const mark = this.#marks.get(addr);
-    this.#marks.set(addr, { look: this.#look, taken });
+    const mark = this.#samples.get(addr);
+    this.#samples.set(addr, { look: this.#look, taken });
     return mark?.look === this.#look - 1 ? taken - mark.taken : 0;
   }
 }

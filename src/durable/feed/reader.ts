@@ -11,7 +11,7 @@ import { CinemaError } from "../../errors.ts";
 import { ActorHeldError } from "../common/errors.ts";
 import { type EventBatch, eventsOf, type Segment } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";
-import type { MarkResult } from "./marks.ts";
+import type { OffsetResult } from "./start_offsets.ts";
 import type { Page, Read } from "./protocol.ts";
 
 /** What all subscribers of a feed have in common. */
@@ -66,7 +66,7 @@ export class Reader {
   /** Undefined until it is known where the reader begins. */
   #cursor: Cursor | undefined;
   /** Where the events ended when it subscribed. Undefined once it has begun. */
-  #mark: MarkResult | "awaited" | undefined;
+  #startOffset: OffsetResult | "awaited" | undefined;
   /** The run in whose history the cursor was last found. */
   #run: string | undefined;
   /** The page that it has read. The cache may empty it. */
@@ -86,13 +86,13 @@ export class Reader {
     this.#sink = sink;
     this.#cursor = cursor;
     this.#latest = latest;
-    this.#mark = needsMark ? "awaited" : undefined;
+    this.#startOffset = needsMark ? "awaited" : undefined;
     this.#closed = closed;
   }
 
   /** Takes the reply to its request for a mark. */
-  marked(mark: MarkResult): void {
-    this.#mark = mark;
+  marked(mark: OffsetResult): void {
+    this.#startOffset = mark;
   }
 
   /** Gives the sink what it has room for. */
@@ -118,11 +118,11 @@ export class Reader {
   /** Returns whether it is worth trying again at once. */
   #step(): boolean {
     const { tail, run } = this.#feed;
-    if (tail === undefined || this.#mark === "awaited") return false;
+    if (tail === undefined || this.#startOffset === "awaited") return false;
     const room = this.#sink.room();
     if (room <= 0) return false;
     if (this.#run !== run) this.#setPage(undefined);
-    const hasNoEvents = tail.end.seq === 0 && (typeof this.#mark !== "object" || this.#mark.seq === 0);
+    const hasNoEvents = tail.end.seq === 0 && (typeof this.#startOffset !== "object" || this.#startOffset.seq === 0);
     if (hasNoEvents && (this.#cursor?.at ?? NO_EVENT) === NO_EVENT) this.#moveTo(tail.end);
     const cursor = this.#cursor;
     const isTrusted = this.#run === run;
@@ -154,7 +154,7 @@ export class Reader {
       isTrusted: this.#run === this.#feed.run,
       isPartial: cursor?.parts !== undefined,
       ...this.#latest,
-      mark: typeof this.#mark === "object" ? this.#mark : undefined,
+      mark: typeof this.#startOffset === "object" ? this.#startOffset : undefined,
     }).then((page) => {
       this.#isReading = false;
       if (this.#isClosed) return;
@@ -168,7 +168,8 @@ export class Reader {
   #open({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
     const had = this.#cursor?.parts;
     // Without its mark, the reader cannot tell whether it skips events that came after it had subscribed.
-    const mayHaveMissed = this.#mark === "lost" && (this.#cursor === undefined || isReset) && anchor.at !== NO_EVENT;
+    const mayHaveMissed = this.#startOffset === "lost" && (this.#cursor === undefined || isReset) &&
+      anchor.at !== NO_EVENT;
     this.#moveTo(anchor);
     this.#setPage(segment);
     if (isReset || mayHaveMissed) {
@@ -187,12 +188,12 @@ export class Reader {
 
   #moveTo(cursor: Cursor): void {
     this.#cursor = cursor;
-    this.#mark = undefined;
+    this.#startOffset = undefined;
     this.#run = this.#feed.run;
   }
 
   #give(batch: EventBatch): void {
-    this.#mark = undefined;
+    this.#startOffset = undefined;
     this.#version = this.#feed.version;
     this.#sink.events(batch, this.#version);
   }

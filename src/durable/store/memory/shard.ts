@@ -44,7 +44,7 @@ import {
   type TimerRow,
 } from "../turn.ts";
 import { MemoryCollections } from "./collections.ts";
-import { MemoryMarks } from "./marks.ts";
+import { MemoryCommitRecords } from "./commit_records.ts";
 import { MemoryReleases } from "./releases.ts";
 import { MemoryRuns, tallyOf } from "./runs.ts";
 
@@ -69,7 +69,7 @@ interface Kept {
 /** The rows of one shard, with the same fencing and atomic commits as a database. Its history keeps every event. */
 export class MemoryShard implements ExclusiveStore {
   readonly name = "memory";
-  readonly marks: MemoryMarks = new MemoryMarks((stream) => this.#keptOf(stream).answered);
+  readonly marks: MemoryCommitRecords = new MemoryCommitRecords((stream) => this.#keptOf(stream).answered);
   readonly #commons: MemoryCommons;
   readonly #actors: Map<string, Kept> = new Map();
   readonly #tells: Map<string, TellRow> = new Map();

@@ -9,7 +9,7 @@
 import { FIXED_PLANS } from "./sql.ts";
 
 /** Identifies the row `i`; see `InboxRow.mark`. */
-export const INBOX_MARK = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
+export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
 
 /** What the index of starts has in place of a stream, which may be too long for it. */
 export function startHash(stream: string): string {
@@ -156,7 +156,7 @@ declare
   wanted text;
 begin
   for n in 0 .. others_max + cardinality(hosted) loop
-    select i.kind, ${INBOX_MARK}, i.verb, i.key into kind, mark, verb, key from cinema.inbox as i
+    select i.kind, ${INBOX_ROW_ID}, i.verb, i.key into kind, mark, verb, key from cinema.inbox as i
       where i.kind > previous order by i.kind, i.id limit 1;
     if not found then
       return;
@@ -165,7 +165,7 @@ begin
     previous := kind;
   end loop;
   foreach wanted in array hosted loop
-    return query select i.kind collate "default", ${INBOX_MARK}, i.verb, i.key collate "default" from cinema.inbox as i
+    return query select i.kind collate "default", ${INBOX_ROW_ID}, i.verb, i.key collate "default" from cinema.inbox as i
       where i.kind = wanted and i.kind > previous order by i.id limit 1;
   end loop;
 end $heads$;
@@ -180,11 +180,11 @@ declare
 begin
   for mark in select jsonb_array_elements_text(stored -> 'taken') loop
     delete from cinema.inbox as i
-      where i.kind = of_kind and i.id = split_part(mark, '@', 1)::bigint and ${INBOX_MARK} = mark;
+      where i.kind = of_kind and i.id = split_part(mark, '@', 1)::bigint and ${INBOX_ROW_ID} = mark;
   end loop;
   round := coalesce(stored ->> 'round', '0');
   for mark, verb, key, value, idempotency_key in
-    select ${INBOX_MARK}, i.verb, i.key, i.text, i.idempotency_key from cinema.inbox as i
+    select ${INBOX_ROW_ID}, i.verb, i.key, i.text, i.idempotency_key from cinema.inbox as i
     where i.kind = of_kind order by i.id limit rows_max
   loop
     return next;

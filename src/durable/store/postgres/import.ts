@@ -53,7 +53,7 @@ export async function importLines(
   };
   try {
     await engine.ask("import lines", sql.DROP_OLD_LINES);
-    await engine.ask("import lines", sql.ADD_MARK, markOf(id));
+    await engine.ask("import lines", sql.ADD_WITNESS, witnessOf(id));
     for await (const bytes of readImport(lines, signal)) {
       reader.take(bytes);
       if (rows.length >= PAGE_ROWS || length >= PAGE_LENGTH) await add();
@@ -70,7 +70,7 @@ export async function importLines(
     if (!(error instanceof Error) || error.name !== "Invalid") throw error;
     throw new StoreError("invalid", `${action}: ${error.message}`, { cause: error });
   } finally {
-    await engine.ask("remove staged lines", sql.DROP_LINES, markOf(id)).catch(ignore(REMOVED_LATER));
+    await engine.ask("remove staged lines", sql.DROP_LINES, witnessOf(id)).catch(ignore(REMOVED_LATER));
   }
 }
 
@@ -78,7 +78,7 @@ export async function importLines(
  * The name of a row that is staged before an import's lines, and outlives them. A crash or failover of the server
  * empties the staging table, so a missing mark shows that lines were lost.
  */
-function markOf(id: string): string {
+function witnessOf(id: string): string {
   return `${id} mark`;
 }
 
@@ -88,7 +88,7 @@ async function takeIn(
   id: string,
   { action, hasInbox }: { readonly action: string; readonly hasInbox: boolean },
 ): Promise<void> {
-  const { rows, fault } = await engine.writeLong(hasInbox ? sql.TAKE_IN_WITH_INBOX : sql.TAKE_IN, id, markOf(id));
+  const { rows, fault } = await engine.writeLong(hasInbox ? sql.TAKE_IN_WITH_INBOX : sql.TAKE_IN, id, witnessOf(id));
   if (rows !== undefined) {
     if (rows.length > 0) return;
     const why = "the server has lost lines, as in a crash or failover. Nothing was imported, so run the import again";
@@ -99,7 +99,7 @@ async function takeIn(
   const left = await engine.writeLong(sql.DROP_LINES, id);
   if (left.rows !== undefined) {
     if (Number(left.rows[0]![0]) > 0) throw storeError(action, fault);
-    if ((await engine.ask("check the import", sql.MARK, markOf(id))).length > 0) return;
+    if ((await engine.ask("check the import", sql.FIND_COMMIT_RECORD, witnessOf(id))).length > 0) return;
   }
   const why = 'the server was lost, and the import may have been stored. If so, a second import fails with "exists"';
   throw new StoreError("unreachable", `${action}: ${why}`, { cause: fault.cause });

@@ -17,10 +17,10 @@ export function tagHash(kind: string, tag: string): string {
 }
 
 /** The start of the id of each claim that a node makes which knows collections. */
-export const CLAIM_MARK = "3:";
+export const CLAIM_PREFIX = "3:";
 
 /** The same for a shard of actors in memory. */
-export const IN_MEMORY_MARK = `${CLAIM_MARK}memory:` as string;
+export const IN_MEMORY_PREFIX = `${CLAIM_PREFIX}memory:` as string;
 
 /**
  * The settings of a function whose plans are made while the tables are small, and used when they are large. They leave

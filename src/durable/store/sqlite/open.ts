@@ -23,7 +23,7 @@ export interface Opening {
   readonly keepsFormat: boolean;
 }
 
-const MARKS = `select (select application_id from pragma_application_id),
+const FILE_IDENTITY = `select (select application_id from pragma_application_id),
   (select user_version from pragma_user_version), (select count(*) from sqlite_schema)`;
 
 /** Initializes an empty file, or migrates an old one. Rejects a file of another program or of an unknown format. */
@@ -50,7 +50,7 @@ export async function openFile(thread: SqliteThread, opening: Opening): Promise<
 
 /** The format of the open file, which is 0 if it is empty. */
 async function formatOf(thread: SqliteThread, name: string): Promise<number> {
-  const [application, format = 0, objects] = (await thread.ask("query", MARKS)).split("\0").map(Number);
+  const [application, format = 0, objects] = (await thread.ask("query", FILE_IDENTITY)).split("\0").map(Number);
   if (objects === 0) return 0;
   if (application !== APPLICATION_ID) throw await unmarkedError(thread, name);
   if (format >= 1 && format <= FORMAT_VERSION) return format;

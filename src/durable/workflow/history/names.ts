@@ -4,17 +4,17 @@
  * @module
  */
 
-const WAIT_MARK = "~";
-const NUMBER_MARK = "#";
+const WAIT_SIGN = "~";
+const NUMBER_SIGN = "#";
 
 /** The label of a `sleep` or a `receive` that users know by this text. */
 export function waitLabel(text: string): string {
-  return WAIT_MARK + text;
+  return WAIT_SIGN + text;
 }
 
 /** A name or a label as users see it. */
 export function shownName(name: string): string {
-  return name.startsWith(WAIT_MARK) ? name.slice(WAIT_MARK.length) : name;
+  return name.startsWith(WAIT_SIGN) ? name.slice(WAIT_SIGN.length) : name;
 }
 
 /** The label of a command within a branch of `race` or `map`, as in `map.3/mail` and `~map.3/sleep`. */
@@ -24,14 +24,14 @@ export function labelInBranch(prefix: string, label: string, isWait: boolean): s
 
 /** The name of a later use of a label. */
 export function numbered(label: string, number: number): string {
-  return `${label}${NUMBER_MARK}${number}`;
+  return `${label}${NUMBER_SIGN}${number}`;
 }
 
 /** A name without its number, if it has one. */
 export function labelOf(name: string): string {
   // Most names have no number, and V8 finds that out much faster with `includes` than with `lastIndexOf`.
-  if (!name.includes(NUMBER_MARK)) return name;
-  const at = name.lastIndexOf(NUMBER_MARK);
+  if (!name.includes(NUMBER_SIGN)) return name;
+  const at = name.lastIndexOf(NUMBER_SIGN);
   const digits = [...name.slice(at + 1)];
   const hasNumber = digits.length > 0 && digits.every((digit) => digit >= "0" && digit <= "9");
   return hasNumber ? name.slice(0, at) : name;
@@ -39,7 +39,7 @@ export function labelOf(name: string): string {
 
 /** The number of a name that has one. */
 export function numberOf(name: string): number {
-  return Number(name.slice(name.lastIndexOf(NUMBER_MARK) + NUMBER_MARK.length));
+  return Number(name.slice(name.lastIndexOf(NUMBER_SIGN) + NUMBER_SIGN.length));
 }
 
 /** The stored name for one that a user has given. The first use of a label has no number, but users may say `pay#1`. */

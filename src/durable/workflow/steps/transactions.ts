@@ -1,6 +1,6 @@
 /**
  * Runs the attempts of `transaction` steps, and finds out whether one has committed. The outcome of such a step is
- * always what the store has beside its mark; see `store/marks.ts`.
+ * always what the store has beside its mark; see `store/commit_records.ts`.
  *
  * The outcome is read back after the commit, because the reply to that may be lost, or the transaction may have been
  * rolled back silently.
@@ -15,8 +15,14 @@ import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { VirtualTime } from "../../../internal/waiting/virtual_time.ts";
 import { Rejection } from "../../../errors.ts";
 import { StoreError } from "../../common/errors.ts";
-import { MARK_RETRY, TRANSACTION_IO_MS } from "../../common/limits.ts";
-import { ForeignDatabaseError, type MarkRows, markRowsOf, type OpenMark, UNDECIDED } from "../../store/marks.ts";
+import { COMMIT_RECORD_RETRY, TRANSACTION_IO_MS } from "../../common/limits.ts";
+import {
+  type CommitRecordRows,
+  commitRecordRowsOf,
+  ForeignDatabaseError,
+  type OpenCommitRecord,
+  UNDECIDED,
+} from "../../store/commit_records.ts";
 import { type Transaction, withAdvice } from "../../store/postgres/transaction.ts";
 import type { ShardStore } from "../../store/store.ts";
 import { type AnsweredId, keyOf } from "../../store/turn.ts";
@@ -78,7 +84,7 @@ export class Transactions {
   /** Makes one attempt: calls `run` in a transaction, unless the step has an outcome already. */
   async attempt(work: Work, run: Step["run"], ctx: StepContext): Promise<unknown> {
     const { store } = this.#host.shard;
-    const rows = markRowsOf(this.#stream, work.idempotencyKey);
+    const rows = commitRecordRowsOf(this.#stream, work.idempotencyKey);
     const failure = await this.#transact(work, run, ctx).then(() => undefined, (error) => ({ error }));
     // A commit can succeed although its answer is lost, and a function of the user can hide that it has failed.
     const { outcome, wasOutage } = await this.#outcomeAfterOutage(rows, ctx.signal);
@@ -104,7 +110,7 @@ export class Transactions {
 
   /** Ends a step that had only one attempt. No frozen process can have another, so its mark is added to `spent` too. */
   forget(id: string, spent: AnsweredId[]): void {
-    const { mark, outcome } = markRowsOf(this.#stream, id);
+    const { mark, outcome } = commitRecordRowsOf(this.#stream, id);
     this.#found.delete(id);
     spent.push(mark, outcome);
   }
@@ -118,7 +124,7 @@ export class Transactions {
   async decide(id: string, proposed: Outcome, spent: AnsweredId[]): Promise<Outcome | undefined> {
     const { marks } = this.#host.shard.store;
     if (marks === undefined) return proposed;
-    const rows = markRowsOf(this.#stream, id);
+    const rows = commitRecordRowsOf(this.#stream, id);
     const found = this.#found.get(id);
     this.#found.delete(id);
     spent.push(rows.outcome);
@@ -141,7 +147,7 @@ export class Transactions {
   }
 
   async #backOff(failures: number): Promise<void> {
-    const delay = new Delay(this.#host.clock, backoffMs(failures, MARK_RETRY));
+    const delay = new Delay(this.#host.clock, backoffMs(failures, COMMIT_RECORD_RETRY));
     this.#delays.add(delay);
     await delay.over;
     this.#delays.delete(delay);
@@ -149,7 +155,7 @@ export class Transactions {
 
   /** Reads the outcome, and waits for an unreachable store for as long as the attempt lasts. */
   async #outcomeAfterOutage(
-    rows: MarkRows,
+    rows: CommitRecordRows,
     signal: AbortSignal,
   ): Promise<{ readonly outcome: Outcome | undefined; readonly wasOutage: boolean }> {
     for (let failures = 1;; failures++) {
@@ -163,7 +169,7 @@ export class Transactions {
     }
   }
 
-  async #outcomeIn({ outcome: { stream, id } }: MarkRows): Promise<Outcome | undefined> {
+  async #outcomeIn({ outcome: { stream, id } }: CommitRecordRows): Promise<Outcome | undefined> {
     const row = await this.#host.shard.store.answered(stream, id);
     return row && JSON.parse(row.answer);
   }
@@ -175,9 +181,9 @@ export class Transactions {
     }
     const { signal } = ctx;
     const { database, timeout: timeoutMs } = work.work.policy;
-    const rows = markRowsOf(this.#stream, work.idempotencyKey);
+    const rows = commitRecordRowsOf(this.#stream, work.idempotencyKey);
     const releaseClock = this.#holdClock(signal);
-    let mark: OpenMark | undefined;
+    let mark: OpenCommitRecord | undefined;
     let isWritten = false;
     /** A client may replace it with an error of its rollback. */
     let failure: { readonly error: unknown } | undefined;

@@ -5,27 +5,27 @@
 
 import { queueRealMicrotask } from "../../clock.ts";
 import type { SendOptions } from "../../addr.ts";
-import type { Mark, MarkRequest } from "./protocol.ts";
+import type { OffsetRequest, StartOffset } from "./protocol.ts";
 
 /**
  * The owner's mark; `"lost"` if it cannot be known any more, as when the owner has died; `"unsupported"` if the owner
  * runs a release without marks.
  */
-export type MarkResult = Mark | "lost" | "unsupported";
+export type OffsetResult = StartOffset | "lost" | "unsupported";
 
 /** One reader's share in a request for a mark. */
-export interface PendingMark {
+export interface PendingOffset {
   /** Never rejects. */
-  readonly result: Promise<MarkResult>;
+  readonly result: Promise<OffsetResult>;
   /** Says that the reader has gone. */
   release(): void;
 }
 
 /** Sends an operation to the owner of an actor, behind the messages that this node has sent to that actor so far. */
-export type Operate = (stream: string, operation: MarkRequest, options: SendOptions) => Promise<unknown>;
+export type Operate = (stream: string, operation: OffsetRequest, options: SendOptions) => Promise<unknown>;
 
 interface Request {
-  readonly result: Promise<MarkResult>;
+  readonly result: Promise<OffsetResult>;
   readonly unwanted: AbortController;
   readers: number;
 }
@@ -34,7 +34,7 @@ interface Request {
  * Asks for marks. A request is sent synchronously and takes the path of the actor's messages, so whatever this node
  * sends afterwards arrives behind it. That is why it is neither batched with others nor sent a second time.
  */
-export class Marks {
+export class StartOffsets {
   readonly #operate: Operate;
   readonly #self: () => string;
   /** The requests of the code that is running now, by stream. Its readers can share them. */
@@ -47,7 +47,7 @@ export class Marks {
   }
 
   /** Asks where the events of an actor end now. */
-  request(stream: string): PendingMark {
+  request(stream: string): PendingOffset {
     const request = this.#recent.get(stream) ?? this.#send(stream);
     request.readers++;
     const release = (): void => {
@@ -66,11 +66,11 @@ export class Marks {
     return request;
   }
 
-  async #ask(stream: string, signal: AbortSignal): Promise<MarkResult> {
+  async #ask(stream: string, signal: AbortSignal): Promise<OffsetResult> {
     try {
       const request = { name: "feed.mark", node: this.#self() } as const;
       const reply = await this.#operate(stream, request, { timeout: Infinity, signal });
-      return reply as Mark | "lost" | undefined ?? "unsupported";
+      return reply as StartOffset | "lost" | undefined ?? "unsupported";
     } catch {
       // The reader's lease hits the same failure, retries, and reports it.
       return "lost";

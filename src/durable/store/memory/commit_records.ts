@@ -4,7 +4,13 @@
  */
 
 import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
-import { DECIDED, type MarkedAttempt, type MarkRows, type Marks, type OpenMark } from "../marks.ts";
+import {
+  type CommitRecordRows,
+  type CommitRecords,
+  DECIDED,
+  type MarkedAttempt,
+  type OpenCommitRecord,
+} from "../commit_records.ts";
 import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
 import type { AnsweredRow } from "../turn.ts";
 
@@ -22,7 +28,7 @@ interface Holder {
 }
 
 /** Adds a mark when the database reports the commit. A simulated kill never happens between the two. */
-export class MemoryMarks implements Marks {
+export class MemoryCommitRecords implements CommitRecords {
   readonly #answersOf: (stream: string) => Map<string, AnsweredRow>;
   readonly #holders: Map<string, Holder> = new Map();
 
@@ -30,7 +36,7 @@ export class MemoryMarks implements Marks {
     this.#answersOf = answersOf;
   }
 
-  async open(rows: MarkRows, { signal, transaction }: MarkedAttempt): Promise<OpenMark | undefined> {
+  async open(rows: CommitRecordRows, { signal, transaction }: MarkedAttempt): Promise<OpenCommitRecord | undefined> {
     const run = transaction && sqlRunnerOf(transaction);
     if (run !== undefined && !await isInside(run(SAVEPOINT))) throw noTransactionError();
     const key = keyOf(rows);
@@ -61,17 +67,17 @@ export class MemoryMarks implements Marks {
     };
   }
 
-  close(rows: MarkRows, outcome: string): Promise<boolean> {
+  close(rows: CommitRecordRows, outcome: string): Promise<boolean> {
     const isFree = this.#evict(keyOf(rows));
     if (isFree && !this.#isDecided(rows)) this.#decide(rows, outcome);
     return Promise.resolve(isFree);
   }
 
-  #isDecided({ mark }: MarkRows): boolean {
+  #isDecided({ mark }: CommitRecordRows): boolean {
     return this.#answersOf(mark.stream).has(mark.id);
   }
 
-  #decide({ mark, outcome }: MarkRows, answer: string): void {
+  #decide({ mark, outcome }: CommitRecordRows, answer: string): void {
     const row = { content: DECIDED, at: 0, until: Infinity };
     this.#answersOf(mark.stream)
       .set(mark.id, { ...row, id: mark.id, answer: "{}" })
@@ -96,6 +102,6 @@ function isInside(statement: Promise<unknown>): Promise<boolean> {
   return statement.then(() => true, (error) => ENDED.includes(error?.code) ? false : Promise.reject(error));
 }
 
-function keyOf({ mark }: MarkRows): string {
+function keyOf({ mark }: CommitRecordRows): string {
   return `${mark.id} ${mark.stream}`;
 }

@@ -10,14 +10,14 @@
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import { FROZEN_TRANSACTION_MS, STEP_ANSWER_KEPT_MS } from "../../common/limits.ts";
 import {
+  type CommitRecordRows,
+  type CommitRecords,
   DECIDED,
   ForeignDatabaseError,
   type MarkedAttempt,
-  type MarkRows,
-  type Marks,
-  type OpenMark,
+  type OpenCommitRecord,
   UNDECIDED,
-} from "../marks.ts";
+} from "../commit_records.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { DURABLY, TIMELINE } from "./sql.ts";
 import { inSchema } from "./tables.ts";
@@ -46,7 +46,7 @@ const FAIL = "do $$ begin raise exception 'The workflow has aborted this transac
 const DENIED = "42501";
 
 /** Writes the marks of one shard. */
-export class PostgresMarks implements Marks {
+export class PostgresCommitRecords implements CommitRecords {
   readonly #engine: PostgresEngine;
   readonly #timeline: () => string | undefined;
 
@@ -56,7 +56,7 @@ export class PostgresMarks implements Marks {
     this.#timeline = timeline;
   }
 
-  async open(rows: MarkRows, attempt: MarkedAttempt): Promise<OpenMark | undefined> {
+  async open(rows: CommitRecordRows, attempt: MarkedAttempt): Promise<OpenCommitRecord | undefined> {
     const explain = (error: unknown): never => {
       const { schema } = this.#engine;
       const advice = "A transaction step stores its result with the role that the transaction has. If the function " +
@@ -68,7 +68,10 @@ export class PostgresMarks implements Marks {
     return mark && { ...mark, write: (outcome) => mark.write(outcome).catch(explain) };
   }
 
-  async #open(rows: MarkRows, { transaction, timeoutMs }: MarkedAttempt): Promise<OpenMark | undefined> {
+  async #open(
+    rows: CommitRecordRows,
+    { transaction, timeoutMs }: MarkedAttempt,
+  ): Promise<OpenCommitRecord | undefined> {
     const tx = new ProgramTransaction(transaction!, this.#engine.schema);
     await this.#enter(tx, Math.min(Math.ceil(timeoutMs) + FROZEN_TRANSACTION_MS, TIMEOUT_MAX_MS));
     const [stream, mark] = [literal(rows.mark.stream), literal(rows.mark.id)];
@@ -94,7 +97,7 @@ export class PostgresMarks implements Marks {
     };
   }
 
-  async close({ mark, outcome }: MarkRows, answer: string): Promise<boolean> {
+  async close({ mark, outcome }: CommitRecordRows, answer: string): Promise<boolean> {
     const [row] = await this.#engine.ask("end a transaction step", CLOSE, mark.stream, mark.id, outcome.id, answer);
     return row![0] === "true";
   }

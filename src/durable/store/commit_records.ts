@@ -11,13 +11,13 @@ import type { Transaction } from "./postgres/transaction.ts";
 import type { AnsweredId } from "./turn.ts";
 
 /** The rows of one `transaction` step, or of its undo. */
-export interface MarkRows {
+export interface CommitRecordRows {
   readonly mark: AnsweredId;
   readonly outcome: AnsweredId;
 }
 
 /** The rows for the step of the workflow `stream` that has this idempotency key. */
-export function markRowsOf(stream: string, id: string): MarkRows {
+export function commitRecordRowsOf(stream: string, id: string): CommitRecordRows {
   return { mark: { stream, id: `transaction ${id}` }, outcome: { stream, id: `transaction outcome ${id}` } };
 }
 
@@ -28,16 +28,16 @@ export const UNDECIDED = "undecided";
 export const DECIDED = "decided";
 
 /** The marks of the workflows in one shard. */
-export interface Marks {
+export interface CommitRecords {
   /**
    * Adds the mark within the transaction of an attempt, after any other attempt has ended. Returns nothing if the mark
    * exists already.
    *
    * @throws {ForeignDatabaseError} If the transaction certainly is not in the database of the store.
    */
-  open(rows: MarkRows, attempt: MarkedAttempt): Promise<OpenMark | undefined>;
+  open(rows: CommitRecordRows, attempt: MarkedAttempt): Promise<OpenCommitRecord | undefined>;
   /** Commits the mark with this outcome, unless the step is decided. Returns `false` while an attempt has it open. */
-  close(rows: MarkRows, outcome: string): Promise<boolean>;
+  close(rows: CommitRecordRows, outcome: string): Promise<boolean>;
 }
 
 /** One attempt of a step. */
@@ -49,7 +49,7 @@ export interface MarkedAttempt {
 }
 
 /** A mark that has not committed yet. */
-export interface OpenMark {
+export interface OpenCommitRecord {
   /** Adds the outcome. Returns `false` if the code of the step has ended the transaction. */
   write(outcome: string): Promise<boolean>;
   /** Makes the transaction fail, and releases its locks. A rollback would let later statements commit one by one. */

@@ -13,7 +13,7 @@ import { offerName } from "./services.ts";
 /** Marks an actor of this node. */
 export function markStopping(core: Core, actor: Location, now: number): CoreEffect[] {
   try {
-    return core.register(markOf(actor), "stopping", true, now);
+    return core.register(flagNameOf(actor), "stopping", true, now);
   } catch (error) {
     // A node that has `maxEntries` names must still be able to stop its actors.
     if (error instanceof CinemaError) return [];
@@ -23,15 +23,15 @@ export function markStopping(core: Core, actor: Location, now: number): CoreEffe
 
 /** Removes the mark of an actor of this node, if it has one. */
 export function unmarkStopping(core: Core, actor: Location, now: number): CoreEffect[] {
-  return core.unregister(markOf(actor), "stopped", now);
+  return core.unregister(flagNameOf(actor), "stopped", now);
 }
 
 /** Whether an actor of any node is marked. */
 export function isStopping(core: Core, actor: Location): boolean {
-  return core.hosts(markOf(actor)).some(({ node }) => node === actor.node);
+  return core.hosts(flagNameOf(actor)).some(({ node }) => node === actor.node);
 }
 
 /** Unlike the actor's name, the version that added its entry is short, and does not pass to a successor. */
-function markOf({ addedIn }: Location): string {
+function flagNameOf({ addedIn }: Location): string {
   return offerName("stopping", `${addedIn}`);
 }
