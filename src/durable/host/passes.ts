@@ -13,7 +13,7 @@ type ReadKeys = (
 ) => Promise<{ readonly keys: readonly string[]; readonly next: string | undefined }>;
 
 /** A shard that takes part in a pass. */
-interface Member extends PromiseWithResolvers<void> {
+interface ScanningShard extends PromiseWithResolvers<void> {
   readonly shard: Shard;
   readonly visit: (key: string) => Promise<void>;
 }
@@ -21,7 +21,7 @@ interface Member extends PromiseWithResolvers<void> {
 /** The store lists keys by kind, not by shard, so one pass serves all shards that are waiting when it begins. */
 export class Passes {
   readonly #readKeys: ReadKeys;
-  #waiting: Member[] = [];
+  #waiting: ScanningShard[] = [];
   #isRunning = false;
 
   constructor(readKeys: ReadKeys) {
@@ -29,7 +29,7 @@ export class Passes {
   }
 
   /** Resolves when each key of the shard was visited. Rejects if the store or a visit fails. */
-  join(shard: Shard, visit: Member["visit"]): Promise<void> {
+  join(shard: Shard, visit: ScanningShard["visit"]): Promise<void> {
     const member = { ...Promise.withResolvers<void>(), shard, visit };
     this.#waiting.push(member);
     if (!this.#isRunning) this.#next();
@@ -47,7 +47,7 @@ export class Passes {
   }
 
   /** A member that fails leaves the set. */
-  async #pass(members: Set<Member>): Promise<void> {
+  async #pass(members: Set<ScanningShard>): Promise<void> {
     let after: string | undefined;
     do {
       const open = members.values().find(({ shard }) => shard.isOpen);
@@ -61,7 +61,7 @@ export class Passes {
     } while (after !== undefined);
   }
 
-  async #visit(key: string, members: Set<Member>): Promise<void> {
+  async #visit(key: string, members: Set<ScanningShard>): Promise<void> {
     for (const member of members) {
       if (!member.shard.owns(key)) continue;
       try {

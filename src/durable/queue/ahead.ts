@@ -5,7 +5,7 @@
 
 import type { TurnContext } from "../actor/turn/turn_context.ts";
 import type { Shard } from "../host/shard.ts";
-import type { StoredStatus, TakeSlot, Ticket } from "./messages.ts";
+import type { JobRequest, StoredStatus, TakeSlot } from "./messages.ts";
 import type { Limits } from "./options.ts";
 import { desksIn } from "./shard_desks.ts";
 import type { AheadJob, SlotDesk } from "./slot_desk.ts";
@@ -32,7 +32,7 @@ export function tellDesk(ctx: TurnContext, tell: (desk: SlotDesk) => void): void
 }
 
 /** Stores the tell that the desk will hold back. */
-export function tellAhead({ key, startedAt }: Ticket, ctx: TurnContext): void {
+export function tellAhead({ key, startedAt }: JobRequest, ctx: TurnContext): void {
   ctx.tell<TakeSlot>({ name: ctx.key }, key, { type: "takeSlot", startedAt, at: LONG_AGO, isAhead: true });
 }
 

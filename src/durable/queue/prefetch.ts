@@ -8,20 +8,20 @@ import type { MissingActor, RowPrefetcher } from "../collection/prefetcher.ts";
 import { QUEUE_READ_AHEAD } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
 import { keyOf } from "../store/turn.ts";
-import { idOf, type Member } from "./member.ts";
+import { idOf, type QueuedJob } from "./queued_job.ts";
 import type { QueueMessage } from "./messages.ts";
-import type { Tally } from "./roster.ts";
+import type { QueueTally } from "./queued_jobs.ts";
 import { desksIn } from "./shard_desks.ts";
 
 /** The `Prefetch` of queues. */
 export async function prefetchQueue(rows: RowPrefetcher, actor: MissingActor): Promise<void> {
-  const tally = actor.state as Tally;
+  const tally = actor.state as QueueTally;
   const { hurried } = desksIn(actor.host as Shard).of(keyOf(actor.stream));
   const messages = [...actor.messages as readonly QueueMessage[], ...hurried.list()];
   const [fresh, returning, members] = await Promise.all([
     tally.waiting > 0 ? rows.firstValues<string>("turns", [], QUEUE_READ_AHEAD) : [],
     tally.work?.ready ? rows.firstValues<string>("returns", [], QUEUE_READ_AHEAD) : [],
-    rows.values<Member>("members", messages.flatMap(memberIdIn)),
+    rows.values<QueuedJob>("members", messages.flatMap(jobIdIn)),
   ]);
   const joining = messages.flatMap((message) => "ticket" in message ? message.ticket.group : []);
   const changing = [...new Set(members.map(({ group }) => group))];
@@ -31,19 +31,19 @@ export async function prefetchQueue(rows: RowPrefetcher, actor: MissingActor): P
   await Promise.all([
     rows.load("groups", groups),
     tally.limits.groupRate && rows.load("groupCounts", groups),
-    loadFirstMembers(rows, "group", [...new Set([...fresh, ...reopening])]),
-    loadFirstMembers(rows, "returning", returning),
+    loadFirstJobs(rows, "group", [...new Set([...fresh, ...reopening])]),
+    loadFirstJobs(rows, "returning", returning),
   ]);
 }
 
 /** The id of the member that the handler of a message looks up, if it does. */
-function memberIdIn(message: QueueMessage): string | [] {
+function jobIdIn(message: QueueMessage): string | [] {
   if ("ticket" in message) return message.mayRerun ? idOf(message.ticket.key) : [];
   return "key" in message ? idOf(message.key) : [];
 }
 
 /** Groups take turns, so each gets the same share. The row behind it has the rank of the group afterwards. */
-async function loadFirstMembers(rows: RowPrefetcher, line: "group" | "returning", groups: string[]): Promise<void> {
+async function loadFirstJobs(rows: RowPrefetcher, line: "group" | "returning", groups: string[]): Promise<void> {
   const share = Math.ceil(QUEUE_READ_AHEAD / groups.length);
   const ids = await Promise.all(groups.map((group) => rows.firstValues<string>("lines", [line, group], share + 1)));
   await rows.load("members", ids.flatMap((ofGroup) => ofGroup.slice(0, share)));

@@ -10,12 +10,12 @@ import type { TellPacer } from "../host/features.ts";
 import type { Operation, OperationRoutes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { keyOf, kindOf, streamOf } from "../store/turn.ts";
-import { type Applicant, type ChangeWork, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
+import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
 import { SlotDesk } from "./slot_desk.ts";
 
 /** What the node of a job tells a desk. Each only saves time, so it does no harm that older nodes refuse them. */
 export type DeskOperation =
-  | { readonly name: "desk.returnPass"; readonly job: Applicant }
+  | { readonly name: "desk.returnPass"; readonly job: JobId }
   | { readonly name: "desk.hurry"; readonly tell: Leave | ChangeWork };
 
 /** Whether an operation is for a desk. */
@@ -75,7 +75,7 @@ export class ShardDesks implements TellPacer {
   }
 
   /** Returns the pass of a job of this shard. */
-  returnPass(kind: string, job: Applicant): void {
+  returnPass(kind: string, job: JobId): void {
     this.#send(kind, { name: "desk.returnPass", job });
   }
 

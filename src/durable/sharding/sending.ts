@@ -30,7 +30,7 @@ export class Undelivered {
  *
  * @typeParam T Where the shard is.
  */
-export interface Job<in T> {
+export interface ShardRequest<in T> {
   /** Whom it is for, as in `/cart/ada`. */
   readonly target: string;
   readonly messageType: string;
@@ -51,7 +51,7 @@ export class Sending<in T> implements Outgoing<T> {
   /** What the sender waits for. */
   readonly result: Promise<unknown>;
   isOver = false;
-  readonly #job: Job<T>;
+  readonly #job: ShardRequest<T>;
   readonly #clock: Clock;
   readonly #timeout: number;
   readonly #signal: AbortSignal | undefined;
@@ -67,7 +67,7 @@ export class Sending<in T> implements Outgoing<T> {
   #ownerLost: OwnerLostError | undefined;
 
   /** Starts the time-out. The caller puts it into a lane. */
-  constructor(job: Job<T>, clock: Clock, { timeout = Infinity, signal }: SendOptions) {
+  constructor(job: ShardRequest<T>, clock: Clock, { timeout = Infinity, signal }: SendOptions) {
     this.#job = job;
     this.#clock = clock;
     this.#timeout = timeout;

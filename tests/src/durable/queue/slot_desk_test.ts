@@ -2,13 +2,13 @@
 
 import { assertEquals } from "@std/assert";
 import { AHEAD } from "../../../../src/durable/common/limits.ts";
-import type { Ticket } from "../../../../src/durable/queue/messages.ts";
+import type { JobRequest } from "../../../../src/durable/queue/messages.ts";
 import { SlotDesk } from "../../../../src/durable/queue/slot_desk.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { test } from "../workflow/jobs.ts";
 
 /** The group of a job is the first letter of its key. */
-const jobOf = (key: string): Ticket => ({ key, startedAt: 0, group: key[0]!, priority: 0 });
+const jobOf = (key: string): JobRequest => ({ key, startedAt: 0, group: key[0]!, priority: 0 });
 
 /** A desk with these jobs ahead, while other jobs have all slots. */
 function deskWith(...keys: string[]): { desk: SlotDesk; clock: ManualClock; states: () => string } {

@@ -13,22 +13,22 @@ import {
   isAtWork,
   isOwn,
   isSame,
-  type Member,
+  type JobSlot,
   type OrderKey,
   orderKeysOf,
+  type QueuedJob,
   type Rank,
   rankOf,
-  type Returning,
-  type Slot,
+  type ReturningJob,
   type SlotName,
   SLOTS,
-} from "./member.ts";
-import type { Applicant, Ticket } from "./messages.ts";
+} from "./queued_job.ts";
+import type { JobId, JobRequest } from "./messages.ts";
 import type { Limits, QueueStatus } from "./options.ts";
 import { FIRST_WORK, NO_WORK, recount, type Work, type WorkCounts } from "./work.ts";
 
 /** A group that has members. Field names are stored. */
-export interface Group {
+export interface JobGroup {
   readonly members: number;
   /** How many of its slots are taken. */
   readonly running: number;
@@ -49,7 +49,7 @@ export interface Group {
 }
 
 /** The part of a queue's state that the roster uses. Field names are stored. */
-export interface Tally {
+export interface QueueTally {
   limits: Limits;
   /** Whether it has a pause without an end. */
   isPaused?: true | undefined;
@@ -74,14 +74,14 @@ export interface Tally {
   sweep?: { after?: string | undefined; isStale?: boolean | undefined } | undefined;
 }
 
-/** The members of a queue. Everything else here is derived from them, in {@linkcode Roster.#update}. */
-export class Roster {
+/** The members of a queue. Everything else here is derived from them, in {@linkcode QueuedJobs.#update}. */
+export class QueuedJobs {
   /** The keys of the members that have stopped being `working`. The queue takes them at the end of each turn. */
   readonly stopped: string[] = [];
-  readonly #tally: () => Tally;
+  readonly #tally: () => QueueTally;
   readonly #groupRate: GroupRate;
-  readonly #members: Collection<string, Member>;
-  readonly #groups: Collection<string, Group>;
+  readonly #jobs: Collection<string, QueuedJob>;
+  readonly #groups: Collection<string, JobGroup>;
   /** The ids of members, in the orders of {@linkcode orderKeysOf}. */
   readonly #orders: Collection<OrderKey, string>;
   /** The names of the groups that could have a member admitted, by rank and turn. */
@@ -90,10 +90,10 @@ export class Roster {
   readonly #returns: Collection<number[], string>;
 
   /** `tally` returns the state of `actor`. */
-  constructor(actor: AnyDurable, tally: () => Tally, groupRate: GroupRate) {
+  constructor(actor: AnyDurable, tally: () => QueueTally, groupRate: GroupRate) {
     this.#groupRate = groupRate;
     this.#tally = tally;
-    this.#members = new Collection(actor, "members");
+    this.#jobs = new Collection(actor, "members");
     this.#groups = new Collection(actor, "groups");
     this.#orders = new Collection(actor, "lines");
     this.#turns = new Collection(actor, "turns");
@@ -107,23 +107,23 @@ export class Roster {
   }
 
   /** The member that is this workflow. */
-  find({ key, startedAt }: Applicant): Member | undefined {
+  find({ key, startedAt }: JobId): QueuedJob | undefined {
     const member = this.withKey(key);
     return member?.startedAt === startedAt ? member : undefined;
   }
 
   /** The member that has this key, whichever run it is. */
-  withKey(key: string): Member | undefined {
-    return this.#members.get(idOf(key));
+  withKey(key: string): QueuedJob | undefined {
+    return this.#jobs.get(idOf(key));
   }
 
   /** The group of a name, if it has members. */
-  group(name: string): Group | undefined {
+  group(name: string): JobGroup | undefined {
     return this.#groups.get(name);
   }
 
   /** Makes a member of a ticket, without adding it. */
-  memberOf(ticket: Ticket, lender: string | undefined): Member {
+  memberOf(ticket: JobRequest, lender: string | undefined): QueuedJob {
     return { ...ticket, id: idOf(ticket.key), serial: ++this.#tally().serial, ...this.#loans(ticket, lender) };
   }
 
@@ -133,13 +133,13 @@ export class Roster {
   }
 
   /** Adds a member that waits. */
-  add(member: Member): void {
+  add(member: QueuedJob): void {
     this.#update(undefined, member);
     this.#lend("slot", member.slot.lender);
   }
 
   /** Lets a waiting member that has no lender borrow from this one. */
-  link(member: Member, lender: string): void {
+  link(member: QueuedJob, lender: string): void {
     if (member.slot.isHeld || member.slot.lender !== undefined) return;
     const linked = { ...member, ...this.#loans(member, lender) };
     this.#update(member, linked);
@@ -147,19 +147,19 @@ export class Roster {
   }
 
   /** Gives a member the slots that it lacks. One that `isNew` has not been added. */
-  admit(member: Member, isNew: boolean): void {
+  admit(member: QueuedJob, isNew: boolean): void {
     const [slot, groupSlot] = [{ ...member.slot, isHeld: true }, { ...member.groupSlot, isHeld: true }];
     const work = this.#tally().limits.concurrency === undefined ? undefined : FIRST_WORK;
     this.#update(isNew ? undefined : member, { ...member, isRunning: true, slot, groupSlot, work });
   }
 
   /** Changes the state of a member that was admitted. */
-  setWork(member: Member, work: Work): void {
+  setWork(member: QueuedJob, work: Work): void {
     this.#update(member, { ...member, work });
   }
 
   /** Takes the slots of a member that has not begun, and returns it to its place in the line. */
-  putBack(member: Member): void {
+  putBack(member: QueuedJob): void {
     const [slot, groupSlot] = [{ lender: member.slot.lender }, { lender: member.groupSlot.lender }];
     this.remove(member);
     this.add({ ...member, isRunning: false, slot, groupSlot, work: undefined });
@@ -173,18 +173,18 @@ export class Roster {
       const { holding } = this.#tally();
       if (holding === 0) continue;
       // After the last expiry, no later one would release the others.
-      const released = this.#membersIn(["throttled", name], this.#groupRate.countOf(name) === 0 ? holding : 1);
+      const released = this.#jobsIn(["throttled", name], this.#groupRate.countOf(name) === 0 ? holding : 1);
       for (const member of released) this.#update(member, { ...member, isThrottled: undefined });
     }
   }
 
   /** Notes that a member has been told to end. */
-  markReplaced(member: Member): void {
+  markReplaced(member: QueuedJob): void {
     this.#update(member, { ...member, isReplaced: true });
   }
 
   /** Removes a member. Each of its slots goes to its borrower, back to its lender, or becomes free. */
-  remove(member: Member): void {
+  remove(member: QueuedJob): void {
     this.#update(member, undefined);
     for (const name of SLOTS) {
       const { from, to } = member[name];
@@ -195,7 +195,7 @@ export class Roster {
   }
 
   /** The member that should be admitted next, if there is room for any. A larger `window` replaces the concurrency. */
-  next(window = 0): Member | undefined {
+  next(window = 0): QueuedJob | undefined {
     const { waiting, holding } = this.#tally();
     if (waiting === 0 || !this.#mayBegin(window) || (!this.#hasFreeSlot && holding === 0)) return undefined;
     const ready = holding > 0 ? this.#firstReady() : undefined;
@@ -210,15 +210,15 @@ export class Roster {
   }
 
   /** The member that should work again next, if there is room. The `limit` stands in for a removed `concurrency`. */
-  nextReturning(window: number): Returning | undefined {
+  nextReturning(window: number): ReturningJob | undefined {
     const { work, limits: { limit = Infinity, concurrency = limit } } = this.#tally();
     if (!work?.ready || !this.#allowsWork(Math.max(concurrency, window))) return undefined;
     const [, name] = this.#returns.range({ limit: 1 })[0]!;
-    return this.#first(["returning", name]) as Returning;
+    return this.#first(["returning", name]) as ReturningJob;
   }
 
   /** Whether a member that returns comes before one that has not begun, by the order that applies among the latter. */
-  precedes(returning: Returning, fresh: Member): boolean {
+  precedes(returning: ReturningJob, fresh: QueuedJob): boolean {
     if (fresh.slot.isHeld) return false;
     if (returning.priority !== fresh.priority) return returning.priority < fresh.priority;
     if (returning.group === fresh.group) return returning.work.placeAt <= fresh.startedAt;
@@ -226,11 +226,11 @@ export class Roster {
   }
 
   /** The member that a new one of its group replaces: the oldest that runs, or else the first that waits. */
-  victimIn(group: string): Member | undefined {
+  victimIn(group: string): QueuedJob | undefined {
     const running = this.#first(["running", group, 0]);
     const resting = this.#tally().work && this.#first(["resting", group, 0]);
     if (resting !== undefined && resting.startedAt <= (running?.startedAt ?? Infinity)) return resting;
-    return running ?? this.#membersIn(["group", group], QUEUE_LOOK_AHEAD).find(isActive);
+    return running ?? this.#jobsIn(["group", group], QUEUE_LOOK_AHEAD).find(isActive);
   }
 
   /** Changes the limits. */
@@ -264,18 +264,18 @@ export class Roster {
   }
 
   /** The next of those members, as many as fit into a turn. */
-  takeCensus(): Member[] {
+  takeCensus(): QueuedJob[] {
     if (!this.isInCensus) return [];
     const tally = this.#tally();
     const after = tally.census as OrderKey | undefined;
     const rows = this.#orders.range({ prefix: ["running"], limit: ADMISSIONS_PER_TURN_MAX, ...after && { after } });
     tally.census = rows.length < ADMISSIONS_PER_TURN_MAX ? "done" : [...rows.at(-1)![0]];
-    return (this.#members.getMany(rows.map(([, id]) => id)) as Member[]).filter(({ work }) => work === undefined);
+    return (this.#jobs.getMany(rows.map(([, id]) => id)) as QueuedJob[]).filter(({ work }) => work === undefined);
   }
 
   /** Those of some jobs whose members are stored as `working`. */
-  workingAmong<J extends { readonly ticket: Applicant }>(jobs: readonly J[]): J[] {
-    const members = this.#members.getMany(jobs.map(({ ticket }) => idOf(ticket.key)));
+  workingAmong<J extends { readonly ticket: JobId }>(jobs: readonly J[]): J[] {
+    const members = this.#jobs.getMany(jobs.map(({ ticket }) => idOf(ticket.key)));
     return jobs.filter((_, at) => members[at]?.work?.is === "working");
   }
 
@@ -283,10 +283,10 @@ export class Roster {
   status(now: number, hidden: ReadonlySet<string>): Omit<QueueStatus, keyof Limits> {
     const { waiting, work, isPaused, pausedUntil = now } = this.#tally();
     const fresh = waiting === 0 ? undefined : this.#first(["waiting"]);
-    const returning = work?.ready ? this.#first(["returningSince"]) as Returning : undefined;
+    const returning = work?.ready ? this.#first(["returningSince"]) as ReturningJob : undefined;
     const since = Math.min(fresh?.startedAt ?? Infinity, returning?.work.since ?? Infinity);
     const groups = this.#groups.range({ limit: QUEUE_SHOWN_MAX });
-    const running = this.#membersIn(["running"], QUEUE_SHOWN_MAX + hidden.size).filter(({ key }) => !hidden.has(key));
+    const running = this.#jobsIn(["running"], QUEUE_SHOWN_MAX + hidden.size).filter(({ key }) => !hidden.has(key));
     return {
       ...isPaused ? { isPaused } : pausedUntil > now && { isPaused: true, pausedUntil },
       ...this.#figuresOf(this.#tally()),
@@ -296,7 +296,9 @@ export class Roster {
     };
   }
 
-  #figuresOf({ running, waiting, work = NO_WORK }: Tally | Group): Pick<QueueStatus, "running" | "idle" | "waiting"> {
+  #figuresOf(
+    { running, waiting, work = NO_WORK }: QueueTally | JobGroup,
+  ): Pick<QueueStatus, "running" | "idle" | "waiting"> {
     if (this.#tally().limits.concurrency === undefined) return { running, waiting: waiting + work.ready };
     return { running: work.working, idle: work.idle, waiting: waiting + work.ready };
   }
@@ -319,12 +321,12 @@ export class Roster {
   }
 
   /** Whether the limit and the rate of a group allow an admission. */
-  #isOpen(name: string, group: Group | undefined): boolean {
+  #isOpen(name: string, group: JobGroup | undefined): boolean {
     return (group?.running ?? 0) < (this.#tally().limits.groupLimit ?? Infinity) && this.#groupRate.allows(name);
   }
 
   /** The first member that has borrowed both slots. Those that their group's rate holds back step aside. */
-  #firstReady(): Member | undefined {
+  #firstReady(): QueuedJob | undefined {
     for (;;) {
       const member = this.#first(["ready"]);
       if (member === undefined || this.#groupRate.allows(member.group)) return member;
@@ -333,20 +335,20 @@ export class Roster {
   }
 
   /** Who may lend to a workflow: its nearest caller in the queue, and the nearest one in its group. */
-  #loans({ group }: Ticket, lender: string | undefined): Record<SlotName, Slot> {
-    const nearest = lender === undefined ? undefined : this.#members.get(idOf(lender));
+  #loans({ group }: JobRequest, lender: string | undefined): Record<SlotName, JobSlot> {
+    const nearest = lender === undefined ? undefined : this.#jobs.get(idOf(lender));
     const slot = { lender: nearest?.id };
     let caller = nearest !== undefined && this.#groups.get(group) !== undefined ? nearest : undefined;
     for (let depth = 0; caller !== undefined && depth < QUEUE_LOOK_AHEAD; depth++) {
       if (caller.group === group) return { slot, groupSlot: { lender: caller.id } };
-      caller = caller.slot.lender === undefined ? undefined : this.#members.get(caller.slot.lender);
+      caller = caller.slot.lender === undefined ? undefined : this.#jobs.get(caller.slot.lender);
     }
     return { slot, groupSlot: {} };
   }
 
   /** Lends a member's slot to the first that waits for it, unless it is lent already. */
   #lend(name: SlotName, id: string | undefined): void {
-    const lender = id === undefined ? undefined : this.#members.get(id);
+    const lender = id === undefined ? undefined : this.#jobs.get(id);
     if (!lender?.isRunning || lender[name].to !== undefined) return;
     const borrower = this.#first([name, lender.id]);
     if (borrower === undefined) return;
@@ -355,20 +357,20 @@ export class Roster {
     if (name === "slot") this.#lend("groupSlot", borrower.groupSlot.lender);
   }
 
-  #changeSlot(id: string, name: SlotName, change: Slot): void {
-    const member = this.#members.get(id)!;
+  #changeSlot(id: string, name: SlotName, change: JobSlot): void {
+    const member = this.#jobs.get(id)!;
     this.#update(member, { ...member, [name]: { ...member[name], ...change } });
   }
 
   /** Adds, changes or removes a member, and brings all counts and lines up to date. */
-  #update(before: Member | undefined, after: Member | undefined): void {
+  #update(before: QueuedJob | undefined, after: QueuedJob | undefined): void {
     const { id, group: name } = (after ?? before)!;
-    const change = (counts: (member: Member) => unknown): number =>
+    const change = (counts: (member: QueuedJob) => unknown): number =>
       Number(after !== undefined && !!counts(after)) - Number(before !== undefined && !!counts(before));
     const tally = this.#tally();
     const group = this.#groups.get(name) ?? { members: 0, running: 0, waiting: 0, active: 0, newestAt: 0, turn: 0 };
-    if (after === undefined) this.#members.delete(id);
-    else this.#members.set(id, after);
+    if (after === undefined) this.#jobs.delete(id);
+    else this.#jobs.set(id, after);
     const [left, entered] = [orderKeysOf(before), orderKeysOf(after)];
     for (const key of left) if (!entered.some((other) => isSame(key, other))) this.#orders.delete(key);
     for (const key of entered) if (!left.some((other) => isSame(key, other))) this.#orders.set(key, id);
@@ -397,7 +399,12 @@ export class Roster {
   }
 
   /** The rank of the first in a group's line after a change. It reads the line only if a member may have left it. */
-  #firstRank(name: string, { rank }: Group, before: Member | undefined, after: Member | undefined): Rank | undefined {
+  #firstRank(
+    name: string,
+    { rank }: JobGroup,
+    before: QueuedJob | undefined,
+    after: QueuedJob | undefined,
+  ): Rank | undefined {
     if (before !== undefined && !before.isRunning) {
       return this.#orders.range({ prefix: ["group", name], limit: 1 })[0]?.[0].slice(2, 4) as Rank | undefined;
     }
@@ -406,7 +413,7 @@ export class Roster {
   }
 
   /** Stores a group, and gives it a place in `turns` if one of its members could be admitted. */
-  #place(name: string, group: Group): void {
+  #place(name: string, group: JobGroup): void {
     const { rank, turn, place: old } = group;
     const place = rank !== undefined && this.#isOpen(name, group) ? [...rank, turn] : undefined;
     if (!isSame(old ?? [], place ?? [])) {
@@ -418,7 +425,7 @@ export class Roster {
   }
 
   /** Gives a group a place in `returns` if one of its members is ready, and returns that place. */
-  #placeReturning(name: string, group: Pick<Group, "returnPlace" | "work" | "turn">): number[] | undefined {
+  #placeReturning(name: string, group: Pick<JobGroup, "returnPlace" | "work" | "turn">): number[] | undefined {
     if (group.returnPlace !== undefined) this.#returns.delete(group.returnPlace);
     if (!group.work?.ready) return undefined;
     const [[, , priority]] = this.#orders.range({ prefix: ["returning", name], limit: 1 })[0]!;
@@ -427,11 +434,11 @@ export class Roster {
     return place;
   }
 
-  #first(prefix: OrderKey): Member | undefined {
-    return this.#membersIn(prefix, 1)[0];
+  #first(prefix: OrderKey): QueuedJob | undefined {
+    return this.#jobsIn(prefix, 1)[0];
   }
 
-  #membersIn(prefix: OrderKey, limit: number): Member[] {
-    return this.#members.getMany(this.#orders.range({ prefix, limit }).map(([, id]) => id)) as Member[];
+  #jobsIn(prefix: OrderKey, limit: number): QueuedJob[] {
+    return this.#jobs.getMany(this.#orders.range({ prefix, limit }).map(([, id]) => id)) as QueuedJob[];
   }
 }

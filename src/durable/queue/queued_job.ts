@@ -5,7 +5,7 @@
 
 import { keepDistinct } from "../../internal/data/short_text.ts";
 import { QUEUE_ID_LENGTH_MAX } from "../common/limits.ts";
-import type { Ticket } from "./messages.ts";
+import type { JobRequest } from "./messages.ts";
 import type { ReadyWork, Work } from "./work.ts";
 
 /**
@@ -16,7 +16,7 @@ export const SLOTS = ["slot", "groupSlot"] as const;
 export type SlotName = typeof SLOTS[number];
 
 /** The state of one of the two slots of a member. Other members are named by their ids. */
-export interface Slot {
+export interface JobSlot {
   readonly isHeld?: boolean;
   /** The member that may lend it. */
   readonly lender?: string | undefined;
@@ -26,7 +26,7 @@ export interface Slot {
 }
 
 /** A workflow that runs or waits. Field names are stored. */
-export interface Member extends Ticket, Readonly<Record<SlotName, Slot>> {
+export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot>> {
   readonly id: string;
   /** Orders those that started within one ms. */
   readonly serial: number;
@@ -39,7 +39,7 @@ export interface Member extends Ticket, Readonly<Record<SlotName, Slot>> {
 }
 
 /** A member that has begun, and waits to work again. */
-export interface Returning extends Member {
+export interface ReturningJob extends QueuedJob {
   readonly work: ReadyWork;
 }
 
@@ -55,27 +55,27 @@ export function idOf(text: string): string {
 }
 
 /** Whether a member counts for `busy`. One that was called from its own group counts as a part of its caller. */
-export function isActive({ isReplaced, groupSlot }: Member): boolean {
+export function isActive({ isReplaced, groupSlot }: QueuedJob): boolean {
   return !isReplaced && groupSlot.lender === undefined;
 }
 
 /** Whether a member was admitted, and has not told a `concurrency` that it waits. */
-export function isAtWork({ isRunning = false, work }: Member): boolean {
+export function isAtWork({ isRunning = false, work }: QueuedJob): boolean {
   return isRunning && (work === undefined || work.is === "working");
 }
 
 /** Whether a slot is held, and not borrowed. */
-export function isOwn({ isHeld = false, from }: Slot): boolean {
+export function isOwn({ isHeld = false, from }: JobSlot): boolean {
   return isHeld && from === undefined;
 }
 
 /** The rank of a member that waits. */
-export function rankOf({ slot, priority }: Member): Rank {
+export function rankOf({ slot, priority }: QueuedJob): Rank {
   return [slot.isHeld ? 0 : 1, priority];
 }
 
 /** The keys of a member in `lines`. One that waits is in the line of its group, and in that of its next lender. */
-export function orderKeysOf(member: Member | undefined): OrderKey[] {
+export function orderKeysOf(member: QueuedJob | undefined): OrderKey[] {
   if (member === undefined) return [];
   const { group, priority, startedAt, serial, slot, groupSlot, work } = member;
   if (member.isRunning) {
