@@ -12,7 +12,7 @@ import {
   Rejection,
   UnhandledMessageError,
 } from "../../mod.ts";
-import type { ActorProbe, AskTicket, Clock, Handling, Ticket } from "../../src/spi.ts";
+import type { ActorProbe, AskTrace, Clock, Handling, MessageTrace } from "../../src/spi.ts";
 import type { Guard } from "./guard.ts";
 import { idText, nameText } from "./labels.ts";
 import type { ClassCounts, HandlingOutcome, Meters } from "./meters.ts";
@@ -29,7 +29,7 @@ export interface Recorders {
 }
 
 /** When a message was sent, and in which context. */
-class SentTicket implements AskTicket {
+class SentMessageTrace implements AskTrace {
   readonly sentAtMs: number;
   readonly context: Context;
   readonly #recorders: Recorders;
@@ -119,18 +119,18 @@ export class OpenProbe implements ActorProbe {
     if (this.#counts !== undefined) this.#counts.alive++;
   }
 
-  posted(): Ticket {
-    return new SentTicket(this.#recorders, { counts: this.#counts, nowMs: this.#clock.now() });
+  posted(): MessageTrace {
+    return new SentMessageTrace(this.#recorders, { counts: this.#counts, nowMs: this.#clock.now() });
   }
 
-  asked(messageType: string): AskTicket {
+  asked(messageType: string): AskTrace {
     const span = this.#recorders.spans?.ask(messageType, false, () => this.#attributes(messageType));
-    return new SentTicket(this.#recorders, { counts: this.#counts, nowMs: this.#clock.now(), span });
+    return new SentMessageTrace(this.#recorders, { counts: this.#counts, nowMs: this.#clock.now(), span });
   }
 
-  handle(messageType: string, ticket: Ticket | undefined, isAsk: boolean): Handling {
+  handle(messageType: string, ticket: MessageTrace | undefined, isAsk: boolean): Handling {
     const { spans, meters } = this.#recorders;
-    const sent = ticket instanceof SentTicket ? ticket : undefined;
+    const sent = ticket instanceof SentMessageTrace ? ticket : undefined;
     const startedMs = this.#clock.now();
     const waitedMs = sent === undefined ? 0 : startedMs - sent.sentAtMs;
     if (sent !== undefined) this.#record((counts) => meters!.wait.record(waitedMs / 1_000, counts.attributes));

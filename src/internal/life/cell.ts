@@ -6,7 +6,7 @@
 import type { Factory } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
 import { OVERDUE_STOP_MS, STOP_TIMEOUT_MS } from "../../limits.ts";
-import { type LocalEnvelope, ticketIn, typeOf, type Wrapper } from "../sending/envelope.ts";
+import { type LocalEnvelope, traceIn, typeOf, type Wrapper } from "../sending/envelope.ts";
 import { Mailbox } from "../../mailbox.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
@@ -358,7 +358,7 @@ export class Cell {
   /** Drops an entry that will never be handled: an ask fails, and a tell becomes a dead letter. */
   #discard(envelope: Wrapper): void {
     const { message, ask, turn } = envelope;
-    ticketIn(envelope)?.taken();
+    traceIn(envelope)?.taken();
     if (turn !== undefined || message === undefined) return turn?.discarded?.();
     if (ask === undefined) return this.dropTell(message, "stopped");
     ask.fail(closedErrorOf(this, typeOf(message)));

@@ -10,7 +10,7 @@ import type { Clock } from "../../clock.ts";
 import type { DeadLetterReason } from "../../events.ts";
 
 /** Accompanies a message through a mailbox, with its send time and trace. */
-export interface Ticket {
+export interface MessageTrace {
   /** The mailbox has accepted the message, after any wait for room. */
   admitted(): void;
   /** The message has left the mailbox: its turn has come, or it never will. */
@@ -26,7 +26,7 @@ export interface Answer {
 }
 
 /** The ticket of an ask: its answer ends it. */
-export interface AskTicket extends Ticket, Answer {}
+export interface AskTrace extends MessageTrace, Answer {}
 
 /** Observes one call of a handler. */
 export interface Handling {
@@ -41,11 +41,11 @@ export interface Handling {
 /** Observes one actor. */
 export interface ActorProbe {
   /** A tell was sent, or an ask from another process, whose reply is traced there. */
-  posted(): Ticket;
+  posted(): MessageTrace;
   /** The actor is asked. */
-  asked(messageType: string): AskTicket;
+  asked(messageType: string): AskTrace;
   /** A handler is about to be called. A timer's message has no ticket. */
-  handle(messageType: string, ticket: Ticket | undefined, isAsk: boolean): Handling;
+  handle(messageType: string, ticket: MessageTrace | undefined, isAsk: boolean): Handling;
   /** The actor has failed. */
   failed(): void;
   /** It has started again. */

@@ -24,7 +24,7 @@ import {
   isWrapped,
   type LocalEnvelope,
   type Queued,
-  ticketIn,
+  traceIn,
   typeOf,
   type Wrapper,
 } from "../sending/envelope.ts";
@@ -375,7 +375,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     const cell = this.#cell;
     const envelope = enveloped(queued);
     const { ask, message, turn } = envelope;
-    const ticket = ticketIn(envelope);
+    const ticket = traceIn(envelope);
     ticket?.taken();
     const probe = probeOf(cell);
     if (probe === undefined || message === undefined || turn?.isVoid) {

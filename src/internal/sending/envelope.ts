@@ -6,7 +6,7 @@
 import type { AnyMessage } from "../../message.ts";
 import type { Ask } from "./ask.ts";
 import type { Incarnation } from "../life/incarnation.ts";
-import type { Ticket } from "../reporting/instrument.ts";
+import type { MessageTrace } from "../reporting/instrument.ts";
 
 /** A message's type, for error texts. Safe for values that are not messages, or whose `type` getter throws. */
 export function typeOf(message: unknown): string {
@@ -68,17 +68,17 @@ export class LocalEnvelope extends Wrapper {
 /** The envelope of a traced message. A subclass, so that other envelopes do not pay for the field. */
 export class TracedEnvelope extends LocalEnvelope {
   /** The message's send time and trace. */
-  readonly ticket: Ticket;
+  readonly ticket: MessageTrace;
 
   /** Puts a message and its ticket into an envelope. */
-  constructor(message: AnyMessage, size: number, ask: Ask | undefined, ticket: Ticket) {
+  constructor(message: AnyMessage, size: number, ask: Ask | undefined, ticket: MessageTrace) {
     super(message, size, ask, undefined);
     this.ticket = ticket;
   }
 }
 
 /** The ticket of a mailbox entry, if it has one. */
-export function ticketIn(envelope: Wrapper): Ticket | undefined {
+export function traceIn(envelope: Wrapper): MessageTrace | undefined {
   return envelope instanceof TracedEnvelope ? envelope.ticket : undefined;
 }
 

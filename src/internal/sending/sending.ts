@@ -14,7 +14,7 @@ import { listenTo } from "../waiting/abort_listeners.ts";
 import { Ask, closedErrorOf, isDead } from "./ask.ts";
 import type { Cell } from "../life/cell.ts";
 import { checkNumber } from "../options/check_number.ts";
-import { probeOf, type Ticket } from "../reporting/instrument.ts";
+import { type MessageTrace, probeOf } from "../reporting/instrument.ts";
 import { isInDeadlock, noteWait } from "./deadlocks.ts";
 import { noteSend } from "./send_flag.ts";
 import { currentSender } from "./sender.ts";
@@ -169,7 +169,7 @@ export function submit(
   message: AnyMessage,
   asked: Ask,
   sender?: Cell,
-  ticket?: Ticket,
+  ticket?: MessageTrace,
   admitted?: () => void,
 ): void {
   if (!cell.isAlive || isDead(cell, asked)) return void asked.fail(closedErrorOf(cell, typeOf(message)));

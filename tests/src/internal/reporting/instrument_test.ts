@@ -4,8 +4,8 @@ import { TracedEnvelope } from "../../../../src/internal/sending/envelope.ts";
 import {
   type ActorProbe,
   type Instrument,
+  type MessageTrace,
   setInstrument,
-  type Ticket,
 } from "../../../../src/internal/reporting/instrument.ts";
 import { offerTo } from "../../../../src/internal/sending/delivery.ts";
 import { cellOf } from "../../../../src/internal/sending/sending.ts";
@@ -42,7 +42,7 @@ class Notes {
 
   #probe(): ActorProbe {
     const note = (text: string) => void this.log.push(text);
-    const ticket = (): Ticket => {
+    const ticket = (): MessageTrace => {
       const n = ++this.#tickets;
       return { admitted: () => note(`${n} admitted`), taken: () => note(`${n} taken`) };
     };
