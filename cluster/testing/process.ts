@@ -15,7 +15,7 @@ interface Event {
 }
 
 /** The virtual time and event queue shared by all processes. */
-export class Timeline {
+export class SimulatedTime {
   // Keeps the time and lets actors settle. Timers are in `#events` instead, so that the next due time is known.
   readonly #clock: ManualClock = new ManualClock();
   readonly #events: Heap<Event> = new Heap<Event>(isDueBefore);
@@ -74,7 +74,7 @@ export class Process {
   state: ProcessState = "running";
   #waiting: (() => void)[] = [];
 
-  constructor(host: string, timeline: Timeline, random: SeededRandom) {
+  constructor(host: string, timeline: SimulatedTime, random: SeededRandom) {
     this.host = host;
     this.random = random;
     this.clock = {

@@ -5,7 +5,7 @@
  */
 
 import type { SimulatedNetwork } from "./network.ts";
-import type { Process, Timeline } from "./process.ts";
+import type { Process, SimulatedTime } from "./process.ts";
 
 /** Unread bytes at which writes start to wait, like a socket buffer. */
 const UNREAD_BYTES_MAX = 65_536;
@@ -14,7 +14,7 @@ const UNREAD_BYTES_MAX = 65_536;
 type Segment = Uint8Array | "end" | "reset";
 
 interface WireHost {
-  readonly timeline: Timeline;
+  readonly timeline: SimulatedTime;
   readonly network: SimulatedNetwork;
   /** How often connections had been forgotten when this one was made. */
   readonly epoch: number;

@@ -11,7 +11,7 @@ import type {
   TransportConnectOptions,
 } from "../../remote/transport/transport.ts";
 import type { SimulatedNetwork } from "./network.ts";
-import type { Process, Timeline } from "./process.ts";
+import type { Process, SimulatedTime } from "./process.ts";
 import { Wire } from "./wire.ts";
 
 /** Delay before an unanswered attempt to connect is repeated, as in TCP. */
@@ -19,7 +19,7 @@ const RETRY_MS = 1_000;
 
 /** All listeners and connections of a simulation. */
 export class Wires {
-  readonly #timeline: Timeline;
+  readonly #time: SimulatedTime;
   readonly #network: SimulatedNetwork;
   // By host and port.
   readonly #listeners: Map<string, SimulatedListener> = new Map();
@@ -27,8 +27,8 @@ export class Wires {
   readonly #open: Set<Wire> = new Set();
   #nextPort = 49_152;
 
-  constructor(timeline: Timeline, network: SimulatedNetwork, processes: () => ReadonlyMap<string, Process>) {
-    this.#timeline = timeline;
+  constructor(timeline: SimulatedTime, network: SimulatedNetwork, processes: () => ReadonlyMap<string, Process>) {
+    this.#time = timeline;
     this.#network = network;
     this.#processes = processes;
   }
@@ -80,9 +80,9 @@ export class Wires {
         if (isOver) return;
         const to = this.#processes().get(address.hostname);
         if (to === undefined) return settle(() => reject(new Error(`Cannot find the host ${address.hostname}`)));
-        if (!this.#isLinked(from, to) || to.state === "dark") return void this.#timeline.after(RETRY_MS, attempt);
+        if (!this.#isLinked(from, to) || to.state === "dark") return void this.#time.after(RETRY_MS, attempt);
         const roundTripMs = this.#network.delay(from.host, to.host) + this.#network.delay(to.host, from.host);
-        this.#timeline.after(roundTripMs, () => {
+        this.#time.after(roundTripMs, () => {
           const listener = this.#listeners.get(`${to.host}:${address.port}`);
           const isPortClosed = listener === undefined || this.#processes().get(to.host) !== to;
           settle(() => isPortClosed ? reject(refused(address)) : resolve(this.#established(from, listener, address)));
@@ -96,7 +96,7 @@ export class Wires {
 
   #established(from: Process, listener: SimulatedListener, address: Address): Connection {
     const { process: to } = listener;
-    const parts = { timeline: this.#timeline, network: this.#network, epoch: this.#network.epoch };
+    const parts = { timeline: this.#time, network: this.#network, epoch: this.#network.epoch };
     const over = (wire: Wire) => this.#open.delete(wire);
     const [there, back] = [new Wire(from, to, parts, over), new Wire(to, from, parts, over)];
     this.#open.add(there).add(back);

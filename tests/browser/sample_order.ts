@@ -6,8 +6,8 @@
 import type { DurableState } from "@cinema/cinema/observer";
 import type {
   Excerpt,
+  ShownHistoryEntry,
   StoredKinds,
-  TimelineEntry,
   TroublesDocument,
   WorkflowDocument,
 } from "../../cluster/observer/stored/documents.ts";
@@ -20,7 +20,7 @@ function excerpt(id: string, value: unknown): Excerpt {
   return { id, value, omitted: [] };
 }
 
-function done(index: number, name: string, [from, to]: [number, number], result: unknown): TimelineEntry {
+function done(index: number, name: string, [from, to]: [number, number], result: unknown): ShownHistoryEntry {
   const times = { startedAt: START + from, endedAt: START + to };
   return { index, kind: "step", name, status: "done", ...times, tries: 1, result: excerpt(`entry ${index}`, result) };
 }

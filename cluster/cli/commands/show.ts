@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Excerpt, FailedRunRow, TimelineEntry, WorkflowDocument } from "../../observer/stored/documents.ts";
+import type { Excerpt, FailedRunRow, ShownHistoryEntry, WorkflowDocument } from "../../observer/stored/documents.ts";
 import type { Arguments } from "../arguments.ts";
 import type { Command, Context } from "../command.ts";
 import { nameOf, noWorkflow } from "../errors.ts";
@@ -139,8 +139,8 @@ function failedRunLines({ endedAt, error, failedStep, input, messages }: FailedR
   ]);
 }
 
-function entryColumns(view: View): Column<TimelineEntry>[] {
-  const duration = ({ startedAt, endedAt }: TimelineEntry) => {
+function entryColumns(view: View): Column<ShownHistoryEntry>[] {
+  const duration = ({ startedAt, endedAt }: ShownHistoryEntry) => {
     return startedAt === undefined || endedAt === undefined ? "" : durationText(endedAt - startedAt);
   };
   return [

@@ -144,7 +144,7 @@ export interface ThrownError {
 }
 
 /** An entry of a workflow's history, as `history()` has it. */
-export interface TimelineEntry {
+export interface ShownHistoryEntry {
   readonly index: number;
   readonly kind: string;
   readonly name: string;
@@ -194,7 +194,7 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
   /** The start that waits for the end of this run. */
   readonly nextStart?: { readonly startedAt: number; readonly input?: Excerpt | undefined } | undefined;
   readonly inbox: readonly string[];
-  readonly entries: readonly TimelineEntry[];
+  readonly entries: readonly ShownHistoryEntry[];
   readonly total: number;
   readonly isForgotten: boolean;
 }

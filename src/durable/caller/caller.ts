@@ -25,7 +25,7 @@ import { keyOf, kindOf, streamOf } from "../store/turn.ts";
 import { encodeMessage } from "../value/storable.ts";
 import { checkSize, encodeValue, reasonOf } from "../value/values.ts";
 import type { WorkflowStatus } from "../workflow/api/kind.ts";
-import type { HistoryOptions, WorkflowHistory } from "../workflow/api/timeline.ts";
+import type { HistoryOptions, WorkflowHistory } from "../workflow/api/history.ts";
 import { type CountOptions, type ListedWorkflow, type ListOptions, WorkflowList } from "../workflow/index/list.ts";
 import { StoredWorkflows } from "./reads.ts";
 

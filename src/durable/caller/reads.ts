@@ -16,7 +16,7 @@ import { RESULT_POLL } from "../common/limits.ts";
 import type { ShardStore } from "../store/store.ts";
 import { readingTags } from "../store/tagged_rows.ts";
 import type { WorkflowStatus } from "../workflow/api/kind.ts";
-import type { HistoryOptions, WorkflowHistory } from "../workflow/api/timeline.ts";
+import type { HistoryOptions, WorkflowHistory } from "../workflow/api/history.ts";
 import { waitFor } from "../workflow/client/ref.ts";
 import { History } from "../workflow/history/history.ts";
 import {
@@ -30,7 +30,7 @@ import {
 import { DELETED_ID, deletedError } from "../workflow/history/retention.ts";
 import { statusOf } from "../workflow/history/status.ts";
 import { summaryOf } from "../workflow/history/summary.ts";
-import { readTimeline, timelinePage } from "../workflow/index/timeline_pages.ts";
+import { historyPage, readHistory } from "../workflow/index/history_pages.ts";
 import { Journal } from "../workflow/journal/journal.ts";
 
 /** Where workflows are read from. */
@@ -88,7 +88,7 @@ export class StoredWorkflows {
   /** See `WorkflowRef.history`. */
   async history(stream: string, options: HistoryOptions): Promise<WorkflowHistory | undefined> {
     const history = await this.#load(stream);
-    return await readTimeline((range) => Promise.resolve(timelinePage(history, range)), options);
+    return await readHistory((range) => Promise.resolve(historyPage(history, range)), options);
   }
 
   /** Whether its kind had the option `rerun` when it was last started. */

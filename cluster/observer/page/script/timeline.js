@@ -4,7 +4,7 @@
  * @module
  */
 
-/** @import { StoredKinds, TimelineEntry, WorkflowDocument } from "../../stored/documents.ts" */
+/** @import { StoredKinds, ShownHistoryEntry, WorkflowDocument } from "../../stored/documents.ts" */
 
 import { currentAddress } from "./address.js";
 import { sendButton } from "./admin_buttons.js";
@@ -64,7 +64,7 @@ function drawAxis(axis, start) {
 
 /**
  * Says when a failing step is attempted next. A node of an earlier release reports only a backoff of over a minute.
- * @param {TimelineEntry["nextAttempt"]} next
+ * @param {ShownHistoryEntry["nextAttempt"]} next
  * @param {boolean} isPaused
  * @param {number} now
  */
@@ -79,7 +79,7 @@ export function nextAttemptText(next, isPaused, now) {
 
 /**
  * A button for each message type that a pending `receive` accepts.
- * @param {TimelineEntry} entry
+ * @param {ShownHistoryEntry} entry
  * @param {WorkflowDocument} workflow
  * @param {boolean} isPrimary
  */
@@ -91,7 +91,7 @@ export function sendButtons({ types, match }, workflow, isPrimary) {
 }
 
 /**
- * @param {TimelineEntry} entry
+ * @param {ShownHistoryEntry} entry
  * @param {WorkflowDocument} workflow
  */
 function statusOfEntry({ kind, status, error }, { entries }) {
@@ -102,7 +102,7 @@ function statusOfEntry({ kind, status, error }, { entries }) {
 }
 
 /**
- * @param {TimelineEntry} entry
+ * @param {ShownHistoryEntry} entry
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
@@ -135,7 +135,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
 }
 
 /**
- * @param {TimelineEntry} entry
+ * @param {ShownHistoryEntry} entry
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */

@@ -7,7 +7,7 @@ import { randomUuid } from "../../../random.ts";
 import { keyOf, kindOf, streamOf } from "../../store/turn.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import { type ForkNote, type ForkPage, refuseFork } from "../history/fork.ts";
-import { readTimeline, type TimelinePage } from "../index/timeline_pages.ts";
+import { type HistoryPage, readHistory } from "../index/history_pages.ts";
 import type { ForkCalls } from "../journal/fork_calls.ts";
 import type { WorkflowClient } from "./client.ts";
 
@@ -24,7 +24,7 @@ export async function fork(
   const { endedAt, total, undoable, owner } = page;
   const note = (state: ForkNote["state"]) =>
     client.operate(source, { name: "noteFork", note: { id: origin.id, to: keyOf(target), state, undoable }, endedAt });
-  const look = (stream: string) => client.operate<TimelinePage | null>(stream, { name: "history", from: 0, limit: 0 });
+  const look = (stream: string) => client.operate<HistoryPage | null>(stream, { name: "history", from: 0, limit: 0 });
   const taken = await look(target);
   if (taken !== null) {
     // An earlier call may have been interrupted before it recorded the fork.
@@ -84,7 +84,7 @@ async function checkCalls(
 
 /** Whether a caller treats its child's work as not done. One that has skipped or dropped the call does not. */
 async function hasGivenUp(client: WorkflowClient, caller: string, child: string, isUndone: boolean): Promise<boolean> {
-  const history = await readTimeline((range) => client.operate(caller, { name: "history", ...range }), {});
+  const history = await readHistory((range) => client.operate(caller, { name: "history", ...range }), {});
   const call = history?.entries.findLast(({ kind, target }) => {
     return kind === "call" && streamOf(target!.kind, target!.key) === child;
   });

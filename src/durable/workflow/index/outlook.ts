@@ -5,7 +5,7 @@
  */
 
 import { encodeValue } from "../../value/values.ts";
-import type { HistoryEntry } from "../api/timeline.ts";
+import type { HistoryEntry } from "../api/history.ts";
 import type { Command } from "../history/commands.ts";
 import type { HistoryView } from "../history/lifecycle.ts";
 import { taskKey } from "../history/tries.ts";

@@ -6,7 +6,7 @@
 import { checkNumber } from "../../../internal/options/check_number.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../common/limits.ts";
 import { decodeValue } from "../../value/values.ts";
-import type { HistoryEntry, HistoryError, HistoryOptions, WorkflowHistory } from "../api/timeline.ts";
+import type { HistoryEntry, HistoryError, HistoryOptions, WorkflowHistory } from "../api/history.ts";
 import {
   type Cancellation,
   type Command,
@@ -28,7 +28,7 @@ import { taskKey } from "../history/tries.ts";
 import { type EntryWithOutlook, storedOutlook } from "./outlook.ts";
 
 /** Which entries a page has at most; see {@linkcode HistoryOptions}. */
-export interface TimelineRange {
+export interface HistoryRange {
   readonly from: number;
   readonly limit: number;
   readonly withOutlook?: true | undefined;
@@ -38,7 +38,7 @@ export interface TimelineRange {
 type EncodedEntry = EntryWithOutlook & { readonly result?: string; readonly saved?: string };
 
 /** A part of a history. `input` and `result` are such texts, too. */
-export interface TimelinePage extends WorkflowHistory<string | undefined, string> {
+export interface HistoryPage extends WorkflowHistory<string | undefined, string> {
   readonly entries: readonly EncodedEntry[];
   readonly failedRuns?: readonly FailedRun[];
 }
@@ -46,7 +46,7 @@ export interface TimelinePage extends WorkflowHistory<string | undefined, string
 type Settled = Extract<Entry, { settled: unknown }>;
 
 /** A page of the history; `null` if the workflow has not begun. It takes one pass over the stored entries. */
-export function timelinePage(history: HistoryView, { from, limit, withOutlook }: TimelineRange): TimelinePage | null {
+export function historyPage(history: HistoryView, { from, limit, withOutlook }: HistoryRange): HistoryPage | null {
   if (phaseOf(history) === "unstarted") return null;
   const all = rowsOf(history);
   const first = from < 0 ? Math.max(0, all.length + from) : from;
@@ -70,7 +70,7 @@ export function timelinePage(history: HistoryView, { from, limit, withOutlook }:
   }
   const { input, startedAt, endedAt, failedRuns, nextStart } = history;
   const held = holdOf(history);
-  return defined<TimelinePage>({
+  return defined<HistoryPage>({
     ...{ input, startedAt, endedAt, round: roundOf(history), entries, total: all.length },
     result: outcomeOf(history)?.value,
     failedStep: outcomeOf(history)?.refusal?.step,
@@ -90,14 +90,14 @@ export function timelinePage(history: HistoryView, { from, limit, withOutlook }:
  *
  * @throws {RangeError} If an option is invalid.
  */
-export async function readTimeline(
-  readPage: (range: TimelineRange) => Promise<TimelinePage | null>,
+export async function readHistory(
+  readPage: (range: HistoryRange) => Promise<HistoryPage | null>,
   { from = 0, limit = Infinity }: HistoryOptions,
 ): Promise<WorkflowHistory | undefined> {
   checkNumber("from", from, { isWhole: true, min: Number.MIN_SAFE_INTEGER });
   checkNumber("limit", limit, { isWhole: true, orInfinity: true });
   const entries: HistoryEntry[] = [];
-  for (let head: TimelinePage | undefined;;) {
+  for (let head: HistoryPage | undefined;;) {
     const next = (entries.at(-1)?.index ?? from - 1) + 1;
     const page = await readPage({ from: next, limit: Math.min(limit - entries.length, PAGE_ROWS) });
     if (page === null) return undefined;
@@ -115,7 +115,7 @@ export async function readTimeline(
   }
 }
 
-function decodeHistory(page: TimelinePage, entries: readonly HistoryEntry[]): WorkflowHistory {
+function decodeHistory(page: HistoryPage, entries: readonly HistoryEntry[]): WorkflowHistory {
   const { input, failedRuns, nextStart } = page;
   return {
     ...withResult(page),
