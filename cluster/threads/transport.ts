@@ -126,7 +126,7 @@ export class ThreadTransport implements Transport {
 class ThreadListener implements Listener {
   readonly address: Address;
   readonly #onClose: () => void;
-  readonly #backlog: Connection[] = [];
+  readonly #unaccepted: Connection[] = [];
   readonly #acceptors: ((connection: Connection | undefined) => void)[] = [];
   #isClosed = false;
 
@@ -137,12 +137,12 @@ class ThreadListener implements Listener {
 
   add(connection: Connection): void {
     const accept = this.#acceptors.shift();
-    if (accept === undefined) this.#backlog.push(connection);
+    if (accept === undefined) this.#unaccepted.push(connection);
     else accept(connection);
   }
 
   accept(): Promise<Connection | undefined> {
-    if (this.#isClosed || this.#backlog.length > 0) return Promise.resolve(this.#backlog.shift());
+    if (this.#isClosed || this.#unaccepted.length > 0) return Promise.resolve(this.#unaccepted.shift());
     return new Promise((resolve) => this.#acceptors.push(resolve));
   }
 
@@ -150,7 +150,7 @@ class ThreadListener implements Listener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#onClose();
-    for (const connection of this.#backlog.splice(0)) connection.close();
+    for (const connection of this.#unaccepted.splice(0)) connection.close();
     for (const accept of this.#acceptors.splice(0)) accept(undefined);
   }
 }

@@ -7,7 +7,7 @@ import type { AddressInfo, Server, Socket } from "node:net";
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "./transport.ts";
 
 /** Connections that may wait for `accept()`. `node:net` accepts eagerly, so the system's backlog sets no limit. */
-const BACKLOG_MAX = 4_096;
+const UNACCEPTED_MAX = 4_096;
 
 /** As on Deno, a connection can still be written to after the peer has ended its side. */
 const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true } as const;
@@ -110,7 +110,7 @@ class SocketConnection implements Connection {
 class ServerListener implements Listener {
   readonly address: Address;
   readonly #server: Server;
-  readonly #backlog: Connection[] = [];
+  readonly #unaccepted: Connection[] = [];
   readonly #accepting: ((connection: Connection | undefined) => void)[] = [];
   #isClosed = false;
 
@@ -121,7 +121,7 @@ class ServerListener implements Listener {
   }
 
   accept(): Promise<Connection | undefined> {
-    if (this.#isClosed || this.#backlog.length > 0) return Promise.resolve(this.#backlog.shift());
+    if (this.#isClosed || this.#unaccepted.length > 0) return Promise.resolve(this.#unaccepted.shift());
     return new Promise((resolve) => this.#accepting.push(resolve));
   }
 
@@ -129,15 +129,16 @@ class ServerListener implements Listener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#server.close();
-    for (const connection of this.#backlog.splice(0)) connection.close();
+    for (const connection of this.#unaccepted.splice(0)) connection.close();
     for (const resolve of this.#accepting.splice(0)) resolve(undefined);
   }
 
   #take(socket: Socket): void {
     const connection = new SocketConnection(socket);
     // A socket has no address when its peer has reset it already.
-    if (this.#isClosed || socket.remoteAddress === undefined || this.#backlog.length >= BACKLOG_MAX) connection.close();
-    else if (this.#accepting.length > 0) this.#accepting.shift()!(connection);
-    else this.#backlog.push(connection);
+    if (this.#isClosed || socket.remoteAddress === undefined || this.#unaccepted.length >= UNACCEPTED_MAX) {
+      connection.close();
+    } else if (this.#accepting.length > 0) this.#accepting.shift()!(connection);
+    else this.#unaccepted.push(connection);
   }
 }

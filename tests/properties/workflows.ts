@@ -7,7 +7,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { Rejection } from "../../mod.ts";
 import { MemoryStore } from "../../src/durable/mod.ts";
-import { Backlog } from "../../src/durable/workflow/run/backlog.ts";
+import { WorkflowBacklog } from "../../src/durable/workflow/run/backlog.ts";
 import { isLong } from "../support/long.ts";
 import { asyncProperty, type Property } from "./property.ts";
 import { brokenLaws as brokenLawsOfBranches } from "./workflows/branches/laws.ts";
@@ -162,7 +162,7 @@ export const WORKFLOWS: readonly Property[] = [
 export const PARKED_WORKFLOWS: readonly Property[] = WORKFLOWS.map((property) => ({
   ...property,
   check(extent) {
-    Backlog.isForced = true;
-    return property.check(extent).finally(() => Backlog.isForced = false);
+    WorkflowBacklog.isForced = true;
+    return property.check(extent).finally(() => WorkflowBacklog.isForced = false);
   },
 }));

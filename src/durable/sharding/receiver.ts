@@ -31,7 +31,7 @@ export class Receiver {
 
   /** Runs the request of a node that believes that the shard is here, or tells it where to try next. */
   async receive(index: number, request: ShardTask["request"], call: Call): Promise<PeerResponse> {
-    const earlier = this.#backlogBefore(index, request);
+    const earlier = this.#forwardedBefore(index, request);
     if (earlier !== undefined) await earlier;
     const shard = await this.#takeOrRedirect(index);
     // The shard may have been handed over with a backlog meanwhile, which must get to the next owner first.
@@ -40,7 +40,7 @@ export class Receiver {
     if (isElsewhere(shard)) return this.#bounce(index, shard.owner);
     // An earlier message of its sender may have bounced, and must not be overtaken.
     if ((request.bounces ?? bounces) !== bounces) return movedTo(this.#self);
-    if (this.#backlogBefore(index, request) !== undefined) return this.#bounce(index, this.#self);
+    if (this.#forwardedBefore(index, request) !== undefined) return this.#bounce(index, this.#self);
     const isForJson = shard instanceof InMemoryShard && request.type === "deliver" && !request.readsTags;
     let response: PeerResponse;
     try {
@@ -61,7 +61,7 @@ export class Receiver {
   }
 
   /** Pending while messages that a request must not overtake are being passed on, by this node or to it. */
-  #backlogBefore(index: number, { isForwarded }: ShardTask["request"]): Promise<unknown> | undefined {
+  #forwardedBefore(index: number, { isForwarded }: ShardTask["request"]): Promise<unknown> | undefined {
     return this.#own.forwarding(index) ?? (isForwarded ? undefined : this.#own.expectedBacklog(index)?.over);
   }
 

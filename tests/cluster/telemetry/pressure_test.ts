@@ -7,7 +7,7 @@ import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, type Clock, MailboxFullError } from "../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
-import { Backlog } from "../../../src/durable/workflow/run/backlog.ts";
+import { WorkflowBacklog } from "../../../src/durable/workflow/run/backlog.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
 import { Process } from "../../src/durable/scripted.ts";
@@ -62,14 +62,14 @@ const sleep = (clock: Clock, ms: number) => new Promise<void>((resolve) => clock
 Deno.test("an operator sees a backlog, what of it is parked, and its end", async () => {
   using monitors = new Monitors();
   using stack = new DisposableStack();
-  stack.defer(() => void (Backlog.isForced = false));
+  stack.defer(() => void (WorkflowBacklog.isForced = false));
   await using process = await Process.start(new MemoryStore());
   const { entities, clock } = process;
   const read = async () => [await monitors.read(entities, "backlog"), await monitors.read(entities, "parked")];
   entities.host(Jobs, (_, { step }) => step("work", () => sleep(clock, 1_000)), { maxSteps: 1 });
   for (const key of upTo(4)) await process.run(entities.at(Jobs, `${key}`).start());
   assertEquals(await read(), [3, 0]);
-  Backlog.isForced = true;
+  WorkflowBacklog.isForced = true;
   for (const key of upTo(3)) await process.run(entities.at(Jobs, `late-${key}`).start());
   // The first that was parked is already called back.
   assertEquals(await read(), [6, 2]);

@@ -5,7 +5,7 @@
 
 import { PARKED_ENTRIES_MAX } from "../../common/limits.ts";
 import type { StepRunner } from "../steps/step_runner.ts";
-import type { Backlog } from "./backlog.ts";
+import type { WorkflowBacklog } from "./backlog.ts";
 
 /** What the decision depends on. */
 export interface ParkingFacts {
@@ -18,7 +18,7 @@ export interface ParkingFacts {
   readonly isHeld: boolean;
   /** `isResting` and `waiting` search all tasks, so they are read last. */
   readonly steps: Pick<StepRunner, "attempts" | "isResting" | "waiting">;
-  readonly backlog: Pick<Backlog, "isLong" | "hasSpareSeat">;
+  readonly backlog: Pick<WorkflowBacklog, "isLong" | "hasSpareSeat">;
 }
 
 /** Leaving a seat changes the backlog, so the run must then ask again. */

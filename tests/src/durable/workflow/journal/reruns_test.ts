@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { type DurableEvent, type Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
-import { Backlog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import type { Store } from "../../../../../src/durable/store/store.ts";
 import type { TellRow } from "../../../../../src/durable/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
@@ -123,7 +123,7 @@ test('with "send", a start needs a message, and those that a cancel drops are re
 
 test("a replaced run that was parked begins no step", async () => {
   const [world, began] = [newWorld(), [] as unknown[]];
-  Backlog.isForced = true;
+  WorkflowBacklog.isForced = true;
   await live(
     (input, { step }) => step("work", () => (began.push(input), delay(world.clock, 100))),
     async (job, clock, entities) => {
@@ -134,7 +134,7 @@ test("a replaced run that was parked begins no step", async () => {
       await clock.advance(1_000);
     },
     { ...world, options: { rerun: "replace", maxSteps: 1 } },
-  ).finally(() => Backlog.isForced = false);
+  ).finally(() => WorkflowBacklog.isForced = false);
   assertEquals(began, ["other", "new"]);
 });
 

@@ -5,7 +5,7 @@ import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../../m
 import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../../src/durable/common/limits.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
-import { Backlog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
 import { at, type Code, delay, hang, Jobs, test } from "../jobs.ts";
@@ -13,8 +13,8 @@ import { at, type Code, delay, hang, Jobs, test } from "../jobs.ts";
 /** A process that runs one step at a time. */
 async function open(code: Code, { isForced = true, store = new MemoryStore({ forgets: false }) } = {}) {
   const [stack, clock, failures] = [new AsyncDisposableStack(), new ManualClock(), [] as UnobservedFailure[]];
-  Backlog.isForced = isForced;
-  stack.defer(() => void (Backlog.isForced = false));
+  WorkflowBacklog.isForced = isForced;
+  stack.defer(() => void (WorkflowBacklog.isForced = false));
   const system = stack.use(new ActorSystem({ clock, onUnobservedFailure: (failure) => void failures.push(failure) }));
   const entities = stack.use(await Entities.open(system, { store }));
   entities.host(Jobs, code, { maxSteps: 1, strict: true });

@@ -5,7 +5,7 @@ import { SPARE_SEATS, STEP_PAUSE_MS, WAITING_RUNS } from "../../../../../src/dur
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { EventLoop } from "../../../../../src/durable/host/event_loop.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
-import { Backlog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { Parking } from "../../../../../src/durable/workflow/run/parking.ts";
 import { Attempts } from "../../../../../src/durable/workflow/steps/attempts.ts";
 import { Semaphore } from "../../../../../src/internal/waiting/semaphore.ts";
@@ -20,7 +20,7 @@ function override<T extends object>(settings: T, name: keyof T, value: unknown):
 }
 
 Deno.test("a backlog is long while a workflow waits for a seat, so that no newcomer overtakes it", () => {
-  const backlog = new Backlog(new Semaphore(1), 1);
+  const backlog = new WorkflowBacklog(new Semaphore(1), 1);
   while (backlog.hasSpareSeat) backlog.takeSeat();
   assertEquals(backlog.isLong, false);
   backlog.awaitSeat({ offerSeat: () => true });
@@ -30,7 +30,11 @@ Deno.test("a backlog is long while a workflow waits for a seat, so that no newco
 test("a workflow whose turn comes while its shard prepares to move is called back if the shard stays", async () => {
   const [clock, called] = [new ManualClock(), [] as string[]];
   const attempts = new Attempts(clock, new EventLoop(clock));
-  const parking = new Parking({ clock, attempts }, new Backlog(new Semaphore(1), 1), (key) => called.push(key) > 0);
+  const parking = new Parking(
+    { clock, attempts },
+    new WorkflowBacklog(new Semaphore(1), 1),
+    (key) => called.push(key) > 0,
+  );
   let isMoving = true;
   const paused = attempts.pause(() => isMoving, () => delay(clock, 10));
   parking.add("a", { waiting: { for: "permit" }, steps: undefined });
@@ -56,7 +60,7 @@ test("workflows that have ended do not count towards a backlog", async () => {
 });
 
 test("a workflow stays in memory while an attempt that has timed out runs, so its undo waits for that", async () => {
-  using _forced = override(Backlog, "isForced", true);
+  using _forced = override(WorkflowBacklog, "isForced", true);
   const [clock, log] = [new ManualClock(), [] as string[]];
   const slowWrite = (signal: AbortSignal) =>
     delay(clock, 1_500).then(() => void log.push(signal.aborted ? "late write" : "write"));

@@ -17,7 +17,7 @@ export interface Unanswered {
 }
 
 /** A message of an actor to itself: it wakes the actor, or has supervision report the failure of a repeated turn. */
-export class Reminder {
+export class SelfReminder {
   readonly type: string;
   readonly failure: { readonly error: unknown } | undefined;
 
@@ -38,7 +38,7 @@ export function reject(host: EntityHost, stream: string, { late, received }: Una
  * stored and must run again. One is _deferred_ while an overdue timer waits for an earlier tell. One is _forwarded_ if
  * another instance of the actor must handle it. Most actors never need a backlog.
  */
-export class Backlog {
+export class MessageStash {
   readonly #host: EntityHost;
   readonly #stream: string;
   readonly #handle: (received: AnyMessage | Delivery) => unknown;
@@ -54,7 +54,7 @@ export class Backlog {
     this.#handle = handle;
   }
 
-  /** Whether {@linkcode Backlog.redo} must be called before any other message is handled. */
+  /** Whether {@linkcode MessageStash.redo} must be called before any other message is handled. */
   get isDue(): boolean {
     return this.#rolledBack !== undefined;
   }
@@ -121,7 +121,7 @@ export class Backlog {
         const reply = await this.#handle(received);
         if (reply !== late) late.resolve(reply);
       } catch (error) {
-        if (!late.isWanted) this.#host.notify(this.#stream, new Reminder(received.type, { error }));
+        if (!late.isWanted) this.#host.notify(this.#stream, new SelfReminder(received.type, { error }));
         late.reject(error);
       }
     }
@@ -148,7 +148,7 @@ export class Backlog {
   /** Wakes the actor, so that it calls `redo`. Returns the rolled-back messages, to add to. */
   #redoSoon(): Unanswered[] {
     if (this.#rolledBack !== undefined) return this.#rolledBack;
-    this.#host.notify(this.#stream, new Reminder("~redo"));
+    this.#host.notify(this.#stream, new SelfReminder("~redo"));
     return this.#rolledBack = [];
   }
 
