@@ -11,7 +11,7 @@ import { ask, type MessageError, systemClock } from "@cinema/cinema";
 import { DurableMethodActor, Entities, entity, workflow } from "@cinema/cinema/durable";
 import { freePort, PostgresServer } from "../.tools/postgres/server.ts";
 import { Relay } from "../.tools/postgres/relay.ts";
-import { LANES } from "../src/durable/store/postgres/database.ts";
+import { STATEMENTS_MAX } from "../src/durable/store/postgres/database.ts";
 
 /** At 1.2 times the capacity, the wait reaches the timeout after 25 s. */
 const LOAD_MS = 40_000;
@@ -144,7 +144,7 @@ async function slowDown(server: PostgresServer, rowMs: number): Promise<number> 
   await server.value(`create function slow() returns trigger language plpgsql as
       $$ begin perform pg_sleep(${rowMs / 1_000}); return new; end $$`);
   await server.value(`create trigger slow after insert or update on cinema.state for each row execute function slow()`);
-  return LANES.commits * 1_000 / rowMs;
+  return STATEMENTS_MAX.commits * 1_000 / rowMs;
 }
 
 async function measure(name: string, load: Load, factors: readonly number[]): Promise<void> {

@@ -103,11 +103,11 @@ export class Contacts {
     const waiting: Contact[] = [];
     const room = { steady: STEADY_EXCHANGES_MAX, doubtful: DOUBTFUL_EXCHANGES_MAX };
     for (const contact of this.#contacts.values()) {
-      if (contact.isBusy) room[laneOf(contact)]--;
+      if (contact.isBusy) room[standingOf(contact)]--;
       else if (contact.dueAt <= now) waiting.push(contact);
     }
     waiting.sort((a, b) => a.dueAt - b.dueAt);
-    const due = waiting.filter((contact) => room[laneOf(contact)]-- > 0);
+    const due = waiting.filter((contact) => room[standingOf(contact)]-- > 0);
     for (const contact of due) {
       contact.isBusy = true;
       contact.startedAt = now;
@@ -171,6 +171,6 @@ function isCandidate({ isSeed, isPinned }: Contact): boolean {
   return !isSeed && !isPinned;
 }
 
-function laneOf({ isProven, failures }: Contact): "steady" | "doubtful" {
+function standingOf({ isProven, failures }: Contact): "steady" | "doubtful" {
   return isProven && failures === 0 ? "steady" : "doubtful";
 }

@@ -11,7 +11,7 @@ import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { MailboxClosedError, MessageError } from "../../message_errors.ts";
 import { OwnerLostError } from "../common/errors.ts";
 import { TRIED_KEPT_MS } from "../common/limits.ts";
-import type { Attempt, Outgoing } from "./lane.ts";
+import type { Attempt, Outgoing } from "./shard_buffer.ts";
 
 /**
  * A message is to be sent again. Either nothing has happened to it, or the reason is an `OwnerLostError` and the

@@ -15,7 +15,7 @@ import type { DeadLetterReason } from "../../events.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
 import { closedErrorOf, failDeadAsks, failOpenAsks } from "../sending/ask.ts";
 import { Children } from "./children.ts";
-import type { Failure } from "./control_lane.ts";
+import type { Failure } from "./control_requests.ts";
 import { type Described, IS_RESENT_TO, LABEL } from "./described.ts";
 import { causeOfDrop } from "../reporting/drops.ts";
 import { classNameOf, wasToldToEnd } from "./incarnation.ts";

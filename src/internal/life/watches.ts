@@ -7,7 +7,7 @@ import type { ActorRef } from "../../addr.ts";
 import { LocalEnvelope, type Turn } from "../sending/envelope.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
 import type { Cell } from "./cell.ts";
-import { isFailure } from "./control_lane.ts";
+import { isFailure } from "./control_requests.ts";
 import type { RemoteWatch, Watchable } from "./watchable.ts";
 
 /**

@@ -5,7 +5,7 @@
 
 import type { DeadLetterReason } from "../../events.ts";
 import type { Cell } from "../life/cell.ts";
-import { isFailure } from "../life/control_lane.ts";
+import { isFailure } from "../life/control_requests.ts";
 import { disposalHint } from "./disposal.ts";
 
 /** Completes the sentence "The tell was dropped, because ...". */

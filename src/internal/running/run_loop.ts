@@ -17,7 +17,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { StopReason } from "../../watch.ts";
 import { runAs } from "../platform/async_context.ts";
 import type { Cell } from "../life/cell.ts";
-import { ControlLane, type Failure, type StopRequest, Suspension } from "../life/control_lane.ts";
+import { ControlRequests, type Failure, type StopRequest, Suspension } from "../life/control_requests.ts";
 import { tellHandlerOf } from "./dispatch.ts";
 import {
   enveloped,
@@ -71,7 +71,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
   /** The current instance; undefined between two of them. */
   incarnation: Incarnation | undefined;
   /** Pending stops, failures and suspensions; undefined until there is one. */
-  control: ControlLane | undefined;
+  control: ControlRequests | undefined;
   /** Whether the actor's start or the control lane needs attention before the next message. */
   isInterrupted = true;
   /** Implements `idleTimeout`; undefined without that option. */
@@ -191,8 +191,8 @@ export class RunLoop implements Consumer, Resumable, Waiting {
   }
 
   /** The control lane, which is created if there is none yet. */
-  get lane(): ControlLane {
-    return this.control ??= new ControlLane();
+  get lane(): ControlRequests {
+    return this.control ??= new ControlRequests();
   }
 
   #interrupt(): void {

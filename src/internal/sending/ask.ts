@@ -12,7 +12,7 @@ import { ActorFailedError, HandlerAbandonedError, MailboxClosedError } from "../
 import { type Abortable, type AbortListener, listenTo } from "../waiting/abort_listeners.ts";
 import type { Deadline, Deadlines } from "../waiting/deadlines.ts";
 import type { Cell } from "../life/cell.ts";
-import { isFailure } from "../life/control_lane.ts";
+import { isFailure } from "../life/control_requests.ts";
 import { IS_PREPARING } from "../life/described.ts";
 import { cycleOf, type Wait } from "./deadlocks.ts";
 import type { Answer } from "../reporting/instrument.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { Suspension } from "../../../../src/internal/life/control_lane.ts";
+import { Suspension } from "../../../../src/internal/life/control_requests.ts";
 
 Deno.test({
   name: "Suspension.cancel() lets everybody go on who waits for it",

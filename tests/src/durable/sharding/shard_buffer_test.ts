@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { STRAGGLERS_MS } from "../../../../src/durable/common/limits.ts";
-import { type Attempt, Lane, type Outgoing } from "../../../../src/durable/sharding/lane.ts";
+import { type Attempt, type Outgoing, ShardBuffer } from "../../../../src/durable/sharding/shard_buffer.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 
 /** Notes where it is delivered to, and ends as the test says. */
@@ -34,11 +34,11 @@ class Note implements Outgoing<string> {
 function laneTo(
   place: { at: string | undefined },
   confirm?: () => Promise<boolean>,
-): { clock: ManualClock; lane: Lane<string>; log: string[]; notes: Note[] } {
+): { clock: ManualClock; lane: ShardBuffer<string>; log: string[]; notes: Note[] } {
   const clock = new ManualClock();
   const log: string[] = [];
   const notes = ["1", "2", "3", "4"].map((name) => new Note(name, log));
-  const lane = new Lane<string>(clock, {
+  const lane = new ShardBuffer<string>(clock, {
     find: () => place.at,
     isLocal: () => confirm === undefined,
     confirm: () => confirm!(),

@@ -60,7 +60,7 @@ const PRUNE_MIN = 64;
  *
  * @typeParam T Where the shard is.
  */
-export class Lane<in out T> {
+export class ShardBuffer<in out T> {
   readonly #clock: Clock;
   readonly #locator: Locator<T>;
   /** The items on their way, and where to. */

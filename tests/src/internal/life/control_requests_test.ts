@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStrictEquals } from "@std/assert";
-import { ControlLane, isFailure } from "../../../../src/internal/life/control_lane.ts";
-import { Suspension } from "../../../../src/internal/life/control_lane.ts";
+import { ControlRequests, isFailure } from "../../../../src/internal/life/control_requests.ts";
+import { Suspension } from "../../../../src/internal/life/control_requests.ts";
 import type { StopReason } from "../../../../mod.ts";
 
 function pure(name: string, fn: () => void): void {
@@ -8,11 +8,11 @@ function pure(name: string, fn: () => void): void {
 }
 
 pure("ControlLane.next() gives nothing while there is nothing", () => {
-  assertEquals(new ControlLane().next(5), undefined);
+  assertEquals(new ControlRequests().next(5), undefined);
 });
 
 pure("ControlLane.next() gives failures first and in order, then a stop, then a rest", () => {
-  const lane = new ControlLane();
+  const lane = new ControlRequests();
   lane.suspension = new Suspension();
   assertEquals(lane.next(0)?.kind, "rest");
   const stop = lane.requestStop("stopped", false);
@@ -24,7 +24,7 @@ pure("ControlLane.next() gives failures first and in order, then a stop, then a 
 });
 
 pure("ControlLane.next() lets a stop that drains wait until nothing is queued", () => {
-  const lane = new ControlLane();
+  const lane = new ControlRequests();
   const stop = lane.requestStop("stopped", true);
   assertEquals(lane.next(3), undefined);
   assertEquals(lane.next(0), { kind: "end", stop });
@@ -33,7 +33,7 @@ pure("ControlLane.next() lets a stop that drains wait until nothing is queued", 
 });
 
 pure("ControlLane.requestStop() keeps the first reason, and drains only while all say so", () => {
-  const lane = new ControlLane();
+  const lane = new ControlRequests();
   const first = lane.requestStop("stopped", true);
   assertStrictEquals(lane.requestStop("shutdown", true), first);
   assertEquals(first, {
@@ -57,7 +57,7 @@ pure("ControlLane.requestStop() keeps the first reason, and drains only while al
 });
 
 pure("ControlLane.takeFailures() gives all that are left, and leaves the rest as it is", () => {
-  const lane = new ControlLane();
+  const lane = new ControlRequests();
   const failures = [1, 2].map((error) => ({ error, isKnown: false }));
   for (const failure of failures) lane.fail(failure);
   lane.requestStop("stopped", false);

@@ -63,7 +63,7 @@ export type ControlRequest =
   | { readonly kind: "rest"; readonly suspension: Suspension };
 
 /** The pending control requests of one actor. */
-export class ControlLane {
+export class ControlRequests {
   /** The stop, once one was requested. */
   stop: StopRequest | undefined;
   /** The suspension that is under way. */
