@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Answer, DurableCounts, DurableProbe, Handling, StepTry } from "../../src/spi.ts";
+import type { Answer, DurableCounts, DurableProbe, Handling, TracedAttempt } from "../../src/spi.ts";
 import { measure, OpenHandling, type Recorders } from "./actor_probe.ts";
 import { idText, nameText } from "./labels.ts";
 import { errorType } from "./spans.ts";
@@ -63,7 +63,7 @@ export class OpenDurableProbe implements DurableProbe {
     measure(this.#recorders, (meters) => meters.workflowEnds.add(1, attributes));
   }
 
-  step({ workflow, key, step, isUndo, attempt, trace }: StepTry): Handling {
+  step({ workflow, key, step, isUndo, attempt, trace }: TracedAttempt): Handling {
     const span = this.#recorders.spans?.step(step, isUndo, trace, () => ({
       ...attributesOf(workflow, key),
       "cinema.workflow.step": nameText(step),

@@ -151,7 +151,7 @@ export class DueTimers {
         const isSurplus = line.size >= DELIVERIES_PER_ACTOR && this.#surplus < SURPLUS_TIMERS_MAX;
         if (isSurplus) this.#surplus++;
         else trying++;
-        (limit ?? line).run(() => this.#try(pending)).then(() => {
+        (limit ?? line).run(() => this.#attempt(pending)).then(() => {
           if (this.#queues.get(stream)?.size === 0) this.#queues.delete(stream);
           if (isSurplus) this.#surplus--;
           else trying--;
@@ -163,7 +163,7 @@ export class DueTimers {
     return scan;
   }
 
-  async #try(pending: PendingTimer): Promise<void> {
+  async #attempt(pending: PendingTimer): Promise<void> {
     if (this.#isClosed) return;
     const wasGivenUp = isGivenUp(pending);
     try {
@@ -171,16 +171,16 @@ export class DueTimers {
     } catch (error) {
       if (this.#isClosed && !(error instanceof Rejection)) return;
       this.#retries.failed(pending, error);
-      if (isGivenUp(pending) && !wasGivenUp) return await this.#try(pending);
-      if (!(error instanceof Rejection)) return this.#tryLater(pending);
+      if (isGivenUp(pending) && !wasGivenUp) return await this.#attempt(pending);
+      if (!(error instanceof Rejection)) return this.#retryLater(pending);
     }
     this.#forget(pending);
     if (pending.isRenewed) this.add(pending.stream, pending.row);
   }
 
-  #tryLater(pending: PendingTimer): void {
+  #retryLater(pending: PendingTimer): void {
     if (this.#retries.setAside(pending)) {
-      this.#retries.pause(pending, () => this.#retrying.run(() => this.#try(pending)));
+      this.#retries.pause(pending, () => this.#retrying.run(() => this.#attempt(pending)));
       return;
     }
     this.#forget(pending);

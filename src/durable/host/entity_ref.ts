@@ -19,7 +19,7 @@ import { keyOf } from "../store/turn.ts";
 import { plainCopyOf } from "../value/plain_copy.ts";
 import { decode, encode } from "../value/storable.ts";
 import type { Routes } from "./routes.ts";
-import { enclosingTry, failCall } from "./try_scope.ts";
+import { enclosingAttempt, failCall } from "./attempt_scope.ts";
 
 /**
  * The address of a durable actor. It is the same for as long as the store is kept, and costs nothing until something is
@@ -117,7 +117,7 @@ function warnOfKey(options: SendOptions & AtOptions): void {
 
 /** Notes which step sends a message without a key, if any. Only the receiver can tell whether that matters. */
 function noteStep(copy: AnyMessage): AnyMessage {
-  const step = enclosingTry()?.runningStep;
+  const step = enclosingAttempt()?.runningStep;
   if (step !== undefined) sendingSteps.set(copy, step);
   return copy;
 }

@@ -11,7 +11,7 @@ import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { MailboxClosedError, MessageError } from "../../message_errors.ts";
 import { OwnerLostError } from "../common/errors.ts";
 import { TRIED_KEPT_MS } from "../common/limits.ts";
-import type { Attempt, Outgoing } from "./shard_buffer.ts";
+import type { DeliveryResult, Outgoing } from "./shard_buffer.ts";
 
 /**
  * A message is to be sent again. Either nothing has happened to it, or the reason is an `OwnerLostError` and the
@@ -79,7 +79,7 @@ export class Sending<in T> implements Outgoing<T> {
     this.#reject = reject;
   }
 
-  async deliver(to: T): Promise<Attempt> {
+  async deliver(to: T): Promise<DeliveryResult> {
     this.#stopWaiting();
     this.#isUnderWay = true;
     // Most messages never wait, and need no clock read.

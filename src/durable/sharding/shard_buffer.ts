@@ -5,10 +5,10 @@
 
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { type Backoff, backoffMs } from "../../internal/waiting/backoff.ts";
-import { STRAGGLERS_MS } from "../common/limits.ts";
+import { IN_FLIGHT_WAIT_MS } from "../common/limits.ts";
 
 /** The result of a delivery attempt: finished, or safe to retry. */
-export type Attempt = "done" | "again";
+export type DeliveryResult = "done" | "again";
 
 /**
  * Something on its way to a shard.
@@ -19,7 +19,7 @@ export interface Outgoing<in T> {
   /** Whether its sender has stopped waiting for it. */
   readonly isOver: boolean;
   /** Starts a delivery attempt synchronously, and resolves with its result. Never rejects. */
-  deliver(to: T): Promise<Attempt>;
+  deliver(to: T): Promise<DeliveryResult>;
   /** Called if the lane closes before it is sent. */
   close(): void;
 }
@@ -43,7 +43,7 @@ interface Item<T> {
 }
 
 /** How many retries are immediate, which covers a shard that has moved twice. Later ones back off. */
-const QUICK_TRIES = 3;
+const QUICK_ATTEMPTS = 3;
 
 /** The pauses between later retries. */
 const RESEND: Backoff = { minMs: 10, maxMs: 500 };
@@ -75,7 +75,7 @@ export class ShardBuffer<in out T> {
   /** How many in-flight items were sent after the first queued one. */
   #behind = 0;
   /** How often the queue was resent since an item last finished. */
-  #tries = 0;
+  #attempts = 0;
   #pause: ClockTimer | undefined;
   #pruneAt = PRUNE_MIN;
   #isClosed = false;
@@ -111,7 +111,7 @@ export class ShardBuffer<in out T> {
   wake(): void {
     this.#pause?.cancel();
     this.#pause = undefined;
-    this.#tries = 0;
+    this.#attempts = 0;
     this.#retry();
   }
 
@@ -137,7 +137,7 @@ export class ShardBuffer<in out T> {
     if (!next.isConfirmed) return false;
     // Messages to the previous node may still bounce. The locator has waited for those to a local shard.
     if (this.#inFlight.values().some((place) => place !== to && !this.#locator.isLocal(place))) {
-      next.timer ??= this.#clock.schedule(STRAGGLERS_MS, () => {
+      next.timer ??= this.#clock.schedule(IN_FLIGHT_WAIT_MS, () => {
         this.#setCurrent(to);
         this.wake();
       });
@@ -156,7 +156,7 @@ export class ShardBuffer<in out T> {
       next.isConfirmed = isThere;
       if (isThere) return this.#sendQueue();
       this.#next = undefined;
-      this.#tries++;
+      this.#attempts++;
       this.#retry();
     });
   }
@@ -170,8 +170,8 @@ export class ShardBuffer<in out T> {
   /** Resends the queue once no later item is in flight, with back-off after repeated attempts. */
   #retry(): void {
     if (this.#queue.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
-    if (this.#tries < QUICK_TRIES) return this.#sendQueue();
-    const pauseMs = backoffMs(this.#tries - QUICK_TRIES + 1, RESEND);
+    if (this.#attempts < QUICK_ATTEMPTS) return this.#sendQueue();
+    const pauseMs = backoffMs(this.#attempts - QUICK_ATTEMPTS + 1, RESEND);
     this.#pause = this.#clock.schedule(pauseMs, () => {
       this.#pause = undefined;
       this.#sendQueue();
@@ -183,7 +183,7 @@ export class ShardBuffer<in out T> {
     if (this.#queue.every(({ outgoing }) => outgoing.isOver)) return void this.#takeQueue();
     const to = this.#locator.find();
     if (to === undefined || !this.#changeTo(to)) return;
-    this.#tries++;
+    this.#attempts++;
     for (const item of this.#takeQueue()) if (!item.outgoing.isOver) this.#deliver(item, to);
   }
 
@@ -201,7 +201,7 @@ export class ShardBuffer<in out T> {
       item.isBehind = false;
       if (attempt === "again" && this.#isClosed) item.outgoing.close();
       else if (attempt === "again") this.#putBack(item);
-      else this.#tries = 0;
+      else this.#attempts = 0;
       this.#retry();
     });
   }

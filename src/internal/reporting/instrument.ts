@@ -148,7 +148,7 @@ export interface ScheduleTimes {
 }
 
 /** One attempt to run or undo a workflow step. */
-export interface StepTry {
+export interface TracedAttempt {
   /** The kind of the workflow. */
   readonly workflow: string;
   readonly key: string;
@@ -180,7 +180,7 @@ export interface DurableProbe {
   /** The end of a workflow is stored. */
   ended(workflow: string, cause: string): void;
   /** An attempt of a workflow step begins. */
-  step(about: StepTry): Handling;
+  step(about: TracedAttempt): Handling;
   /** The entities are closed. */
   closed(): void;
 }

@@ -9,7 +9,7 @@ import {
   CONFIRM_LENGTH,
   LONG_POLL_MS,
   PAUSE_MIN_MS,
-  REQUEST_TRIES,
+  REQUEST_ATTEMPTS,
   STALL_MS,
   WRITE_AIM_MS,
   WRITE_BYTES,
@@ -216,7 +216,7 @@ export class HttpSocket implements ClientSocket {
       try {
         return void await attempt();
       } catch (error) {
-        if (error instanceof Refused || failures === REQUEST_TRIES || this.#closed.signal.aborted) throw error;
+        if (error instanceof Refused || failures === REQUEST_ATTEMPTS || this.#closed.signal.aborted) throw error;
         if (failures > 1) await new Promise<void>((resolve) => this.#platform.schedule(PAUSE_MIN_MS, resolve));
       }
     }

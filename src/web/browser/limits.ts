@@ -55,7 +55,7 @@ export const BRIEF_POLL_MS = 100;
 export const BRIEF_PAUSE_MS = 400;
 
 /** How often an HTTP request is tried before the connection counts as lost. */
-export const REQUEST_TRIES = 4;
+export const REQUEST_ATTEMPTS = 4;
 
 /** After this many characters the client confirms them, even if it has nothing else to send. */
 export const CONFIRM_LENGTH = 65_536;

@@ -27,7 +27,7 @@ export interface Failed {
 }
 
 /** One attempt to run a statement. */
-export interface Attempt {
+export interface StatementAttempt {
   readonly text: string;
   readonly parameters: readonly Parameter[];
   readonly isPrepared: boolean;
@@ -82,7 +82,10 @@ export class Pool {
   }
 
   /** Runs a statement, and keeps the connection. */
-  async run(connection: Connection, { text, parameters, isPrepared, timeoutMs, check }: Attempt): Promise<Answer> {
+  async run(
+    connection: Connection,
+    { text, parameters, isPrepared, timeoutMs, check }: StatementAttempt,
+  ): Promise<Answer> {
     const ms = Math.min(timeoutMs, BEFORE_CANCEL * this.#client.cancelsAfterMs);
     const silence = ms < timeoutMs
       ? "the client's query_timeout limits the wait, and no answer came"
@@ -97,7 +100,7 @@ export class Pool {
   }
 
   /** Runs a statement, and then returns the connection to the pool if it is still of use. */
-  async runLast(connection: Connection, attempt: Attempt): Promise<Answer> {
+  async runLast(connection: Connection, attempt: StatementAttempt): Promise<Answer> {
     const answer = await this.run(connection, attempt);
     const { fault } = answer;
     if (fault !== undefined && (isOutage(fault) || fault.outcome === "misdirected")) connection.destroy();

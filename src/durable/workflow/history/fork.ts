@@ -11,7 +11,7 @@ import { besideFailed } from "./fork_siblings.ts";
 import { type HistoryView, isUnderWay, phaseOf, ruleOf } from "./lifecycle.ts";
 import { numbered, shownName, storedName, waitLabel } from "./names.ts";
 import { wasForgotten } from "./retention.ts";
-import { taskKey } from "./tries.ts";
+import { taskKey } from "./attempt_record.ts";
 
 /** Identifies one call of `fork`, and names the original. */
 export interface ForkOrigin {

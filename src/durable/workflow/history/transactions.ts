@@ -7,7 +7,7 @@
 import { type Command, type Entry, undoIdOf } from "./commands.ts";
 import type { History } from "./history.ts";
 import { isOpen } from "./open.ts";
-import { taskKey } from "./tries.ts";
+import { taskKey } from "./attempt_record.ts";
 
 /** A step or an undo, with its idempotency key. */
 export interface OpenTransaction {

@@ -24,7 +24,7 @@ import { shownName } from "../history/names.ts";
 import { isOpen, withWaits } from "../history/open.ts";
 import { textOfRefusal } from "../history/refusal.ts";
 import { wasForgotten } from "../history/retention.ts";
-import { taskKey } from "../history/tries.ts";
+import { taskKey } from "../history/attempt_record.ts";
 import { type EntryWithOutlook, storedOutlook } from "./outlook.ts";
 
 /** Which entries a page has at most; see {@linkcode HistoryOptions}. */

@@ -8,7 +8,7 @@ import { encodeValue } from "../../value/values.ts";
 import type { HistoryEntry } from "../api/history.ts";
 import type { Command } from "../history/commands.ts";
 import type { HistoryView } from "../history/lifecycle.ts";
-import { taskKey } from "../history/tries.ts";
+import { taskKey } from "../history/attempt_record.ts";
 
 /** An internal option of `history()`: adds an `outlook` to the entries that have one. */
 export const WITH_OUTLOOK: unique symbol = Symbol("with outlook");

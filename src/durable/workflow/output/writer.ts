@@ -10,7 +10,7 @@ import { Queue } from "../../../internal/data/queue.ts";
 import { giveUpQuietly } from "../../../internal/platform/unheard.ts";
 import type { Message } from "../../../message.ts";
 import { MessageError } from "../../../message_errors.ts";
-import { FOLLOW_RETRY, OUTPUT_BUFFER_LENGTH, OUTPUT_FLUSH_MS, OUTPUT_TRIES_MAX } from "../../common/limits.ts";
+import { FOLLOW_RETRY, OUTPUT_ATTEMPTS_MAX, OUTPUT_BUFFER_LENGTH, OUTPUT_FLUSH_MS } from "../../common/limits.ts";
 import type { Shard } from "../../host/shard.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decode, encode } from "../../value/storable.ts";
@@ -165,7 +165,7 @@ export class OutputWriter {
       try {
         written = await this.#host.shard.routes.to(stream).send(stream, write) as Written;
       } catch (error) {
-        if (!(error instanceof MessageError) || tries >= OUTPUT_TRIES_MAX) throw error;
+        if (!(error instanceof MessageError) || tries >= OUTPUT_ATTEMPTS_MAX) throw error;
         await this.#wait(backoffMs(tries, FOLLOW_RETRY));
         continue;
       }

@@ -7,18 +7,18 @@ import { ignore } from "../../../internal/waiting/ignore.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";
 import { asRejection } from "../history/refusal.ts";
-import type { Try, TryHost } from "./try.ts";
+import type { AttemptHost, StepAttempt } from "./step_attempt.ts";
 
 /** What is tried. */
 interface Hooked {
   readonly work: Step;
   readonly isUndo: boolean;
-  readonly attempt: Try;
+  readonly attempt: StepAttempt;
 }
 
 /** Returns `run` within the hook, if there is one. */
 export function withHook(
-  { home: { plan }, key }: TryHost,
+  { home: { plan }, key }: AttemptHost,
   { work, isUndo, attempt }: Hooked,
   run: Step["run"],
 ): Step["run"] {

@@ -13,7 +13,7 @@ import { CANCELLED, type Fate } from "../code/leftovers.ts";
 import type { Step } from "../code/pending.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import type { Refusal } from "../history/refusal.ts";
-import type { Tries } from "../history/tries.ts";
+import type { AttemptRecord } from "../history/attempt_record.ts";
 
 /** Which steps the workflow still needs. */
 export interface StepNeeds {
@@ -53,7 +53,11 @@ export function retriesOf(needs: StepNeeds, step: Step): Retries {
 }
 
 /** What the code gets from a step that was given up. */
-export function refusalOfGivenUp(needs: StepNeeds, step: Step, { failures = 1, error, thrown }: Tries): Refusal {
+export function refusalOfGivenUp(
+  needs: StepNeeds,
+  step: Step,
+  { failures = 1, error, thrown }: AttemptRecord,
+): Refusal {
   const count = Math.min(step.policy.tries, retriesOf(needs, step) === "all" ? Infinity : failures);
   const why = isAborted(needs, step) ? "was aborted" : `failed ${count === 1 ? "once" : `${count} times`}`;
   return { text: `Step "${step.command.name}" ${why}`, cause: error, thrown, isGivenUp: true };

@@ -18,16 +18,16 @@ import { type AnsweredId, kindOf, streamOf } from "../../store/turn.ts";
 import { uncheckedText } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
-import type { Tries } from "../history/tries.ts";
+import type { AttemptRecord } from "../history/attempt_record.ts";
 
 /** The task whose attempt sends. */
 export interface Sender {
   readonly step: string;
   readonly idempotencyKey: string;
   /** What is known of its earlier attempts. */
-  readonly tries: Tries;
+  readonly tries: AttemptRecord;
   /** Stores changes to what is known of its attempts. */
-  note(tries: Tries): Promise<unknown>;
+  note(tries: AttemptRecord): Promise<unknown>;
   /** Keeps the error of a message from ending the process if the step awaits it late, or never. */
   mayGoUnheard(error: unknown): void;
   /** A message with this idempotency record is on its way. */
@@ -37,7 +37,7 @@ export interface Sender {
 }
 
 /** How an attempt has ended, as far as that matters to its messages. */
-export type TryEnd = "succeeded" | "refused" | "other";
+export type AttemptEnd = "succeeded" | "refused" | "other";
 
 type IdempotentDelivery = Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
 
@@ -84,7 +84,7 @@ export class Sends implements Mailboxes {
   }
 
   /** What to report of an attempt that has ended in this way. A step that is `"refused"` will not be undone. */
-  warningAt(end: TryEnd): Warning | undefined {
+  warningAt(end: AttemptEnd): Warning | undefined {
     if (end === "refused") return this.#changeBeforeRefusal ?? this.#deviation;
     return this.#deviation ?? (end === "succeeded" ? this.#omission ?? this.#ambiguity : undefined);
   }
@@ -172,7 +172,7 @@ export class Sends implements Mailboxes {
   }
 
   /** What to store after this attempt has failed, and the idempotency records that no later attempt will use. */
-  afterFailure(): { readonly tries: Tries; readonly spent: readonly AnsweredId[] } {
+  afterFailure(): { readonly tries: AttemptRecord; readonly spent: readonly AnsweredId[] } {
     const { sent = 0, renewals } = this.#sender.tries;
     const count = this.#names.size;
     // An earlier attempt that got further may have changed an actor because of what it read.
@@ -193,7 +193,7 @@ export class Sends implements Mailboxes {
    *
    * @throws {RangeError} If the step has sent to too many actors.
    */
-  atSave(): Tries {
+  atSave(): AttemptRecord {
     if (this.#counts.size > SAVED_COUNTS_MAX) {
       throw new RangeError(
         `Cannot save in a step that has sent to more than ${SAVED_COUNTS_MAX} actors: use a step for each batch`,

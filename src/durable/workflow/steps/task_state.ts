@@ -16,19 +16,19 @@
 
 import { BACKOFF_LOADED_MS, BACKOFF_UNSTORED_MS, CRASHES_MAX } from "../../common/limits.ts";
 import { HeldError } from "../api/errors.ts";
-import type { Tries } from "../history/tries.ts";
+import type { AttemptRecord } from "../history/attempt_record.ts";
 import type { Outcome } from "./transactions.ts";
-import type { Try } from "./try.ts";
+import type { StepAttempt } from "./step_attempt.ts";
 
 /** The ms from a failed attempt to the next, or why the step's `backoff` holds it. */
 type Backoff = number | HeldError;
 
 /** What a task is doing. Times are in ms since 1970. `isLast` means that no other attempt follows this one. */
 export type TaskState =
-  /** Its attempt waits for a permit, or for something else in `clearance.ts`. */
+  /** Its attempt waits for a permit, or for something else in `attempt_waits.ts`. */
   | { readonly is: "queued"; readonly isRetry: boolean; readonly isLast: boolean }
   /** The code of the attempt runs. */
-  | { readonly is: "running"; readonly attempt: Try; readonly isLast: boolean }
+  | { readonly is: "running"; readonly attempt: StepAttempt; readonly isLast: boolean }
   /** The attempt is over, and its last messages are being sent. */
   | { readonly is: "flushing"; readonly isLast: boolean }
   /** Its failure is being stored, with the end of a long back-off. The last attempt has no back-off. */
@@ -46,7 +46,7 @@ export type TaskState =
   /** It was given up in a back-off. It still waits for its turn, because a cancel may give up very many at once. */
   | { readonly is: "abandoned" }
   /** It waits for the code of aborted attempts to stop. A result that `aborted` still returns counts. */
-  | { readonly is: "ending"; readonly outcome?: Outcome; readonly aborted?: Try }
+  | { readonly is: "ending"; readonly outcome?: Outcome; readonly aborted?: StepAttempt }
   /** Without an outcome it was given up, and its effect is unknown. */
   | { readonly is: "ended"; readonly outcome: Outcome | undefined }
   /** This run does not work on it. */
@@ -55,7 +55,7 @@ export type TaskState =
 /** What can happen to a task. */
 export type Occurrence =
   /** An attempt may begin. `isLast` says whether it uses up the step's `tries`. */
-  | { readonly type: "cleared"; readonly attempt: Try; readonly isLast: boolean }
+  | { readonly type: "cleared"; readonly attempt: StepAttempt; readonly isLast: boolean }
   /** The rate of its queue allows the retry only much later. */
   | { readonly type: "deferred"; readonly retryAt: number; readonly now: number }
   /** The code of the attempt has returned, thrown or timed out. One of the next three follows. */
@@ -90,7 +90,7 @@ export interface Unstored {
 
 /** The state in which a task begins, after the attempts of earlier runs. */
 export function firstState(
-  task: { step: string; tries: Tries; triesMax: number },
+  task: { step: string; tries: AttemptRecord; triesMax: number },
   now: number,
   { hold, pauseMs }: Unstored = {},
 ): TaskState {

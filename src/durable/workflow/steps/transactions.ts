@@ -37,7 +37,7 @@ import type { Settlement } from "../history/commands.ts";
 import { rejectionFrom } from "../history/refusal.ts";
 import { QueryWatch } from "./query_watch.ts";
 import { awaitQueries } from "./returned_queries.ts";
-import { resultOf } from "./try_result.ts";
+import { resultOf } from "./attempt_result.ts";
 
 /** The outcome of a step or of an undo. */
 export type Outcome = Omit<Settlement, "name">;

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
-import { STRAGGLERS_MS } from "../../../../src/durable/common/limits.ts";
-import { type Attempt, type Outgoing, ShardBuffer } from "../../../../src/durable/sharding/shard_buffer.ts";
+import { IN_FLIGHT_WAIT_MS } from "../../../../src/durable/common/limits.ts";
+import { type DeliveryResult, type Outgoing, ShardBuffer } from "../../../../src/durable/sharding/shard_buffer.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 
 /** Notes where it is delivered to, and ends as the test says. */
@@ -8,20 +8,20 @@ class Note implements Outgoing<string> {
   isOver = false;
   readonly #name: string;
   readonly #log: string[];
-  #end: PromiseWithResolvers<Attempt> = Promise.withResolvers();
+  #end: PromiseWithResolvers<DeliveryResult> = Promise.withResolvers();
 
   constructor(name: string, log: string[]) {
     this.#name = name;
     this.#log = log;
   }
 
-  deliver(to: string): Promise<Attempt> {
+  deliver(to: string): Promise<DeliveryResult> {
     this.#log.push(`${this.#name} to ${to}`);
     this.#end = Promise.withResolvers();
     return this.#end.promise;
   }
 
-  end(tried: Attempt): void {
+  end(tried: DeliveryResult): void {
     this.#end.resolve(tried);
   }
 
@@ -89,7 +89,7 @@ Deno.test("messages to a new owner wait for those to the old one, unless that ha
   lane.send(three!);
   await clock.settle();
   assertEquals(log, ["1 to a", "1 to b", "2 to b"]);
-  await clock.advance(STRAGGLERS_MS);
+  await clock.advance(IN_FLIGHT_WAIT_MS);
   assertEquals(log.at(-1), "3 to c");
 });
 

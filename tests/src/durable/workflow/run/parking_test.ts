@@ -7,7 +7,7 @@ import { EventLoop } from "../../../../../src/durable/host/event_loop.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { Parking } from "../../../../../src/durable/workflow/run/parking.ts";
-import { Attempts } from "../../../../../src/durable/workflow/steps/attempts.ts";
+import { RunningAttempts } from "../../../../../src/durable/workflow/steps/running_attempts.ts";
 import { Semaphore } from "../../../../../src/internal/waiting/semaphore.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { at, type Code, delay, hang, live, test } from "../jobs.ts";
@@ -29,7 +29,7 @@ Deno.test("a backlog is long while a workflow waits for a seat, so that no newco
 
 test("a workflow whose turn comes while its shard prepares to move is called back if the shard stays", async () => {
   const [clock, called] = [new ManualClock(), [] as string[]];
-  const attempts = new Attempts(clock, new EventLoop(clock));
+  const attempts = new RunningAttempts(clock, new EventLoop(clock));
   const parking = new Parking(
     { clock, attempts },
     new WorkflowBacklog(new Semaphore(1), 1),

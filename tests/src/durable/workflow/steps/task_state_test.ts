@@ -3,16 +3,16 @@
 import { assertEquals } from "@std/assert";
 import { CRASHES_MAX } from "../../../../../src/durable/common/limits.ts";
 import { HeldError } from "../../../../../src/durable/workflow/api/errors.ts";
-import type { Tries } from "../../../../../src/durable/workflow/history/tries.ts";
+import type { AttemptRecord } from "../../../../../src/durable/workflow/history/attempt_record.ts";
 import {
   firstState,
   nextState,
   type Occurrence,
   type TaskState,
 } from "../../../../../src/durable/workflow/steps/task_state.ts";
-import type { Try } from "../../../../../src/durable/workflow/steps/try.ts";
+import type { StepAttempt } from "../../../../../src/durable/workflow/steps/step_attempt.ts";
 
-const [attempt, error, outcome] = [{} as Try, new HeldError("wrong"), { value: "1" }];
+const [attempt, error, outcome] = [{} as StepAttempt, new HeldError("wrong"), { value: "1" }];
 const [now, ms, retryAt] = [0, 100, 3_600_000];
 
 const STATES = {
@@ -115,7 +115,7 @@ Deno.test("each occurrence leads from each state of a task to the one in the tab
 });
 
 Deno.test("a task begins where its stored attempts have left it", { permissions: "none" }, () => {
-  const after = (tries: Tries) => firstState({ step: "s", tries, triesMax: 3 }, now);
+  const after = (tries: AttemptRecord) => firstState({ step: "s", tries, triesMax: 3 }, now);
   assertEquals(after({}), STATES["queued"]);
   assertEquals(after({ failures: 1 }), STATES["queued again"]);
   assertEquals(after({ failures: 1, retryAt }), STATES["dozing"]);

@@ -11,7 +11,7 @@ interface Reporter {
 }
 
 /** The aborted attempts of a task whose code is still running. */
-export class Stragglers {
+export class AbortedAttempts {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #task: Reporter;

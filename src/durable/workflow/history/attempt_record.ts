@@ -6,7 +6,7 @@
 import type { Refusal } from "./refusal.ts";
 
 /** What must be known of the earlier attempts of a step or an undo. Nothing is stored for a first attempt. */
-export interface Tries {
+export interface AttemptRecord {
   /** How many have failed. */
   readonly failures?: number | undefined;
   /** Why the last one failed. */
@@ -60,7 +60,7 @@ export function stepOfKey(key: string): string {
 }
 
 /** The latest failure among these attempts, if one has failed. */
-export function failureOf(step: string, { error, failures, retryAt }: Tries): StepFailure | undefined {
+export function failureOf(step: string, { error, failures, retryAt }: AttemptRecord): StepFailure | undefined {
   return error === undefined ? undefined : { step, error, tries: failures!, retryAt };
 }
 
@@ -68,7 +68,7 @@ export function failureOf(step: string, { error, failures, retryAt }: Tries): St
 const keysLeft: WeakMap<object, string[]> = new WeakMap();
 
 /** The failure of the first task that has one. Listing the keys for each step of a wide fan-out would be quadratic. */
-export function firstFailure(all: Readonly<Record<string, Tries>>): StepFailure | undefined {
+export function firstFailure(all: Readonly<Record<string, AttemptRecord>>): StepFailure | undefined {
   const isFailing = (key: string) => all[key]?.error !== undefined;
   let keys = keysLeft.get(all) ?? [];
   while (keys.length > 0 && !(keys.at(-1)! in all)) keys.pop();

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { Clearance } from "../../../../../src/durable/workflow/steps/clearance.ts";
+import { AttemptWaits } from "../../../../../src/durable/workflow/steps/attempt_waits.ts";
 import type { Task, TaskHost } from "../../../../../src/durable/workflow/steps/task.ts";
 import { Semaphore } from "../../../../../src/internal/waiting/semaphore.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
@@ -15,7 +15,7 @@ Deno.test("A resumed step waits for the claim if the lease has run out while its
   };
   const task = { tries: {}, note: () => void (unconfirmed = confirmed.promise) };
   let isCleared = false;
-  const clearance = new Clearance(host as unknown as TaskHost, task as unknown as Task);
+  const clearance = new AttemptWaits(host as unknown as TaskHost, task as unknown as Task);
   const cleared = clearance.acquireAfterRestart().then(() => isCleared = true);
   await new ManualClock().settle();
   assertEquals(isCleared, false);

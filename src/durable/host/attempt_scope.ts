@@ -7,7 +7,7 @@
 import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/async_variable.ts";
 
 /** What an address needs to know about the step attempt that calls it. */
-export interface TryScope {
+export interface AttemptScope {
   /** The name of its step, until the attempt is over. */
   readonly runningStep: string | undefined;
   /** Keeps an error from ending the process if the step awaits it late, or never. */
@@ -15,22 +15,22 @@ export interface TryScope {
 }
 
 /** Created by the first attempt, so that programs without workflows do not load the module. */
-let running: AsyncVariable<TryScope> | undefined;
+let running: AsyncVariable<AttemptScope> | undefined;
 
 /** Calls the code of an attempt. */
-export function runInTry<R>(attempt: TryScope, code: () => R): R {
+export function runInAttempt<R>(attempt: AttemptScope, code: () => R): R {
   return (running ??= newAsyncVariable()).run(attempt, code);
 }
 
 /**
  * The attempt whose code is running. If the runtime cannot tell, a step keeps its permit while it awaits a workflow.
  */
-export function enclosingTry(): TryScope | undefined {
+export function enclosingAttempt(): AttemptScope | undefined {
   return running?.getStore();
 }
 
 /** Throws the error of a call. If a step has made the call, no promise that rejects with it ends the process. */
 export function failCall(error: unknown): never {
-  enclosingTry()?.mayGoUnheard(error);
+  enclosingAttempt()?.mayGoUnheard(error);
   throw error;
 }
