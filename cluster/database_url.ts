@@ -6,7 +6,7 @@
 
 import process from "node:process";
 import postgres from "postgres";
-import type { ConnectOptions } from "../src/durable/opening/platform.ts";
+import type { ConnectToOptions } from "../src/durable/opening/platform.ts";
 import { SCHEMA } from "../src/durable/store/postgres/tables.ts";
 import { rootCertificate } from "./replica/root_certificate.ts";
 
@@ -47,7 +47,7 @@ const PARTS =
 export function connectTo(
   given: string,
   parts: AsyncDisposableStack,
-  { exitsWhenIdle = false }: ConnectOptions = {},
+  { exitsWhenIdle = false }: ConnectToOptions = {},
 ): Connected {
   const { url, schema } = translate(given, process.env);
   // A pooler may stall on statements that are sent without waiting for the previous answer.

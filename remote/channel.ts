@@ -9,7 +9,7 @@ import type { Dialled } from "./client/dialler.ts";
 import { CHANNEL_BYTES_MAX } from "./limits.ts";
 import { Link, type LinkSession } from "./link.ts";
 import type { Address } from "./transport/transport.ts";
-import type { Envelope } from "./wire/envelope.ts";
+import type { WireEnvelope } from "./wire/envelope.ts";
 
 /** The message type of channel frames, as in Cinema-rs. These frames have no target actor. */
 export const CHANNEL_TYPE = "cluster";
@@ -36,7 +36,7 @@ export function sayOn(link: Link, payload: Uint8Array): boolean {
 }
 
 /** Whether a frame belongs to the channel. */
-export function isChannel({ messageType, targetActor, isResponse }: Envelope): boolean {
+export function isChannel({ messageType, targetActor, isResponse }: WireEnvelope): boolean {
   return targetActor.length === 0 && messageType === CHANNEL_TYPE && !isResponse;
 }
 
@@ -85,7 +85,7 @@ export class Channel implements LinkSession, ChannelPeer {
     this.#link.close();
   }
 
-  receive(envelope: Envelope): void {
+  receive(envelope: WireEnvelope): void {
     if (isChannel(envelope)) return this.#receive(envelope.payload, this);
     if (envelope.fault !== undefined) throw new CinemaError("The peer is not a cluster node");
     if (envelope.control !== "goodbye") return;

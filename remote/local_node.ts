@@ -24,7 +24,7 @@ export interface RemoteHandler<in M extends AnyMessage> {
 }
 
 /** Implements {@linkcode RemoteHandler}, and keeps the actor's address private to this layer. */
-export class Handler {
+export class LocalHandler {
   readonly #ref: ActorRef<AnyMessage>;
   readonly name: string;
   readonly node: string;
@@ -82,7 +82,7 @@ export class LocalNode {
    */
   handler<M extends AnyMessage>(addr: ActorRef<M>, options: { readonly name: string }): RemoteHandler<M> {
     const name = checkName("an actor", options.name);
-    return new Handler(addr as unknown as ActorRef<AnyMessage>, name, this.id);
+    return new LocalHandler(addr as unknown as ActorRef<AnyMessage>, name, this.id);
   }
 }
 

@@ -207,7 +207,7 @@ class Subscription<E extends { readonly kind: string }> {
 }
 
 /** The events that report problems. They are worth recording even without a subscriber. */
-export type Trouble = Extract<SystemEvent, { kind: "failed" | "restarted" | "dead-letter" | "blocked" }>;
+export type TroubleEvent = Extract<SystemEvent, { kind: "failed" | "restarted" | "dead-letter" | "blocked" }>;
 
 /** Receives trouble events. Its methods run in the turn of the affected actor, so they must not throw. */
 export interface TroubleListener<E> {
@@ -268,7 +268,7 @@ export class Events<E extends { readonly kind: string } = SystemEvent> {
   }
 
   /** Emits an event to both trouble listeners and subscribers. */
-  emitTrouble(trouble: E & Trouble): void {
+  emitTrouble(trouble: E & TroubleEvent): void {
     for (const listener of this.#listeners ?? []) listener.heard(trouble);
     this.emit(trouble);
   }

@@ -5,7 +5,7 @@
 
 import { isRejection } from "./errors.ts";
 import { isAbortBy } from "./internal/waiting/aborts.ts";
-import { type Ask, holdOpen } from "./internal/sending/ask.ts";
+import { holdOpen, type PendingAsk } from "./internal/sending/ask.ts";
 import type { Cell } from "./internal/life/cell.ts";
 import { REPORTS_LATE_ERRORS } from "./internal/life/described.ts";
 import { abortAs } from "./internal/sending/sender.ts";
@@ -33,7 +33,7 @@ type HandOn = (asker: Asker, gaveUp: AbortSignal) => void;
 export let isLateReply: (result: unknown) => result is LateReply<unknown>;
 
 /** Connects a late reply to its ask, if there is one. Throws if the reply was returned before. */
-export let promiseReply: (reply: LateReply<unknown>, cell: Cell, ask: Ask | undefined) => void;
+export let promiseReply: (reply: LateReply<unknown>, cell: Cell, ask: PendingAsk | undefined) => void;
 
 /**
  * A reply that is not known yet. The handler of an ask creates one, stores it and returns it, and the actor continues
@@ -181,7 +181,7 @@ export class LateReply<in out R = void> {
     this.#ask = asker;
   }
 
-  #promise(cell: Cell, ask: Ask | undefined): void {
+  #promise(cell: Cell, ask: PendingAsk | undefined): void {
     this.#return(ask);
     this.#cell = cell;
     this.#isReported = !cell.options[REPORTS_LATE_ERRORS];

@@ -28,11 +28,11 @@ export interface Command {
   /** What follows `cinema` and the name. */
   readonly examples: readonly string[];
   /** Runs the command, and throws if it fails. It must check its arguments before it connects. */
-  run(args: Arguments, context: Context): Promise<void>;
+  run(args: Arguments, context: CommandContext): Promise<void>;
 }
 
 /** The context of a running command. */
-export interface Context {
+export interface CommandContext {
   readonly terminal: Terminal;
   readonly clock: Clock;
   /** Aborted by a signal or by `--timeout`. The process then ends without waiting for the command. */

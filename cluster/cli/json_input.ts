@@ -4,12 +4,12 @@
  */
 
 import { textOf } from "../../src/internal/data/error_text.ts";
-import type { Context } from "./command.ts";
+import type { CommandContext } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { INPUT_BYTES_MAX } from "./limits.ts";
 
 /** The value of an operand, which is JSON or `-`. `what` names it in errors. */
-export async function readJson(operand: string, what: string, { stdin }: Context): Promise<unknown> {
+export async function readJson(operand: string, what: string, { stdin }: CommandContext): Promise<unknown> {
   const text = operand === "-" ? await readText(stdin(), what) : operand;
   if (text.trim() === "") throw new UsageError(`The ${what} is empty, but must be JSON`);
   try {

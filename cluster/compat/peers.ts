@@ -8,7 +8,7 @@
 
 import type { Random } from "../../src/spi.ts";
 import { parseAddress } from "../../remote/spi.ts";
-import type { Gossip, NodeInfo, NodeStatus } from "./cluster_frame.ts";
+import type { CompatStatus, Gossip, NodeInfo } from "./cluster_frame.ts";
 import { Contacts } from "./contacts.ts";
 import { FORGET_MS, NAME_MAX, PEERS_MAX } from "./limits.ts";
 import { type PeerActorChange, type PeerActorNode, PeerActors } from "./peer_actors.ts";
@@ -51,7 +51,7 @@ interface PeerRecord {
   moves: number;
   /** The peer's advertised address. */
   claim: string;
-  status: NodeStatus;
+  status: CompatStatus;
   /** The value of `#livedMs` when the peer was last heard. */
   heardAt: number;
 }
@@ -248,7 +248,7 @@ export class Peers {
     this.#peers.delete(peer.id);
   }
 
-  #setStatus(peer: PeerRecord, status: NodeStatus): void {
+  #setStatus(peer: PeerRecord, status: CompatStatus): void {
     const before = peer.status;
     if (before === status) return;
     peer.status = status;
@@ -308,7 +308,7 @@ export interface Peer {
   /** How often that address has changed. */
   readonly moves: number;
   /** Its status, which depends on how long it has been silent. */
-  readonly status: NodeStatus;
+  readonly status: CompatStatus;
 }
 
 /**
@@ -326,8 +326,8 @@ export type CompatEvent =
     readonly kind: "status";
     readonly id: string;
     readonly addr: string;
-    readonly status: NodeStatus;
-    readonly before: NodeStatus | undefined;
+    readonly status: CompatStatus;
+    readonly before: CompatStatus | undefined;
   }
   | { readonly kind: "actor"; readonly name: string; readonly node: string | undefined }
   | { readonly kind: "rejected"; readonly addr: string; readonly reason: string }

@@ -13,7 +13,7 @@ import type { View } from "./view.ts";
 export type Addressee = Pick<MemberRecord, "id" | "addr"> & Partial<MemberRecord>;
 
 /** The dependencies of gossip. */
-export interface GossipOptions {
+export interface GossipHost {
   /** The membership settings. */
   readonly config: MembershipConfig;
   /** The clock. */
@@ -31,11 +31,11 @@ const HURRY_MS = 10;
 export class Gossip {
   /** Whether gossip rounds are enabled. */
   isOn = false;
-  readonly #options: GossipOptions;
+  readonly #options: GossipHost;
   // When the next round is; undefined while there are no updates.
   #nextAt: number | undefined;
 
-  constructor(options: GossipOptions) {
+  constructor(options: GossipHost) {
     this.#options = options;
   }
 

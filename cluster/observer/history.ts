@@ -14,7 +14,7 @@ import { treeOf } from "./tree.ts";
 import type { Troubles } from "./troubles.ts";
 
 /** The data sources of a {@linkcode History}. */
-export interface HistoryOptions {
+export interface HistorySources {
   readonly inspection: Inspection;
   readonly troubles: Troubles;
   readonly cluster: ClusterView | undefined;
@@ -27,12 +27,12 @@ export interface HistoryOptions {
 
 /** Samples the key metrics once a second. */
 export class History {
-  readonly #options: HistoryOptions;
+  readonly #options: HistorySources;
   readonly #samples: Recent<HistorySample> = new Recent(HISTORY_SAMPLES_MAX);
   readonly #lag: LagMeter;
   #timer: ClockTimer | undefined;
 
-  constructor(options: HistoryOptions) {
+  constructor(options: HistorySources) {
     this.#options = options;
     this.#lag = new LagMeter(options.clock);
   }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { copyOf, type Trouble, type TroubleListener, typeOf, unixMs } from "../../src/spi.ts";
+import { copyOf, type TroubleEvent, type TroubleListener, typeOf, unixMs } from "../../src/spi.ts";
 import { causeOf, Causes } from "./causes.ts";
 import { DEAD_LETTERS_MAX, FAILED_ACTORS_MAX, FAILURES_MAX } from "./limits.ts";
 import { Recent } from "./recent.ts";
@@ -11,7 +11,7 @@ import { errorText, idText, nameText } from "./shown_text.ts";
 import type { DeadLetterState, FailureState } from "./state.ts";
 
 /** Records failures and dead letters as text, so that it keeps no actor, message or error alive. */
-export class Troubles implements TroubleListener<Trouble> {
+export class Troubles implements TroubleListener<TroubleEvent> {
   /** The latest dead letters. */
   readonly deadLetters: Recent<DeadLetterState> = new Recent(DEAD_LETTERS_MAX);
   /** The latest failures. */
@@ -36,7 +36,7 @@ export class Troubles implements TroubleListener<Trouble> {
   }
 
   /** See {@linkcode TroubleListener}. */
-  heard(trouble: Trouble): void {
+  heard(trouble: TroubleEvent): void {
     if (trouble.kind === "restarted") this.restarts++;
     else if (trouble.kind === "dead-letter") this.lost(trouble.addr.id, trouble.message, trouble.reason);
     else if (trouble.kind === "failed") this.#failed(copyOf(idText(trouble.addr.id)), trouble.error);

@@ -10,10 +10,10 @@ import type { GossipChannel, GossipEvents, GossipPeer } from "../node/gossip_con
 import type { SimulatedHost } from "./host.ts";
 
 /** Carries a packet over a connection, from one of its hosts. */
-export type Carry = (connection: Connection, sender: SimulatedHost, payload: Uint8Array) => void;
+export type Carry = (connection: SimulatedConnection, sender: SimulatedHost, payload: Uint8Array) => void;
 
 /** A simulated gossip connection, whose packets may each be lost, delayed or reordered. */
-export class Connection implements GossipChannel {
+export class SimulatedConnection implements GossipChannel {
   /** The dialling host. */
   readonly from: SimulatedHost;
   /** The accepting host. */

@@ -9,7 +9,7 @@ import { Driver, type JoinCheck } from "../node/driver.ts";
 import type { GossipChannel, GossipEvents } from "../node/gossip_connections.ts";
 import { DIAL_TIMEOUT_MS } from "../node/limits.ts";
 import { ClusterCodec } from "../wire/cluster_codec.ts";
-import { Connection } from "./connection.ts";
+import { SimulatedConnection } from "./connection.ts";
 import { describe, eventText } from "./describe.ts";
 import type { SimulatedHost } from "./host.ts";
 import type { Judge } from "./judge.ts";
@@ -55,7 +55,7 @@ export class Engine {
   now = 0;
   readonly #simulation: EngineHost;
   readonly #events: Heap<Event> = new Heap<Event>(isDueBefore);
-  readonly #connections: Set<Connection> = new Set();
+  readonly #connections: Set<SimulatedConnection> = new Set();
   // Only used to describe packets in the trace.
   readonly #reader = new ClusterCodec();
   #order = 0;
@@ -211,14 +211,19 @@ export class Engine {
     const to = hosts.get(hostOf(addr));
     // An unknown host never answers.
     if (to === undefined) return { say: () => false, close: () => {}, drained: () => Promise.resolve() };
-    const connection = new Connection({ from, to, isBulk }, events, network.epoch, (...sent) => this.#send(...sent));
+    const connection = new SimulatedConnection(
+      { from, to, isBulk },
+      events,
+      network.epoch,
+      (...sent) => this.#send(...sent),
+    );
     this.#connections.add(connection);
     this.#dial(connection, this.now + DIAL_TIMEOUT_MS);
     return connection;
   }
 
   /** Retries until the host answers or the attempt times out. */
-  #dial(connection: Connection, endsAt: number): void {
+  #dial(connection: SimulatedConnection, endsAt: number): void {
     const { network, trace } = this.#simulation;
     const { from, to } = connection;
     if (this.#isGone(connection) || connection.isOpen) return;
@@ -244,7 +249,7 @@ export class Engine {
     });
   }
 
-  #fail(connection: Connection, why: string, isPortClosed: boolean): void {
+  #fail(connection: SimulatedConnection, why: string, isPortClosed: boolean): void {
     this.#deliver(connection.from, () => {
       if (this.#isGone(connection)) return;
       this.#forget(connection);
@@ -253,7 +258,7 @@ export class Engine {
   }
 
   /** Notifies the dialling side that a connection has ended. */
-  #end(connection: Connection, isLeft: boolean): void {
+  #end(connection: SimulatedConnection, isLeft: boolean): void {
     this.#deliver(connection.from, () => {
       if (this.#isGone(connection)) return;
       this.#forget(connection);
@@ -263,18 +268,18 @@ export class Engine {
   }
 
   /** Whether a connection was closed or its dialling process has ended. If so, the connection is dropped. */
-  #isGone(connection: Connection): boolean {
+  #isGone(connection: SimulatedConnection): boolean {
     if (!connection.isClosed && connection.isHeldBy(connection.from)) return false;
     this.#forget(connection);
     return true;
   }
 
-  #forget(connection: Connection): void {
+  #forget(connection: SimulatedConnection): void {
     this.#connections.delete(connection);
     connection.close();
   }
 
-  #send(connection: Connection, from: SimulatedHost, bytes: Uint8Array): void {
+  #send(connection: SimulatedConnection, from: SimulatedHost, bytes: Uint8Array): void {
     const { network, trace } = this.#simulation;
     const to = from === connection.from ? connection.to : connection.from;
     from.sent(bytes.length);
@@ -286,7 +291,7 @@ export class Engine {
   }
 
   /** Whether a packet gets past firewalls and size limits. One that is too large blocks its sender permanently. */
-  #passes(connection: Connection, host: SimulatedHost, bytes: number): boolean {
+  #passes(connection: SimulatedConnection, host: SimulatedHost, bytes: number): boolean {
     const { network } = this.#simulation;
     const { from, to, epoch, stuck } = connection;
     if (epoch < network.epoch && network.isForgotten(from.name, to.name, epoch)) return false;
@@ -294,7 +299,7 @@ export class Engine {
     return stuck.size === 0 || !stuck.has(host);
   }
 
-  #arrive(connection: Connection, to: SimulatedHost, bytes: Uint8Array): void {
+  #arrive(connection: SimulatedConnection, to: SimulatedHost, bytes: Uint8Array): void {
     const { from } = connection;
     // The process that was connected has ended: whatever runs there now does not know the connection.
     if (!connection.isHeldBy(to)) return to === from ? this.#forget(connection) : this.#end(connection, false);

@@ -8,7 +8,7 @@ import { HEARTBEAT_MS } from "../limits.ts";
 import { Link, type LinkSession, type Preambles } from "../link.ts";
 import type { PeerProtocol } from "../peer_protocol.ts";
 import { EncryptedConnection } from "../transport/encrypted.ts";
-import type { Envelope } from "../wire/envelope.ts";
+import type { WireEnvelope } from "../wire/envelope.ts";
 import type { Dialled } from "./dialler.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Session } from "./outgoing.ts";
@@ -102,7 +102,7 @@ export class ClientLink implements LinkSession {
     this.#link.close(cause);
   }
 
-  receive(envelope: Envelope): void {
+  receive(envelope: WireEnvelope): void {
     this.#session.receive(envelope);
   }
 

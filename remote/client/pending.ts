@@ -8,7 +8,7 @@ import { Deadline, onAbort, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
-import type { Envelope } from "../wire/envelope.ts";
+import type { WireEnvelope } from "../wire/envelope.ts";
 import { aboutOf, type OutgoingMessage, type Session } from "./outgoing.ts";
 import { StreamedTell } from "./writable.ts";
 
@@ -143,7 +143,7 @@ export class PendingAsk extends PendingSend {
   }
 
   /** Settles the ask with the server's reply or fault. */
-  answer(envelope: Envelope): void {
+  answer(envelope: WireEnvelope): void {
     if (this.isDone) return;
     const { codecs } = this.outgoing;
     this.#session = undefined;

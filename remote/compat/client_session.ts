@@ -5,7 +5,7 @@
  */
 
 import { type ClientEffects, ClientSession, type ClientSessionOptions } from "../wire/client_session.ts";
-import { Envelope } from "../wire/envelope.ts";
+import { WireEnvelope } from "../wire/envelope.ts";
 import type { FrameWriter, MessageWriter, WireRoute } from "../wire/frame_writer.ts";
 
 /** Writes messages with only the fields that Cinema-rs knows, and drops all other frames. */
@@ -54,12 +54,12 @@ export class CinemaRsClientSession<A, T> extends ClientSession<A, T> {
     this.#writer.sent.clear();
     for (const [targetActor, accepted] of sent) {
       const credit = { accepted, messages: Infinity, bytes: Infinity };
-      super.receive(Object.assign(new Envelope(), { targetActor, credit }));
+      super.receive(Object.assign(new WireEnvelope(), { targetActor, credit }));
     }
     super.flushed();
   }
 
-  override receive(envelope: Envelope): void {
+  override receive(envelope: WireEnvelope): void {
     if (!envelope.isResponse) this.#effects.stray(envelope);
     else if (envelope.correlationId !== 0) super.receive(envelope);
   }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Envelope } from "../wire/envelope.ts";
+import type { WireEnvelope } from "../wire/envelope.ts";
 import { NOTHING } from "../wire/frame.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import { type Budget, ReceiveWindow } from "../wire/receive_window.ts";
@@ -59,7 +59,7 @@ export class CinemaRsServerSession implements ServerSide {
   }
 
   /** Handles a frame from the client. Replies are dropped, because a server sends no asks. */
-  receive(envelope: Envelope): void {
+  receive(envelope: WireEnvelope): void {
     if (envelope.isResponse) return;
     // Cinema-rs has no tracing, so this field cannot hold a trace context.
     envelope.traceparent = "";

@@ -14,7 +14,7 @@ import { describe, errorOf, faultOf, faultOfResult } from "../faults.ts";
 import type { Losses } from "../losses.ts";
 import type { PeerProtocol } from "../peer_protocol.ts";
 import type { MessageCodecs } from "../protocol.ts";
-import type { Envelope } from "../wire/envelope.ts";
+import type { WireEnvelope } from "../wire/envelope.ts";
 import { NOTHING } from "../wire/frame.ts";
 import type { FaultReason, Inbound, ServerSide } from "../wire/server_session.ts";
 import type { DefaultRoute, NoRoute, Route, Routes } from "./router.ts";
@@ -33,7 +33,7 @@ export interface DispatcherOptions {
   /** The protocol of this connection. */
   readonly protocol: PeerProtocol;
   /** Called for each message that no actor accepted, and for failures that the peer cannot be told about. */
-  readonly undelivered: (message: Envelope, error: unknown) => void;
+  readonly undelivered: (message: WireEnvelope, error: unknown) => void;
   /** Reports failures that reach neither the peer nor a reader of the events. */
   readonly losses: Losses;
   /** The largest frame that the peer accepts, in bytes. */
@@ -225,7 +225,7 @@ export class Dispatcher {
   }
 
   /** Reports a refused message whose sender, a Cinema-rs peer, cannot be told. */
-  #reportUntold({ targetActor: target, messageType }: Envelope, reason: FaultReason): void {
+  #reportUntold({ targetActor: target, messageType }: WireEnvelope, reason: FaultReason): void {
     const error = errorOf({ ...reason, sequence: 0 }, { target, messageType }, Infinity);
     this.#options.losses.dropped(this.#ownActors, messageType, error);
   }

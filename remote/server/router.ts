@@ -4,7 +4,7 @@
  */
 
 import type { ActorRef, AnyMessage } from "../../mod.ts";
-import { Handler, type RemoteHandler } from "../local_node.ts";
+import { LocalHandler, type RemoteHandler } from "../local_node.ts";
 import { CodecTable, type MessageCodecs, type Protocol } from "../protocol.ts";
 
 /** Gives the server access to a router's private routes. Assigned in the static block of the class. */
@@ -53,7 +53,7 @@ export class MessageRouter {
    */
   route<M extends AnyMessage>(protocol: Protocol<M>, handler: RemoteHandler<NoInfer<M>>): this {
     const table = CodecTable.of(protocol);
-    const ref = Handler.refOf(handler);
+    const ref = LocalHandler.refOf(handler);
     const { name, node } = handler;
     const routes = this.#routes;
     if (routes.node !== undefined && routes.node !== node) {

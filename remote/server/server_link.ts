@@ -13,7 +13,7 @@ import { GRANT_DELAY_MS, RENEWAL_MS } from "../limits.ts";
 import { Link, type LinkOptions, type LinkSession } from "../link.ts";
 import { EncryptedConnection } from "../transport/encrypted.ts";
 import type { Address, Connection } from "../transport/transport.ts";
-import type { Envelope } from "../wire/envelope.ts";
+import type { WireEnvelope } from "../wire/envelope.ts";
 import type { FrameDecoder } from "../wire/frame.ts";
 import { Budget } from "../wire/receive_window.ts";
 import type { FaultReason, Inbound, ServerEffects, ServerSessionOptions, ServerSide } from "../wire/server_session.ts";
@@ -111,7 +111,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
     this.#checkIfDone();
   }
 
-  receive(envelope: Envelope): void {
+  receive(envelope: WireEnvelope): void {
     const { channel } = this.#options;
     if (channel === undefined || !isChannel(envelope)) return this.#session.receive(envelope);
     this.#link.stopBeating();

@@ -6,7 +6,7 @@
 
 import type { AnyMessage } from "../../mod.ts";
 import type { MessageCodecs } from "../protocol.ts";
-import type { Envelope } from "../wire/envelope.ts";
+import type { WireEnvelope } from "../wire/envelope.ts";
 
 /** Handles all messages for one name, whatever their keys. */
 export interface Service {
@@ -36,7 +36,7 @@ export class IncomingCall {
   #stop: AbortController | undefined;
   #cancelled: { readonly reason: unknown } | undefined;
 
-  constructor(envelope: Envelope, node: string, isAsk: boolean, accepted: () => void) {
+  constructor(envelope: WireEnvelope, node: string, isAsk: boolean, accepted: () => void) {
     this.key = envelope.key;
     this.node = node;
     this.isAsk = isAsk;

@@ -114,7 +114,7 @@ export function registerClass<T extends object, D>(
   type: { readonly prototype: T },
   codec: { readonly encode: (value: T) => D; readonly decode: (data: D) => NoInfer<T> },
 ): void;
-export function registerClass(name: string, type: { readonly prototype: object }, codec?: Codec): void {
+export function registerClass(name: string, type: { readonly prototype: object }, codec?: ClassCodec): void {
   const problem = problemOf(name, type, codec);
   if (problem !== undefined) throw new TypeError(`Cannot register the class "${shownName(name)}": ${problem}`);
   const { prototype } = type;
@@ -147,13 +147,13 @@ function recognizeNamesakes(type: object, name: string): void {
   );
 }
 
-type Codec = Omit<ValueType, "name">;
+type ClassCodec = Omit<ValueType, "name">;
 
 function shownName(name: unknown): string {
   return typeof name === "function" ? name.name : String(name);
 }
 
-function problemOf(name: unknown, type: unknown, codec: Codec | undefined): string | undefined {
+function problemOf(name: unknown, type: unknown, codec: ClassCodec | undefined): string | undefined {
   if (typeof name === "function") return "pass a name as the first argument, and the class as the second";
   if (typeof name !== "string" || !/^[A-Za-z][\w.]{0,99}$/.test(name)) {
     return 'the name must begin with a letter, and have at most 100 letters, digits, "_" and "."';
@@ -172,7 +172,7 @@ function problemOf(name: unknown, type: unknown, codec: Codec | undefined): stri
   return "pass { encode, decode } as the third argument";
 }
 
-function classType(name: string, type: object, codec: Codec): ValueType {
+function classType(name: string, type: object, codec: ClassCodec): ValueType {
   return {
     name,
     hasCodec: true,

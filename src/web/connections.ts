@@ -19,7 +19,7 @@ export class Connections {
   readonly door: Door;
   readonly sources: Sources;
   readonly limits: GatewayLimits;
-  readonly #all: Set<Connection> = new Set();
+  readonly #all: Set<GatewayConnection> = new Set();
   #beat: ClockTimer | undefined;
   #emptied: PromiseWithResolvers<void> | undefined;
 
@@ -42,7 +42,7 @@ export class Connections {
   }
 
   /** @throws {ClientFailure} If the gateway cannot take another connection. */
-  add(connection: Connection): void {
+  add(connection: GatewayConnection): void {
     if (this.isClosing) throw unavailable("The gateway is closing");
     if (this.door.isCutOff) throw unavailable("The server is cut off from its cluster");
     if (this.#all.size >= this.limits.sockets) throw unavailable("The gateway has too many connections");
@@ -50,7 +50,7 @@ export class Connections {
     this.#beat ??= this.#nextBeat();
   }
 
-  delete(connection: Connection): void {
+  delete(connection: GatewayConnection): void {
     if (!this.#all.delete(connection) || this.#all.size > 0) return;
     this.#beat?.cancel();
     this.#beat = undefined;
@@ -83,7 +83,7 @@ export class Connections {
 }
 
 /** A socket or an HTTP request. */
-export abstract class Connection {
+export abstract class GatewayConnection {
   protected readonly connections: Connections;
   protected user: GatewayUser | undefined;
   /** How many of its calls are not answered yet. */

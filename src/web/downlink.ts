@@ -10,7 +10,7 @@
 
 import type { Clock, ClockTimer } from "../spi.ts";
 import { LAST_PART, PART, PART_LENGTH } from "./browser/wire.ts";
-import type { Connection } from "./connections.ts";
+import type { GatewayConnection } from "./connections.ts";
 import {
   ANNOUNCED_LENGTH,
   DRAIN_POLL_MS,
@@ -49,7 +49,7 @@ export class Downlink {
   waitingLength = 0;
   readonly #socket: GatewaySocket;
   readonly #clock: Clock;
-  readonly #connection: Connection;
+  readonly #connection: GatewayConnection;
   #isClosed = false;
   #waitingSenders: Set<Sender> | undefined;
   /** An upper bound of the bytes that are unsent. Asking the socket each time would slow a broadcast down. */
@@ -74,7 +74,7 @@ export class Downlink {
   /** The characters between two receipts. It grows on a fast link, because receipts cost time. */
   #stride = PART_LENGTH;
 
-  constructor(socket: GatewaySocket, clock: Clock, connection: Connection) {
+  constructor(socket: GatewaySocket, clock: Clock, connection: GatewayConnection) {
     this.#socket = socket;
     this.#clock = clock;
     this.#connection = connection;

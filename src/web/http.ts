@@ -5,7 +5,7 @@
 
 import { readBody } from "./body.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
-import { Connection } from "./connections.ts";
+import { GatewayConnection } from "./connections.ts";
 import { type ClientFailure, refusal, unavailable } from "./failure.ts";
 import { parseJson } from "./frames.ts";
 import { CREDIT_MAX, UNSENT_BYTES_MAX, WAIT_MS } from "./limits.ts";
@@ -30,7 +30,7 @@ export function responseOf({ status, failure: { outcome, message, detail } }: Cl
 }
 
 /** Answers one request. */
-export class HttpExchange extends Connection {
+export class HttpExchange extends GatewayConnection {
   /** Set only for an event stream. */
   #out: ReadableStreamDefaultController<Uint8Array> | undefined;
   #source: Source | undefined;

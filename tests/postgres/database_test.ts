@@ -2,8 +2,8 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Clock } from "../../src/clock.ts";
-import type { Client, Parameter, Row } from "../../src/durable/store/postgres/client.ts";
-import { Database } from "../../src/durable/store/postgres/database.ts";
+import type { AnyPostgresClient, Parameter, Row } from "../../src/durable/store/postgres/client.ts";
+import { StatementRunner } from "../../src/durable/store/postgres/statement_runner.ts";
 import { PostgresEngine } from "../../src/durable/store/postgres/engine.ts";
 import { Pool } from "../../src/durable/store/postgres/pool.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
@@ -11,7 +11,7 @@ import { batch, state, turn } from "../src/durable/engines.ts";
 
 type Run = (text: string, parameters: readonly Parameter[]) => Promise<readonly Row[]>;
 
-function clientOf(connect: Client["connect"], size = 10): Client {
+function clientOf(connect: AnyPostgresClient["connect"], size = 10): AnyPostgresClient {
   return { size, cancelsAfterMs: Infinity, isKnown: true, lacks: new Set(), connect, endHungConnects() {}, leave() {} };
 }
 
@@ -23,7 +23,7 @@ async function withServer(
 ): Promise<void> {
   const clock = new ManualClock();
   const client = clientOf(() => Promise.resolve({ run, release() {}, destroy() {} }), size);
-  const database = new Database({ client, clock, timeoutMs: 10_000 });
+  const database = new StatementRunner({ client, clock, timeoutMs: 10_000 });
   const engine = new PostgresEngine({ database, clock, schema: "cinema", shards: 1 });
   await check(engine, clock);
   await Promise.all([engine.close(), clock.advance(20_000)]);

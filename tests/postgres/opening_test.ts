@@ -4,7 +4,7 @@ import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from 
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, type PostgresStoreOptions, StoreError } from "@cinema/cinema/durable";
 import { clientFrom } from "../../src/durable/store/postgres/client_check.ts";
-import { Database } from "../../src/durable/store/postgres/database.ts";
+import { StatementRunner } from "../../src/durable/store/postgres/statement_runner.ts";
 import { prepareTables } from "../../src/durable/store/postgres/setup.ts";
 import { FORMATS } from "../../src/durable/store/postgres/tables.ts";
 import { engineIn } from "./engine_in.ts";
@@ -45,7 +45,7 @@ Deno.test("Nodes that know a later format bring the tables to it once, and those
   inStore(async (trial) => {
     const { client, schema, run } = trial;
     const later = [...FORMATS, "alter table cinema.node add column role text;"];
-    const database = new Database({ client: clientFrom(client), clock: systemClock, timeoutMs: 10_000 });
+    const database = new StatementRunner({ client: clientFrom(client), clock: systemClock, timeoutMs: 10_000 });
     const opened = Array.from({ length: 4 }, () => prepareTables(database, { schema }, { formats: later }));
     assertEquals(await Promise.all(opened), [64, 64, 64, 64]);
     await run(`insert into "${schema}".node values ('a', now(), 3, 'worker')`);

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { type Addr, SupervisorStrategy, type SystemEvent } from "../../mod.ts";
-import { Events, type Trouble } from "../../src/events.ts";
+import { Events, type TroubleEvent } from "../../src/events.ts";
 import { runtimeOf } from "../../src/system.ts";
 import { recordEvents } from "../support/record.ts";
 import { act, boom, hang, parentOf, Stage } from "../support/scripted.ts";
@@ -177,7 +177,7 @@ function listen(events: Pick<Events, "listenForTroubles">): { heard: unknown[]; 
   return { heard, ear };
 }
 
-const blocked = (n: number): SystemEvent & Trouble => event(n) as SystemEvent & Trouble;
+const blocked = (n: number): SystemEvent & TroubleEvent => event(n) as SystemEvent & TroubleEvent;
 
 Deno.test({
   name: "Events.listenForTroubles tells of troubles at once, and readers of them as well",

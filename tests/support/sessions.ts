@@ -2,7 +2,7 @@ import { CinemaRsClientSession } from "../../remote/compat/client_session.ts";
 import { type ClientEffects, ClientSession, type ClientSessionOptions } from "../../remote/wire/client_session.ts";
 import { Budget } from "../../remote/wire/receive_window.ts";
 import { type Inbound, ServerSession, type ServerSessionOptions } from "../../remote/wire/server_session.ts";
-import type { Envelope } from "../../remote/wire/envelope.ts";
+import type { WireEnvelope } from "../../remote/wire/envelope.ts";
 import { FrameWriter, wireRoute } from "../../remote/wire/frame_writer.ts";
 import { envelopeOf, readFrames } from "./frames.ts";
 
@@ -45,14 +45,14 @@ export class ClientStage {
   }
 
   /** Hands over what was written. */
-  flush(): Envelope[] {
+  flush(): WireEnvelope[] {
     const frames = readFrames([this.writer.take()]);
     this.session.flushed();
     return frames;
   }
 
   /** Takes a frame with these fields. */
-  receive(...envelopes: readonly Partial<Envelope>[]): void {
+  receive(...envelopes: readonly Partial<WireEnvelope>[]): void {
     for (const envelope of envelopes) this.session.receive(envelopeOf(envelope));
   }
 
@@ -101,12 +101,12 @@ export class ServerStage {
   }
 
   /** Takes a frame with these fields. */
-  receive(...envelopes: readonly Partial<Envelope>[]): void {
+  receive(...envelopes: readonly Partial<WireEnvelope>[]): void {
     for (const envelope of envelopes) this.session.receive(envelopeOf(envelope));
   }
 
   /** What was written since the last time. */
-  flush(): Envelope[] {
+  flush(): WireEnvelope[] {
     return readFrames([this.writer.take()]);
   }
 }

@@ -7,7 +7,7 @@ import { unixMs } from "../../../src/clock.ts";
 import { STATUSES } from "../../../src/durable/store/runs.ts";
 import type { WorkflowRow } from "../../observer/stored/documents.ts";
 import type { Arguments } from "../arguments.ts";
-import type { Command, Context } from "../command.ts";
+import type { Command, CommandContext } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { PAGE_ROWS, ROWS_DEFAULT } from "../limits.ts";
 import { type Column, Table } from "../output/table.ts";
@@ -64,11 +64,11 @@ export const LIST: Command = {
   },
 };
 
-interface Listing {
+interface ListColumns {
   readonly kind: string;
   readonly limit: number;
   readonly args: Arguments;
-  readonly context: Context;
+  readonly context: CommandContext;
 }
 
 /** The status of a workflow with its flags, without a space, so that `awk` can split a row. */
@@ -103,7 +103,7 @@ function filterOf(args: Arguments): Filter {
   };
 }
 
-async function listKinds(args: Arguments, { connect, terminal }: Context): Promise<void> {
+async function listKinds(args: Arguments, { connect, terminal }: CommandContext): Promise<void> {
   args.refuse(Object.keys(LIST.options), "without a kind");
   const target = await connect();
   const waiting = await target.waiting?.() ?? new Map<string, number>();
@@ -122,13 +122,13 @@ async function listKinds(args: Arguments, { connect, terminal }: Context): Promi
 
 const PARTIAL = "Some workflows are missing: those of an import or an earlier release are not indexed yet.";
 
-async function countWorkflows(reader: Reader, filter: Filter, { kind, args, context }: Listing): Promise<void> {
+async function countWorkflows(reader: Reader, filter: Filter, { kind, args, context }: ListColumns): Promise<void> {
   const { count, isPartial } = await reader.count(kind, filter);
   await (args.has("json") ? context.terminal.printJson([{ kind, count }]) : context.terminal.print([`${count}`]));
   if (isPartial) throw new Error(PARTIAL);
 }
 
-async function listWorkflows(reader: Reader, filter: Filter, listing: Listing): Promise<void> {
+async function listWorkflows(reader: Reader, filter: Filter, listing: ListColumns): Promise<void> {
   const now = unixMs();
   const columns: Column<WorkflowRow>[] = [
     { title: "KEY", cell: ({ key }) => label(key) },
@@ -146,7 +146,7 @@ async function listWorkflows(reader: Reader, filter: Filter, listing: Listing): 
   if (isAnyPartial) throw new Error(PARTIAL);
 }
 
-async function listActors(reader: Reader, listing: Listing): Promise<void> {
+async function listActors(reader: Reader, listing: ListColumns): Promise<void> {
   const { kind, args } = listing;
   args.refuse([...FILTERS, "count"], `for ${JSON.stringify(kind)}, which is a kind of actor`);
   // The last column of a table is cut, and keys must not be.
@@ -159,7 +159,7 @@ async function listActors(reader: Reader, listing: Listing): Promise<void> {
 
 /** Prints each page before it reads the next, so that a long list needs little memory. */
 async function printPages<R extends object>(
-  { kind, limit, args, context: { terminal, signal } }: Listing,
+  { kind, limit, args, context: { terminal, signal } }: ListColumns,
   columns: readonly Column<R>[],
   read: (page: Page) => Promise<{ readonly rows: readonly R[]; readonly next: string | undefined }>,
 ): Promise<void> {

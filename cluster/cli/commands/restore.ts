@@ -7,7 +7,7 @@ import { open } from "node:fs/promises";
 import { pathOf } from "../../../src/durable/store/sqlite/path.ts";
 import { textOf } from "../../../src/internal/data/error_text.ts";
 import { asUsage } from "../arguments.ts";
-import type { Command, Context } from "../command.ts";
+import type { Command, CommandContext } from "../command.ts";
 import { codeOf, UsageError } from "../errors.ts";
 import { reportProgress } from "../output/progress.ts";
 import { durationText, label, sizeText } from "../output/text.ts";
@@ -49,7 +49,7 @@ export const RESTORE: Command = {
 /** The size is 0 for a pipe. */
 async function openBackup(
   given: string,
-  { cleanUp }: Context,
+  { cleanUp }: CommandContext,
 ): Promise<{ readonly chunks: AsyncIterable<Uint8Array>; readonly size: number }> {
   const path = asUsage(() => pathOf(given));
   try {

@@ -5,13 +5,13 @@
 
 import type { Excerpt, FailedRunRow, ShownHistoryEntry, WorkflowDocument } from "../../observer/stored/documents.ts";
 import type { Arguments } from "../arguments.ts";
-import type { Command, Context } from "../command.ts";
+import type { Command, CommandContext } from "../command.ts";
 import { nameOf, noWorkflow } from "../errors.ts";
 import { CELL_CHARS, PAGE_ROWS, PIPE_COLUMNS, ROWS_DEFAULT } from "../limits.ts";
 import { type Column, fieldLines, Table } from "../output/table.ts";
 import { clip, durationText, label, tagsText, timeText } from "../output/text.ts";
 import { valueLine, valueLines } from "../output/values.ts";
-import type { Actor, Address, Extent, Reader } from "../targets/target.ts";
+import type { Extent, InspectedActor, KindAndKey, Reader } from "../targets/target.ts";
 import { statusText } from "./list.ts";
 import { typeOfKind } from "./lookup.ts";
 
@@ -53,14 +53,18 @@ export const SHOW: Command = {
 
 interface View {
   readonly args: Arguments;
-  readonly context: Context;
+  readonly context: CommandContext;
   readonly isFull: boolean;
 }
 
 /** The columns that the names of the fields take at most. */
 const NAME_WIDTH = 13;
 
-async function readWorkflow(reader: Reader, address: Address, extent: Extent): Promise<WorkflowDocument | "pending"> {
+async function readWorkflow(
+  reader: Reader,
+  address: KindAndKey,
+  extent: Extent,
+): Promise<WorkflowDocument | "pending"> {
   const first = await reader.workflow(address, { ...extent, limit: Math.min(extent.limit, PAGE_ROWS) });
   if (first === undefined) throw noWorkflow(address);
   if (first === "pending" || first.entries.length === 0) return first;
@@ -78,7 +82,7 @@ async function readWorkflow(reader: Reader, address: Address, extent: Extent): P
   return { ...first, entries };
 }
 
-async function showWorkflow(flow: WorkflowDocument | "pending", address: Address, view: View): Promise<void> {
+async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAndKey, view: View): Promise<void> {
   const { terminal } = view.context;
   const name = ["Workflow", pathOf(address)] as const;
   if (flow === "pending") {
@@ -157,7 +161,7 @@ function entryColumns(view: View): Column<ShownHistoryEntry>[] {
   ];
 }
 
-async function showActor(actor: Actor | undefined, address: Address, view: View): Promise<void> {
+async function showActor(actor: InspectedActor | undefined, address: KindAndKey, view: View): Promise<void> {
   if (actor === undefined) throw new Error(`Nothing is stored for the actor ${nameOf(address.kind, address.key)}`);
   const { terminal } = view.context;
   const { kind, key, status, error, state, isBeforeEvents, collections, pending, events } = actor;
@@ -176,7 +180,7 @@ async function showActor(actor: Actor | undefined, address: Address, view: View)
       [isBeforeEvents ? "Snapshot" : "State", linesOf(state, view)],
       ["Collections", collections.map(({ name, size }) => `${label(name)}: ${size} ${size === 1 ? "row" : "rows"}`)],
     ]),
-    ...tableOf<Actor["pending"][number]>(
+    ...tableOf<InspectedActor["pending"][number]>(
       [
         { title: "PENDING", cell: ({ id }) => label(id) },
         { title: "ATTEMPTS", cell: ({ tries }) => `${tries}`, isOptional: true },
@@ -189,7 +193,7 @@ async function showActor(actor: Actor | undefined, address: Address, view: View)
       pending,
       view,
     ),
-    ...tableOf<Actor["events"][number]>(
+    ...tableOf<InspectedActor["events"][number]>(
       [
         { title: "#", cell: ({ seq }) => `${seq}` },
         { title: "TIME", cell: ({ at }) => timeText(at), isOptional: true },
@@ -202,7 +206,7 @@ async function showActor(actor: Actor | undefined, address: Address, view: View)
   if (isBeforeEvents) terminal.note("Only the actor's code can apply events: for its current state, use --service.");
 }
 
-function pathOf({ kind, key }: Address): string {
+function pathOf({ kind, key }: KindAndKey): string {
   return label(`${kind}/${key}`);
 }
 

@@ -7,16 +7,20 @@ import { StoreError } from "../../../src/durable/common/errors.ts";
 import { backoffMs } from "../../../src/internal/waiting/backoff.ts";
 import { Delay } from "../../../src/internal/waiting/delay.ts";
 import type { WorkflowDocument } from "../../observer/stored/documents.ts";
-import type { Context } from "../command.ts";
+import type { CommandContext } from "../command.ts";
 import { nameOf, noWorkflow, UnavailableError } from "../errors.ts";
 import { OUTAGE_MS, POLL } from "../limits.ts";
-import type { Address, Reader } from "../targets/target.ts";
+import type { KindAndKey, Reader } from "../targets/target.ts";
 
 /**
  * Resolves with the workflow once it is done or undone. While it waits, it reports the reason for the delay, if that is
  * known.
  */
-export async function waitForEnd(reader: Reader, address: Address, context: Context): Promise<WorkflowDocument> {
+export async function waitForEnd(
+  reader: Reader,
+  address: KindAndKey,
+  context: CommandContext,
+): Promise<WorkflowDocument> {
   const { clock, signal, terminal } = context;
   const name = nameOf(address.kind, address.key);
   context.ifInterrupted(`Only the wait has ended: ${name} continues`);

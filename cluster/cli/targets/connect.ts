@@ -5,7 +5,7 @@
 
 import { type Where, whereOf } from "../../../src/durable/opening/where.ts";
 import { type Arguments, asUsage } from "../arguments.ts";
-import type { Context } from "../command.ts";
+import type { CommandContext } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { Http } from "./http.ts";
 import { openPostgres } from "./postgres.ts";
@@ -14,13 +14,13 @@ import { openSqlite, WHERE_URL_IS } from "./sqlite.ts";
 import type { Target } from "./target.ts";
 
 /** What `--db` names. */
-export type Database = Exclude<Where, { readonly is: "memory" }>;
+export type NamedDatabase = Exclude<Where, { readonly is: "memory" }>;
 
 /** An option wins over both variables. Nothing else is tried: a change must not reach a store that nobody named. */
 export function namedTarget(
   args: Arguments,
-  env: Context["env"],
-): Database | { readonly is: "service"; readonly url: string } {
+  env: CommandContext["env"],
+): NamedDatabase | { readonly is: "service"; readonly url: string } {
   const isNamed = args.has("db") || args.has("service");
   const db = isNamed ? args.text("db") : env["CINEMA_DB"] || undefined;
   const service = isNamed ? args.text("service") : env["CINEMA_SERVICE"] || undefined;
@@ -34,13 +34,13 @@ export function namedTarget(
   }
   if (/^https?:/i.test(db)) throw new UsageError("--db names a database: for the URL of an observer, use --service");
   if (db === ":memory:") throw new UsageError("A store in memory can be reached only with --service");
-  return asUsage(() => whereOf(db)) as Database;
+  return asUsage(() => whereOf(db)) as NamedDatabase;
 }
 
-/** See {@linkcode Context.connect}. */
+/** See {@linkcode CommandContext.connect}. */
 export async function connect(
   args: Arguments,
-  { env, ...context }: Pick<Context, "env" | "clock" | "signal" | "cleanUp">,
+  { env, ...context }: Pick<CommandContext, "env" | "clock" | "signal" | "cleanUp">,
   purpose: "change" | undefined,
 ): Promise<Target> {
   const where = namedTarget(args, env);

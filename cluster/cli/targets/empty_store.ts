@@ -8,9 +8,9 @@ import { basename, dirname, join } from "node:path";
 import { Caller, PostgresStore, SqliteStore } from "../../../src/durable/mod.ts";
 import { platform } from "../../../src/durable/opening/platform.ts";
 import { textOf } from "../../../src/internal/data/error_text.ts";
-import type { Context } from "../command.ts";
+import type { CommandContext } from "../command.ts";
 import { publishFile } from "../publish_file.ts";
-import type { Database } from "./connect.ts";
+import type { NamedDatabase } from "./connect.ts";
 import { openExisting } from "./sqlite.ts";
 
 type EmptyStore = Pick<SqliteStore, "import">;
@@ -19,7 +19,7 @@ type EmptyStore = Pick<SqliteStore, "import">;
 const DATA_LINE = /^\{"kind":"(?:[^"\\]|\\.)*","key":/;
 
 /** Opens a store that has no data, or creates one. */
-export async function openEmpty(where: Database, context: Context): Promise<EmptyStore> {
+export async function openEmpty(where: NamedDatabase, context: CommandContext): Promise<EmptyStore> {
   const { cleanUp } = context;
   if (where.is === "postgres") {
     const existing = await Caller.open(where.url, { create: false }).catch((error) => {
@@ -33,7 +33,7 @@ export async function openEmpty(where: Database, context: Context): Promise<Empt
   return await openFile(where.path, context);
 }
 
-function openFile(path: string, context: Context): EmptyStore | Promise<EmptyStore> {
+function openFile(path: string, context: CommandContext): EmptyStore | Promise<EmptyStore> {
   if (!fs.statSync(path, { throwIfNoEntry: false })?.size) return newFile(path, context);
   return openExisting(path, "Stop it, or restore into another file").then(async (store) => {
     await refuseData(context.cleanUp.use(store), path);
@@ -54,7 +54,7 @@ async function refuseData(store: Pick<SqliteStore, "export">, name: string): Pro
 }
 
 /** The file gets its name once it is complete. Otherwise a service could start on what a failed restore has left. */
-function newFile(path: string, { cleanUp, signal }: Context): EmptyStore {
+function newFile(path: string, { cleanUp, signal }: CommandContext): EmptyStore {
   const checkName = (): void => {
     // SQLite would apply an earlier store's log to the new file.
     const taken = [path, `${path}-wal`].find((name) => fs.lstatSync(name, { throwIfNoEntry: false }));

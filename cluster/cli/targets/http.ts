@@ -4,7 +4,7 @@
  */
 
 import { textOf } from "../../../src/internal/data/error_text.ts";
-import type { Context } from "../command.ts";
+import type { CommandContext } from "../command.ts";
 import { UnavailableError, UsageError } from "../errors.ts";
 import { SILENCE_MS } from "../limits.ts";
 
@@ -31,10 +31,10 @@ export class Http {
   /** Where the observer is mounted. It has no secret, so errors can show it. */
   readonly url: URL;
   readonly #token: string | undefined;
-  readonly #context: Pick<Context, "clock" | "signal">;
+  readonly #context: Pick<CommandContext, "clock" | "signal">;
 
   /** `address` may be copied from a browser, with a token or a fragment. */
-  constructor(address: string, token: string | undefined, context: Pick<Context, "clock" | "signal">) {
+  constructor(address: string, token: string | undefined, context: Pick<CommandContext, "clock" | "signal">) {
     const url = URL.parse(address);
     if (url?.protocol !== "http:" && url?.protocol !== "https:") {
       throw new UsageError("--service must be the URL of an observer, such as http://localhost:8000/observer/");

@@ -9,13 +9,13 @@ import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { backendOf } from "../../../src/durable/store/store.ts";
 import { keyOf, kindOf } from "../../../src/durable/store/turn.ts";
 import type { AnyMessage } from "../../../src/message.ts";
-import type { Context } from "../command.ts";
+import type { CommandContext } from "../command.ts";
 import { nameOf, noWorkflow, UsageError } from "../errors.ts";
 import { StoredReader } from "./stored.ts";
-import type { Address, Changed, Target, Writer } from "./target.ts";
+import type { Changed, KindAndKey, Target, Writer } from "./target.ts";
 
 /** Connects to a database that has a store. It creates and upgrades no tables. */
-export async function openPostgres(url: string, context: Pick<Context, "clock" | "cleanUp">): Promise<Target> {
+export async function openPostgres(url: string, context: Pick<CommandContext, "clock" | "cleanUp">): Promise<Target> {
   const { clock, cleanUp } = context;
   const caller = cleanUp.use(await Caller.open(url, { create: false }));
   const engine = backendOf(caller).shared!(clock) as PostgresEngine;
@@ -38,14 +38,14 @@ class InboxWriter implements Writer {
     this.#reader = reader;
   }
 
-  async start(address: Address, input: unknown): Promise<Changed> {
+  async start(address: KindAndKey, input: unknown): Promise<Changed> {
     if (await this.#typeOf(address) === "actor") throw refusal("start", address, IS_ACTOR);
     if (await this.#statusOf(address) !== "none" && !await this.#reader.mayRerun(address)) return { outcome: "exists" };
     await this.#caller.start(kindFor(address), address.key, input);
     return { outcome: "queued" };
   }
 
-  async send(address: Address, message: AnyMessage, idempotencyKey: string | undefined): Promise<Changed> {
+  async send(address: KindAndKey, message: AnyMessage, idempotencyKey: string | undefined): Promise<Changed> {
     if (await this.#typeOf(address) === "workflow") {
       const status = await this.#statusOf(address);
       if (status === "none") throw noWorkflow(address);
@@ -56,7 +56,7 @@ class InboxWriter implements Writer {
     return { outcome: "queued" };
   }
 
-  async cancel(address: Address, reason: string | undefined): Promise<Changed> {
+  async cancel(address: KindAndKey, reason: string | undefined): Promise<Changed> {
     if (await this.#typeOf(address) === "actor") throw refusal("cancel", address, IS_ACTOR);
     const status = await this.#statusOf(address);
     // Otherwise a mistyped key would cancel whatever is started under it within a day.
@@ -78,11 +78,11 @@ class InboxWriter implements Writer {
     throw new UsageError(`Only a running service can ${change} a queue: use --service with the URL of its observer`);
   }
 
-  async #typeOf({ kind }: Address): Promise<string | undefined> {
+  async #typeOf({ kind }: KindAndKey): Promise<string | undefined> {
     return (await this.#reader.kinds()).find(({ name }) => name === kind)?.type;
   }
 
-  async #statusOf(address: Address): Promise<string> {
+  async #statusOf(address: KindAndKey): Promise<string> {
     const { kind, isPending } = await this.#caller.status(kindFor(address), address.key);
     return isPending ? "pending" : kind;
   }
@@ -93,10 +93,10 @@ const HAS_ENDED = "it has ended, or is being undone";
 const IS_ACTOR = "it is an actor, and not a workflow";
 
 /** Only the name is sent, so this also stands for a kind of actor. */
-function kindFor({ kind }: Address): Workflow<unknown, unknown, AnyMessage> {
+function kindFor({ kind }: KindAndKey): Workflow<unknown, unknown, AnyMessage> {
   return workflow<unknown, unknown>(kind) as Workflow<unknown, unknown, never> as never;
 }
 
-function refusal(action: string, { kind, key }: Address, why: string): Error {
+function refusal(action: string, { kind, key }: KindAndKey, why: string): Error {
   return new Error(`Cannot ${action} ${nameOf(kind, key)}: ${why}`);
 }

@@ -8,7 +8,7 @@ import { StoreError } from "../../../src/durable/common/errors.ts";
 import type { SqliteEngine } from "../../../src/durable/store/sqlite/engine.ts";
 import { KEEPS_FORMAT, SqliteStore } from "../../../src/durable/store/sqlite/store.ts";
 import { backendOf } from "../../../src/durable/store/store.ts";
-import type { Context } from "../command.ts";
+import type { CommandContext } from "../command.ts";
 import { StoredReader } from "./stored.ts";
 import type { Target } from "./target.ts";
 
@@ -18,7 +18,7 @@ export const WHERE_URL_IS = "In the service, await serveObserver(entities) print
 /** Opens a file that has a store of this release. It creates and migrates none. */
 export async function openSqlite(
   path: string,
-  { clock, cleanUp }: Pick<Context, "clock" | "cleanUp">,
+  { clock, cleanUp }: Pick<CommandContext, "clock" | "cleanUp">,
 ): Promise<Target> {
   const advice = `If that is your service, use --service with the URL of its observer. ${WHERE_URL_IS}`;
   const store = cleanUp.use(await openExisting(path, advice));

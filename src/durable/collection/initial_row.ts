@@ -21,7 +21,7 @@ interface Shape {
 }
 
 /** A place where a row does not fit. */
-interface Misfit {
+interface RowMisfit {
   readonly path: Path;
   readonly found: string;
   readonly wanted: Shape;
@@ -87,11 +87,11 @@ function shapeOf(value: unknown): Shape {
 }
 
 /** Undefined if there are none. Every read and write of a row calls this, so a row that fits allocates no paths. */
-function misfitsOf(value: unknown, wanted: Shape): Misfit[] | undefined {
+function misfitsOf(value: unknown, wanted: Shape): RowMisfit[] | undefined {
   const found = typeOf(value);
   if (value === undefined || areOtherTypes(found, wanted.type)) return [{ path: [], found, wanted }];
   if (value === null || wanted.fields.size === 0) return undefined;
-  let misfits: Misfit[] | undefined;
+  let misfits: RowMisfit[] | undefined;
   for (const [name, shape] of wanted.fields) {
     const inner = misfitsOf(Object.hasOwn(value, name) ? (value as Fields)[name] : undefined, shape);
     if (inner !== undefined) (misfits ??= []).push(...inner.map((one) => ({ ...one, path: [name, ...one.path] })));
@@ -110,7 +110,7 @@ function unknownField(value: unknown, { fields }: Shape): Path | undefined {
   return undefined;
 }
 
-function describe({ path, found, wanted }: Misfit, it: "It" | "it"): string {
+function describe({ path, found, wanted }: RowMisfit, it: "It" | "it"): string {
   if (found === "undefined") return `${it} lacks the field ${pathText(path)} of the initial row`;
   const [is, expected] = [typeText(found), typeText(wanted.type)];
   if (path.length === 0) return `${it} is ${is}, but the initial row is ${expected}`;

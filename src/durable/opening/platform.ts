@@ -12,11 +12,11 @@ import type { OpenReplica } from "./parts.ts";
 export type ConnectTo = (
   url: string,
   parts: AsyncDisposableStack,
-  options?: ConnectOptions,
+  options?: ConnectToOptions,
 ) => { sql: PostgresJsClient; schema: string };
 
 /** Options of {@linkcode ConnectTo}. */
-export interface ConnectOptions {
+export interface ConnectToOptions {
   /** Whether the process may exit while the client has only idle connections. */
   readonly exitsWhenIdle?: boolean;
 }

@@ -15,7 +15,7 @@ import { isFromCallback, type Reports } from "../reporting/reports.ts";
 type Claim = (promise: Promise<unknown>, reason: unknown) => boolean;
 
 /** Called when a rejected promise gets a handler later. */
-type Handled = (reason: unknown, promise: Promise<unknown>) => void;
+type HandledListener = (reason: unknown, promise: Promise<unknown>) => void;
 
 /** The part of `process` that is used here. */
 interface Process {
@@ -30,7 +30,7 @@ const platform = globalThis as unknown as { process?: Process };
 /** An event by which this copy of the library finds out whether its wrapper is still a part of `process.emit`. */
 const PROBE = "cinema:probe";
 
-const interceptors: { readonly claim: Claim; readonly handled: Handled }[] = [];
+const interceptors: { readonly claim: Claim; readonly handled: HandledListener }[] = [];
 
 /** The reports of the running systems with `surviveUnhandledRejections`. The oldest gets the untraced rejections. */
 const survivors: Set<Reports> = new Set();
@@ -42,7 +42,7 @@ const reported: WeakSet<Promise<unknown>> = new WeakSet();
 const claimedReasons: WeakMap<Promise<unknown>, unknown> = new WeakMap();
 
 /** Offers each unhandled rejection to `claim`. `handled` is called when a promise gets a handler later. */
-export function interceptRejections(claim: Claim, handled: Handled): void {
+export function interceptRejections(claim: Claim, handled: HandledListener): void {
   if (interceptors.push({ claim, handled }) > 1) return;
   // Deno has a `process` too, and so do some bundles for browsers.
   const process = "Deno" in globalThis ? undefined : platform.process;

@@ -4,7 +4,7 @@
  */
 
 import type { AnyAddr } from "../../addr.ts";
-import type { SystemEvent, Trouble, TroubleListener } from "../../events.ts";
+import type { SystemEvent, TroubleEvent, TroubleListener } from "../../events.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
 import { markOf } from "../../mailbox_options.ts";
 import type { ActivitySweep } from "./activity_sweep.ts";
@@ -114,7 +114,7 @@ export class Inspection {
   }
 
   /** Listens for trouble events until the system ends. This does not count as observing a failure. */
-  listenForTroubles(listener: TroubleListener<Trouble>): Disposable {
+  listenForTroubles(listener: TroubleListener<TroubleEvent>): Disposable {
     return this.#runtime.events.listenForTroubles(listener as TroubleListener<SystemEvent>);
   }
 

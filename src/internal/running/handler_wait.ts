@@ -39,7 +39,7 @@ export class HandlerWait {
   #busySince = -1;
   #timer: ClockTimer | undefined;
   /** The promise callbacks, which are reused until a promise is abandoned. */
-  #listener: Listener | undefined;
+  #listener: PromiseCallbacks | undefined;
 
   /** Starts without a limit. */
   constructor(clock: Clock, waiting: Waiting) {
@@ -75,7 +75,7 @@ export class HandlerWait {
   /** Waits until `promise` settles, or the limit is reached; {@linkcode busyMs} counts from `since`. */
   wait(promise: PromiseLike<unknown>, since: number = this.#clock.now()): void {
     this.#busySince = since;
-    const { fulfilled, rejected } = this.#listener ??= new Listener(this, this.#waiting);
+    const { fulfilled, rejected } = this.#listener ??= new PromiseCallbacks(this, this.#waiting);
     follow(promise, fulfilled, rejected);
     if (this.#eachMs < Infinity) this.limitCurrent(this.#eachMs);
     else if (this.#until < Infinity) this.#armTimer();
@@ -143,7 +143,11 @@ export class HandlerWait {
 }
 
 /** Calls back when `promise` has settled. Like `await`, it ignores a `then` that was overridden on a native promise. */
-function follow(promise: PromiseLike<unknown>, fulfilled: Listener["fulfilled"], rejected: Listener["rejected"]): void {
+function follow(
+  promise: PromiseLike<unknown>,
+  fulfilled: PromiseCallbacks["fulfilled"],
+  rejected: PromiseCallbacks["rejected"],
+): void {
   try {
     // V8 inlines this call, but not the general one.
     const isNative = (promise as object).constructor === Promise && promise.then === then;
@@ -155,7 +159,7 @@ function follow(promise: PromiseLike<unknown>, fulfilled: Listener["fulfilled"],
 }
 
 /** Reusable promise callbacks. */
-class Listener {
+class PromiseCallbacks {
   /** The owner; undefined once the promise was abandoned. */
   handlerWait: HandlerWait | undefined;
   readonly fulfilled: (value: unknown) => void;

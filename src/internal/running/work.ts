@@ -9,7 +9,7 @@ import type { DeadLetterReason } from "../../events.ts";
 import { isLateReply, type LateReply, promiseReply } from "../../late_reply.ts";
 import type { AnyMessage } from "../../message.ts";
 import { HandlerAbandonedError } from "../../message_errors.ts";
-import { type Ask, failedError, gaveUpError } from "../sending/ask.ts";
+import { failedError, gaveUpError, type PendingAsk } from "../sending/ask.ts";
 import type { Cell } from "../life/cell.ts";
 import { originOfAbort } from "../reporting/drops.ts";
 import { LocalEnvelope, type Turn, typeOf } from "../sending/envelope.ts";
@@ -20,7 +20,7 @@ import type { Handling } from "../reporting/instrument.ts";
 /** The work of one turn: a tell, an ask or a runtime turn. */
 export interface Work {
   readonly message: AnyMessage | undefined;
-  readonly ask: Ask | undefined;
+  readonly ask: PendingAsk | undefined;
   readonly turn: Turn | undefined;
   /** Telemetry for this turn, if enabled. */
   readonly handling?: Handling | undefined;
@@ -40,7 +40,7 @@ export const STOPPED: LocalEnvelope = new LocalEnvelope(undefined, 0, undefined,
 export class OpenTurn implements Work {
   readonly incarnation: Incarnation;
   readonly message: AnyMessage | undefined;
-  readonly ask: Ask | undefined;
+  readonly ask: PendingAsk | undefined;
   readonly turn: Turn | undefined;
   readonly handling: Handling | undefined;
   /** Called when the turn ends, instead of continuing the loop. */
@@ -76,7 +76,7 @@ export function answerLater(cell: Cell, incarnation: Incarnation, work: Work, re
 }
 
 /** Drops the result of a handler that timed out or was abandoned. If it is a late reply, its error is reported. */
-export function ignoreResult(cell: Cell, value: unknown, ask: Ask | undefined): void {
+export function ignoreResult(cell: Cell, value: unknown, ask: PendingAsk | undefined): void {
   try {
     if (isLateReply(value)) promiseReply(value, cell, ask);
   } catch (error) {

@@ -29,7 +29,7 @@ function keepSettlers(resolve: (value: unknown) => void, reject: (error: unknown
 }
 
 /** A pending reply. It settles once and ignores later results. It also serves as its message's mailbox envelope. */
-export class Ask extends Wrapper implements Abortable, Deadline, Wait {
+export class PendingAsk extends Wrapper implements Abortable, Deadline, Wait {
   /** The message; undefined once the ask is settled. */
   message: AnyMessage | undefined;
   /** See {@linkcode Wrapper}. */
@@ -64,7 +64,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   }
 
   /** This ask, which is its own envelope. */
-  get ask(): Ask {
+  get ask(): PendingAsk {
     return this;
   }
 
@@ -207,7 +207,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   }
 }
 
-function isPreparedFor(ask: Ask): boolean {
+function isPreparedFor(ask: PendingAsk): boolean {
   const { openAsk, incarnation } = ask.to.loop;
   return openAsk === ask && (incarnation?.actor as { [IS_PREPARING]?: boolean } | undefined)?.[IS_PREPARING] === true;
 }
@@ -269,13 +269,13 @@ export function closedError(
 
 /** A list node for an ask whose handler has returned a late reply. It is unlinked when the ask settles. */
 class OpenAsk {
-  readonly ask: Ask;
+  readonly ask: PendingAsk;
   before: OpenAsk | undefined;
   after: OpenAsk | undefined;
   readonly #asks: OpenAsks;
   readonly #settled: () => void;
 
-  constructor(asks: OpenAsks, ask: Ask, settled: () => void) {
+  constructor(asks: OpenAsks, ask: PendingAsk, settled: () => void) {
     this.ask = ask;
     this.#asks = asks;
     this.#settled = settled;
@@ -313,13 +313,13 @@ export class OpenAsks {
     else after.before = before;
   }
 
-  *[Symbol.iterator](): Iterator<Ask> {
+  *[Symbol.iterator](): Iterator<PendingAsk> {
     for (let open = this.#first; open !== undefined; open = open.after) yield open.ask;
   }
 }
 
 /** Tracks an ask until it is settled or the incarnation ends, and then calls `settled`. */
-export function holdOpen(cell: Cell, ask: Ask, settled: () => void): void {
+export function holdOpen(cell: Cell, ask: PendingAsk, settled: () => void): void {
   ask.place = new OpenAsk(cell.mailbox.openAsks ??= new OpenAsks(), ask, settled);
 }
 
@@ -331,7 +331,7 @@ export function failOpenAsks(cell: Cell): void {
   for (const ask of asks) failOpen(cell, ask);
 }
 
-function failOpen(cell: Cell, ask: Ask): void {
+function failOpen(cell: Cell, ask: PendingAsk): void {
   const target = cell.id;
   const { messageType } = ask;
   const text = `Cannot answer "${messageType}": ${target} ended or restarted before settling its LateReply`;
@@ -360,7 +360,7 @@ function failReadAsks(cell: Cell): void {
 }
 
 /** Whether an ask can never be answered, because it comes from a descendant while the actor is ending its children. */
-export function isDead(cell: Cell, ask: Ask): boolean {
+export function isDead(cell: Cell, ask: PendingAsk): boolean {
   return cell.childrenIfAny?.ending !== undefined && isBelow(ask.asker, cell);
 }
 

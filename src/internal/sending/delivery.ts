@@ -6,7 +6,7 @@
 import type { ActorRef, SendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
-import { Ask, failedActorOf } from "./ask.ts";
+import { failedActorOf, PendingAsk } from "./ask.ts";
 import { probeOf } from "../reporting/instrument.ts";
 import { cellOf, offer, submit } from "./sending.ts";
 
@@ -63,7 +63,7 @@ export function offerTo(ref: ActorRef<AnyMessage>, message: AnyMessage, settled:
 export function askActor(ref: ActorRef<AnyMessage>, message: AnyMessage, timeoutMs: number, asker: Asker): OpenAsk {
   const cell = cellOf(ref);
   if (cell !== undefined) {
-    const asked = new Ask(cell, message, timeoutMs);
+    const asked = new PendingAsk(cell, message, timeoutMs);
     asked.answerTo(asker.replied, asker.failed);
     submit(cell, message, asked, undefined, probeOf(cell)?.posted(), asker.admitted);
     return { cancel: (reason) => void asked.fail(reason) };

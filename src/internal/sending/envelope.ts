@@ -4,7 +4,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
-import type { Ask } from "./ask.ts";
+import type { PendingAsk } from "./ask.ts";
 import type { Incarnation } from "../life/incarnation.ts";
 import type { MessageTrace } from "../reporting/instrument.ts";
 
@@ -39,7 +39,7 @@ export abstract class Wrapper {
   /** How much of the mailbox it takes; 0 for a turn. */
   abstract readonly size: number;
   /** The ask to answer; undefined for tells and turns. */
-  abstract readonly ask: Ask | undefined;
+  abstract readonly ask: PendingAsk | undefined;
   /** What to run instead of a handler. */
   abstract readonly turn: Turn | undefined;
 }
@@ -51,12 +51,12 @@ export class LocalEnvelope extends Wrapper {
   /** See {@linkcode Wrapper}. */
   readonly size: number;
   /** See {@linkcode Wrapper}. */
-  readonly ask: Ask | undefined;
+  readonly ask: PendingAsk | undefined;
   /** See {@linkcode Wrapper}. */
   readonly turn: Turn | undefined;
 
   /** Puts a message or a turn into an envelope. */
-  constructor(message: AnyMessage | undefined, size: number, ask?: Ask, turn?: Turn) {
+  constructor(message: AnyMessage | undefined, size: number, ask?: PendingAsk, turn?: Turn) {
     super();
     this.message = message;
     this.size = size;
@@ -71,7 +71,7 @@ export class TracedEnvelope extends LocalEnvelope {
   readonly ticket: MessageTrace;
 
   /** Puts a message and its ticket into an envelope. */
-  constructor(message: AnyMessage, size: number, ask: Ask | undefined, ticket: MessageTrace) {
+  constructor(message: AnyMessage, size: number, ask: PendingAsk | undefined, ticket: MessageTrace) {
     super(message, size, ask, undefined);
     this.ticket = ticket;
   }

@@ -11,7 +11,7 @@ import { Waiter } from "./waiter.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { Terminated } from "../../watch.ts";
 import { listenTo } from "../waiting/abort_listeners.ts";
-import { Ask, closedErrorOf, isDead } from "./ask.ts";
+import { closedErrorOf, isDead, PendingAsk } from "./ask.ts";
 import type { Cell } from "../life/cell.ts";
 import { checkNumber } from "../options/check_number.ts";
 import { type MessageTrace, probeOf } from "../reporting/instrument.ts";
@@ -135,7 +135,7 @@ export function offer(cell: Cell, message: AnyMessage, settled: (result: SendRes
   waiter.onLeave = settled;
 }
 
-/** Implements `addr.send`: creates the `Ask` and its promise, and queues it with `submit`. The run loop settles it. */
+/** Implements `addr.send`: creates the `PendingAsk` and its promise, and queues it with `submit`. The run loop settles it. */
 export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Promise<unknown> {
   let timeout = cell.runtime.askTimeoutMs;
   let signal: AbortSignal | undefined;
@@ -147,7 +147,7 @@ export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Pro
       return Promise.reject(error);
     }
   }
-  const asked = new Ask(cell, message, timeout);
+  const asked = new PendingAsk(cell, message, timeout);
   if (signal?.aborted) {
     const promise = asked.promise();
     asked.fail(signal.reason);
@@ -167,7 +167,7 @@ export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Pro
 export function submit(
   cell: Cell,
   message: AnyMessage,
-  asked: Ask,
+  asked: PendingAsk,
   sender?: Cell,
   ticket?: MessageTrace,
   admitted?: () => void,

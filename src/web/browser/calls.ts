@@ -14,10 +14,10 @@ import { type Call, type Failure, nameOf } from "./wire.ts";
 const BEHIND_OTHERS = "Calls to one key go one at a time; send many items in one message";
 
 /** Makes a call, and resolves with its reply. */
-export type Caller = (call: Call, options?: CallOptions) => Promise<unknown>;
+export type CallFunction = (call: Call, options?: CallOptions) => Promise<unknown>;
 
 /** Makes the function for the calls of one client. */
-export function callerOf(link: Link, openings: Openings): Caller {
+export function callerOf(link: Link, openings: Openings): CallFunction {
   const prefix = link.platform.unique();
   /**
    * For each key, the functions that start its calls. Only the first call is in flight, so that none overtakes a retry.

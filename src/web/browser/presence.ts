@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Caller } from "./calls.ts";
+import type { CallFunction } from "./calls.ts";
 import { CallError } from "./errors.ts";
 import { copyOf } from "./json.ts";
 import type { Link } from "./link.ts";
@@ -33,7 +33,7 @@ export interface Presences {
 }
 
 /** Makes the presences of a client. */
-export function presencesOf(link: Link, call: Caller): Presences {
+export function presencesOf(link: Link, call: CallFunction): Presences {
   const places = new Map<string, ShownEntry>();
   let tab: string | undefined;
   return {

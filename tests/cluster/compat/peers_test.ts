@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { ActorLocation, NodeInfo } from "../../../cluster/compat/cluster_frame.ts";
+import type { CompatLocation, NodeInfo } from "../../../cluster/compat/cluster_frame.ts";
 import { FORGET_MS, REPEAT_MS } from "../../../cluster/compat/limits.ts";
 import { type PeerActor, PeerActors } from "../../../cluster/compat/peer_actors.ts";
 import { type CompatEvent, type Heard, Peers, type PeersOptions } from "../../../cluster/compat/peers.ts";
@@ -44,10 +44,10 @@ interface Said {
   readonly asked?: Heard["asked"] & string;
   readonly addr?: string;
   readonly members?: readonly NodeInfo[];
-  readonly actors?: readonly ActorLocation[];
+  readonly actors?: readonly CompatLocation[];
 }
 
-const at = (nodeId: string, actorId: string): ActorLocation => ({ actorId, nodeId, actorType: "Store" });
+const at = (nodeId: string, actorId: string): CompatLocation => ({ actorId, nodeId, actorType: "Store" });
 
 const member = (id: string, status: NodeInfo["status"] = "up", addr = `${id}:7000`): NodeInfo => ({ id, addr, status });
 

@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { deadline } from "@std/async";
 import { json } from "../../../remote/mod.ts";
-import type { Envelope } from "../../../remote/wire/envelope.ts";
+import type { WireEnvelope } from "../../../remote/wire/envelope.ts";
 import { encodeHandshake } from "../../../remote/wire/handshake_codec.ts";
 import { Office, roundTrip } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
@@ -16,7 +16,7 @@ needs("net");
 // What a server does with clients that break the rules. Whatever it is, others are served.
 
 const text = (value: unknown): Uint8Array => json<unknown>().encode(value) as Uint8Array;
-const echo = (correlationId: number, target = "desk"): Partial<Envelope> => ({
+const echo = (correlationId: number, target = "desk"): Partial<WireEnvelope> => ({
   messageType: "desk.Echo",
   targetActor: target,
   correlationId,
@@ -36,7 +36,7 @@ async function expectServing(office: Office): Promise<void> {
 }
 
 /** Every way to be wrong, sent after a good handshake; the server closes the connection. */
-const WRONG: Record<string, Uint8Array | Partial<Envelope>[]> = {
+const WRONG: Record<string, Uint8Array | Partial<WireEnvelope>[]> = {
   "a header of 4 GiB": new Uint8Array([0xFF, 0xFF, 0xFF, 0xFF, 1, 2, 3]),
   "a frame that is larger than the limit by one": new Uint8Array([0x01, 0x00, 0x00, 0x01]),
   "an empty frame": new Uint8Array(4),

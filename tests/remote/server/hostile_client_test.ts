@@ -10,7 +10,7 @@ import {
   RemoteClient,
   ReplyLostError,
 } from "../../../remote/mod.ts";
-import type { Envelope } from "../../../remote/wire/envelope.ts";
+import type { WireEnvelope } from "../../../remote/wire/envelope.ts";
 import { type DeskMessage, DeskProtocol } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
@@ -52,7 +52,7 @@ class Scene implements AsyncDisposable {
   }
 }
 
-const reply = (correlationId: number, payload: unknown): Partial<Envelope> => ({
+const reply = (correlationId: number, payload: unknown): Partial<WireEnvelope> => ({
   isResponse: true,
   correlationId,
   payload: text(payload),
@@ -94,7 +94,7 @@ Deno.test("a fault of an unknown kind fails its asker", async () => {
   assertStringIncludes((await assertRejects(() => asked, ActorFailedError)).message, "odd");
 });
 
-const WRONG: Record<string, Uint8Array | Partial<Envelope>> = {
+const WRONG: Record<string, Uint8Array | Partial<WireEnvelope>> = {
   "a header of 4 GiB": new Uint8Array([0xFF, 0xFF, 0xFF, 0xFF]),
   "an empty frame": new Uint8Array(4),
   "bytes that are no protobuf": new Uint8Array([0, 0, 0, 1, 0xFF]),

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import type { Envelope } from "../../../remote/wire/envelope.ts";
+import type { WireEnvelope } from "../../../remote/wire/envelope.ts";
 import { Budget, ReceiveWindow } from "../../../remote/wire/receive_window.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { forSeeds } from "../../support/seeded.ts";
@@ -7,12 +7,12 @@ import { ClientStage, ServerStage } from "../../support/sessions.ts";
 
 const permissions = "none";
 const reason = { code: "refused", message: "no", name: "Error", detail: "" } as const;
-const ask = (correlationId: number, target = "a"): Partial<Envelope> => ({
+const ask = (correlationId: number, target = "a"): Partial<WireEnvelope> => ({
   messageType: "Ask",
   targetActor: target,
   correlationId,
 });
-const tell = (target = "a"): Partial<Envelope> => ({ messageType: "Tell", targetActor: target });
+const tell = (target = "a"): Partial<WireEnvelope> => ({ messageType: "Tell", targetActor: target });
 
 Deno.test({
   name: "ServerSession numbers messages for each target, and answers tells that fail by their number",
@@ -108,7 +108,7 @@ Deno.test({
   name: "ServerSession refuses what makes no sense: open numbers again, answers, nothing at all",
   permissions,
   fn() {
-    const wrong: Partial<Envelope>[][] = [
+    const wrong: Partial<WireEnvelope>[][] = [
       [ask(1), ask(1)],
       [{ ...ask(1), isResponse: true }],
       [{}],

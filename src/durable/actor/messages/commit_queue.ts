@@ -5,7 +5,7 @@
 
 import type { Clock } from "../../../clock.ts";
 import type { Cell } from "../../../internal/life/cell.ts";
-import type { Ask } from "../../../internal/sending/ask.ts";
+import type { PendingAsk } from "../../../internal/sending/ask.ts";
 import { waitAtMost } from "../../../internal/waiting/delay.ts";
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import { OVERLOAD } from "../../common/limits.ts";
@@ -32,7 +32,7 @@ export class CommitQueue {
    * Waits until the turn of an ask could be stored within `storingMs`, or the ask has failed. If it resolves with
    * true, the ask is at the front, and must `leave`.
    */
-  async enter(ask: Ask, storingMs: number): Promise<boolean> {
+  async enter(ask: PendingAsk, storingMs: number): Promise<boolean> {
     const place = this.#front.enter();
     const failed = new Promise<void>((resolve) => ask.onFailure(resolve));
     if (place !== undefined) {
@@ -59,7 +59,7 @@ export class CommitQueue {
   }
 
   /** Keeps room for the turn of an async handler, but not for long: the handler may wait for an ask in this line. */
-  async expect(ask: Ask, handled: Promise<unknown>): Promise<void> {
+  async expect(ask: PendingAsk, handled: Promise<unknown>): Promise<void> {
     this.#expected++;
     await waitAtMost(this.#clock, OVERLOAD.allowedWait * ask.timeoutMs, handled);
     this.#expected--;

@@ -9,7 +9,7 @@
 
 import type { Clock } from "../../../clock.ts";
 import type { Cell } from "../../../internal/life/cell.ts";
-import type { Ask } from "../../../internal/sending/ask.ts";
+import type { PendingAsk } from "../../../internal/sending/ask.ts";
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../limits.ts";
 import { COMMITS_AHEAD_MIN, OVERLOAD } from "../../common/limits.ts";
@@ -30,7 +30,7 @@ export interface HandlerCall {
 /** The lines for the commits of each shard, and the line for the CPU. */
 export class Throttle {
   readonly #clock: Clock;
-  readonly #refuse: (ask: Ask) => void;
+  readonly #refuse: (ask: PendingAsk) => void;
   readonly #overload: Overload = new Overload();
   readonly #commitQueues: WeakMap<Gate, CommitQueue> = new WeakMap();
   readonly #cpu: Semaphore = new Semaphore(1);
@@ -48,7 +48,7 @@ export class Throttle {
   #delayedAt = 0;
   #yieldedAt = 0;
 
-  constructor(clock: Clock, refuse: (ask: Ask) => void) {
+  constructor(clock: Clock, refuse: (ask: PendingAsk) => void) {
     this.#clock = clock;
     this.#refuse = refuse;
   }
@@ -65,7 +65,7 @@ export class Throttle {
   }
 
   /** Handles a message in its turn, unless its ask is given up or refused by then. */
-  async run(ask: Ask | undefined, call: HandlerCall): Promise<unknown> {
+  async run(ask: PendingAsk | undefined, call: HandlerCall): Promise<unknown> {
     if (ask?.isDone) return undefined;
     const mayRefuse = ask !== undefined && ask.timeoutMs * OVERLOAD.nearly <= this.#timeoutMs;
     if (mayRefuse) return this.#runOrRefuse(ask, call);
@@ -77,7 +77,7 @@ export class Throttle {
     }
   }
 
-  async #runOrRefuse(ask: Ask, call: HandlerCall): Promise<unknown> {
+  async #runOrRefuse(ask: PendingAsk, call: HandlerCall): Promise<unknown> {
     const earlierMs = this.#delaysMs.get(ask.to) ?? 0;
     let since = this.#clock.now() - earlierMs;
     if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
@@ -97,7 +97,7 @@ export class Throttle {
   }
 
   /** How long the turn of an ask may take to be stored. */
-  #storingMs(ask: Ask, { pace }: Gate): number {
+  #storingMs(ask: PendingAsk, { pace }: Gate): number {
     this.#quickestMs = Math.min(this.#quickestMs, pace.quickestMs);
     // Without this growth, a store that has become slow with any number of turns would stay throttled.
     const share = OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
@@ -119,7 +119,7 @@ export class Throttle {
   }
 
   /** Refuses an ask that these lines have delayed, if they are overloaded. */
-  #judge(ask: Ask, gate: Gate): void {
+  #judge(ask: PendingAsk, gate: Gate): void {
     this.#delayedAt = this.#clock.now();
     if (gate.pace.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);
     if (this.#overload.isOverdue(ask)) this.#refuse(ask);
@@ -127,7 +127,7 @@ export class Throttle {
   }
 
   /** Calls the handler, and notes whether it writes. */
-  #handle(ask: Ask, { gate, stream, handler, handle }: HandlerCall, line: CommitQueue | undefined): unknown {
+  #handle(ask: PendingAsk, { gate, stream, handler, handle }: HandlerCall, line: CommitQueue | undefined): unknown {
     const { waiting } = gate;
     const result = handle();
     if (gate.waiting > waiting) this.#writers.add(handler);

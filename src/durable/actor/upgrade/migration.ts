@@ -123,7 +123,7 @@ export function keepsIndex(migration: Migration, index: string): boolean {
 }
 
 /** Sees the result of a migration while it still has its `undefined` fields. `what` names that result. */
-type Inspector = (result: Fields, what: string) => void;
+type ResultInspector = (result: Fields, what: string) => void;
 
 /**
  * The `expected` fields that a migration has introduced with the value `undefined`, which their defaults would hide.
@@ -144,7 +144,7 @@ export function undefinedWarning(what: string, path: Path): string {
 }
 
 /** Applies the migration with this index to a state, and checks the result. */
-export function migrateState({ state }: Migration, fields: Fields, index: number, inspect?: Inspector): Fields {
+export function migrateState({ state }: Migration, fields: Fields, index: number, inspect?: ResultInspector): Fields {
   const what = `the result of migrations[${index}].state`;
   const migrated = checkResult(state!(fields), what);
   inspect?.(migrated, what);
@@ -210,7 +210,7 @@ export function migrateRow(
   name: string,
   { key, text }: Pick<CollectionRow, "key" | "text">,
   index: number,
-  inspect: Inspector,
+  inspect: ResultInspector,
 ): string {
   if (!Object.hasOwn(collections, name)) return text;
   const what = `the result of migrations[${index}].collections.${name}`;

@@ -15,7 +15,7 @@ export interface PostgresJsClient {
 
 /** The part of `new Pool()` from `npm:pg` that the store uses. */
 export interface PgPool {
-  /** The number of connections. It distinguishes a pool from a single `Client`, which does not reconnect. */
+  /** The number of connections. It distinguishes a pool from a single `AnyPostgresClient`, which does not reconnect. */
   readonly totalCount: number;
   /** Runs a statement. */
   query(
@@ -34,7 +34,7 @@ export type Row = readonly unknown[];
 export type Parameter = string | null;
 
 /** A connection that the store has to itself until it calls `release` or `destroy`. */
-export interface Connection {
+export interface ReservedConnection {
   /**
    * Runs a statement. Without parameters the text can have several. Rejects, although the server has reported success,
    * if the statement's commit is not as durable as the server is configured to make it.
@@ -49,7 +49,7 @@ export interface Connection {
 }
 
 /** A client of either kind. */
-export interface Client {
+export interface AnyPostgresClient {
   /** How many connections its pool can have. */
   readonly size: number;
   /** Ms after which the client itself cancels a statement. */
@@ -60,7 +60,7 @@ export interface Client {
    * Takes a connection from the pool. Each statement on it must be a transaction of its own, unless `isSession` is
    * set: then the caller begins and ends one.
    */
-  connect(isSession: boolean): Promise<Connection>;
+  connect(isSession: boolean): Promise<ReservedConnection>;
   /**
    * The private parts of the client that the adapter has looked for and not found, each with what the store cannot do
    * without it. Some are only looked for when a statement runs.

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { Client, PgPool, PostgresJsClient } from "./client.ts";
-import type { Database } from "./database.ts";
+import type { AnyPostgresClient, PgPool, PostgresJsClient } from "./client.ts";
+import type { StatementRunner } from "./statement_runner.ts";
 import { PgClient } from "./pg_client.ts";
 import { isBeforeVersion4, PostgresJs } from "./postgres_js_client.ts";
 import { storeError } from "./store_error.ts";
@@ -16,7 +16,7 @@ const VERSION_3 =
   'standby, so a failover could lose an answered change. Install version 4 or later, or pass a Pool of "npm:pg"';
 
 /** Wraps the program's client. An error never shows the value, which may be a URL or options with a password. */
-export function clientFrom(client: PostgresJsClient | PgPool): Client {
+export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient {
   const value: unknown = client;
   const { unsafe, savepoint, query, totalCount } = (value ?? {}) as Record<string, unknown>;
   if (typeof unsafe === "function") {
@@ -41,7 +41,7 @@ const SAMPLES = [' {"snake_case":"2001-02-03T04:05:06Z"} ', "42", "", null, "900
  *
  * @throws {TypeError} If they do not.
  */
-export async function checkClient(client: Client, database: Database): Promise<void> {
+export async function checkClient(client: AnyPostgresClient, database: StatementRunner): Promise<void> {
   const echo = "select $1::text, $2::text, $3::text, $4::text, $5::text::bigint";
   const [row] = await database.ask("open a store", echo, SAMPLES);
   const isUnchanged = (sample: string | null, value: unknown): boolean => sample === (value ? `${value}` : value);
@@ -55,7 +55,7 @@ export async function checkClient(client: Client, database: Database): Promise<v
 }
 
 /** A warning about the private parts that a client lacks, if any. The client must have run a statement. */
-export function warningsAbout({ lacks }: Client): readonly string[] {
+export function warningsAbout({ lacks }: AnyPostgresClient): readonly string[] {
   if (lacks.size === 0) return [];
   const advice = "Pass the client itself instead of a wrapper. If you already do, its version is not fully supported";
   return [`its client lacks what the store needs: ${[...lacks].join("; ")}. ${advice}`];

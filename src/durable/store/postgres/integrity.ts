@@ -8,14 +8,14 @@ import type { StoreError, StoreErrorReason } from "../../common/errors.ts";
 import { EVENT_ID_STEP } from "../../common/limits.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Row } from "./client.ts";
-import type { Database } from "./database.ts";
+import type { StatementRunner } from "./statement_runner.ts";
 import { FUNCTIONS_5 } from "./format_5.ts";
 import { repairFunctions, repairSequence } from "./repairs.ts";
 import { inSchema, OBJECTS, shardIdOf } from "./tables.ts";
 
 /** A store whose tables have the format that it needs. */
 export interface OpenedTables {
-  readonly database: Database;
+  readonly database: StatementRunner;
   readonly schema: string;
   readonly shards: number;
 }

@@ -7,7 +7,7 @@ import type { Clock } from "../../../clock.ts";
 import { type Backoff, backoffMs } from "../../../internal/waiting/backoff.ts";
 import { Delay } from "../../../internal/waiting/delay.ts";
 import { arrayOf } from "./arrays.ts";
-import type { Connection } from "./client.ts";
+import type { ReservedConnection } from "./client.ts";
 import type { Pool } from "./pool.ts";
 import { type Fault, isOutage } from "./store_error.ts";
 
@@ -111,7 +111,7 @@ export class Monitor {
     this.#running = undefined;
   }
 
-  async #probe(connection: Connection): Promise<void> {
+  async #probe(connection: ReservedConnection): Promise<void> {
     const abandoned = [...this.#abandoned];
     const now = this.#clock.now();
     const starts = abandoned.map(({ text }) => [...text].slice(0, START_LENGTH).join(""));

@@ -7,7 +7,7 @@ import { systemClock } from "../../../clock.ts";
 import { warn } from "../../../log.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
 import { checkClient, clientFrom, warningsAbout } from "./client_check.ts";
-import { Database } from "./database.ts";
+import { StatementRunner } from "./statement_runner.ts";
 import { PostgresEngine } from "./engine.ts";
 import { checkIntegrity, type Findings } from "./integrity.ts";
 import { checkTables, type PostgresTablesOptions } from "./script.ts";
@@ -40,7 +40,7 @@ export function openForCalls(
 async function open(
   client: PostgresJsClient | PgPool,
   options: Options,
-  prepare: (database: Database, schema: string) => Promise<Findings & { readonly shards: number }>,
+  prepare: (database: StatementRunner, schema: string) => Promise<Findings & { readonly shards: number }>,
 ): Promise<PostgresEngine> {
   const { schema = SCHEMA, timeout = TIMEOUT_MS } = options;
   checkTables(options);
@@ -49,7 +49,7 @@ async function open(
   }
   const clock = systemClock;
   const wrapped = clientFrom(client);
-  const database = new Database({ client: wrapped, clock, timeoutMs: timeout });
+  const database = new StatementRunner({ client: wrapped, clock, timeoutMs: timeout });
   try {
     database.isOpening = true;
     await checkClient(wrapped, database);

@@ -4,12 +4,12 @@
  */
 
 import {
-  type Client,
-  type Connection,
+  type AnyPostgresClient,
   DEFAULT_POOL_SIZE,
   isStandbyWaitCancelled,
   type Parameter,
   type PgPool,
+  type ReservedConnection,
   type Row,
   UNABLE,
   UNCONFIRMED,
@@ -46,7 +46,7 @@ const AS_TEXT = { getTypeParser: () => (text: string): string => text };
 const NEVER_MS = 2 ** 31 - 1;
 
 /** Takes connections from a pool of `npm:pg`. */
-export class PgClient implements Client {
+export class PgClient implements AnyPostgresClient {
   readonly size: number;
   readonly cancelsAfterMs: number = Infinity;
   readonly isKnown: boolean;
@@ -73,7 +73,7 @@ export class PgClient implements Client {
     pool.on("error", this.#onError);
   }
 
-  async connect(isSession: boolean): Promise<Connection> {
+  async connect(isSession: boolean): Promise<ReservedConnection> {
     const pool = this.#pool;
     if (pool.connect === undefined) {
       if (isSession) throw new TypeError("the pool has no connect(): pass the Pool itself, not a wrapper");
@@ -122,7 +122,7 @@ export class PgClient implements Client {
     if (_connecting === undefined) this.lacks.add(`client._connecting, to ${UNABLE.endConnect}`);
   }
 
-  #connectionOf(client: PoolClient, isSession: boolean): Connection {
+  #connectionOf(client: PoolClient, isSession: boolean): ReservedConnection {
     let unconfirmed: string | undefined;
     const onNotice = (notice: unknown): void => {
       if (isStandbyWaitCancelled(notice)) unconfirmed = UNCONFIRMED.standby;

@@ -6,7 +6,7 @@
 import type { Clock } from "../../../clock.ts";
 import { Deadline, Deadlines } from "../../../internal/waiting/deadlines.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
-import type { Client, Connection, Parameter, Row } from "./client.ts";
+import type { AnyPostgresClient, Parameter, ReservedConnection, Row } from "./client.ts";
 import { connectFaultOf, type Fault, faultOf, isOutage } from "./store_error.ts";
 
 /** The result of a statement: its rows, or a fault. */
@@ -55,12 +55,12 @@ export class Pool {
   readonly silenceMs: number;
   /** The server's `statement_timeout`, once it is known. */
   statementTimeout = "0";
-  readonly #client: Client;
+  readonly #client: AnyPostgresClient;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #deadlines: Deadlines;
 
-  constructor(client: Client, clock: Clock, timeoutMs: number) {
+  constructor(client: AnyPostgresClient, clock: Clock, timeoutMs: number) {
     this.#client = client;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
@@ -68,8 +68,8 @@ export class Pool {
     this.silenceMs = timeoutMs * SILENCE;
   }
 
-  /** Takes a connection. See {@linkcode Client.connect}. */
-  async connect(isSession = false): Promise<Connection | Failed> {
+  /** Takes a connection. See {@linkcode AnyPostgresClient.connect}. */
+  async connect(isSession = false): Promise<ReservedConnection | Failed> {
     const connecting = this.#client.connect(isSession);
     try {
       return await this.#within(this.silenceMs, connecting, "the pool had no free connection, and could open none,");
@@ -83,7 +83,7 @@ export class Pool {
 
   /** Runs a statement, and keeps the connection. */
   async run(
-    connection: Connection,
+    connection: ReservedConnection,
     { text, parameters, isPrepared, timeoutMs, check }: StatementAttempt,
   ): Promise<Answer> {
     const ms = Math.min(timeoutMs, BEFORE_CANCEL * this.#client.cancelsAfterMs);
@@ -100,7 +100,7 @@ export class Pool {
   }
 
   /** Runs a statement, and then returns the connection to the pool if it is still of use. */
-  async runLast(connection: Connection, attempt: StatementAttempt): Promise<Answer> {
+  async runLast(connection: ReservedConnection, attempt: StatementAttempt): Promise<Answer> {
     const answer = await this.run(connection, attempt);
     const { fault } = answer;
     if (fault !== undefined && (isOutage(fault) || fault.outcome === "misdirected")) connection.destroy();

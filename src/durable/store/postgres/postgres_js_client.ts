@@ -4,12 +4,12 @@
  */
 
 import {
-  type Client,
-  type Connection,
+  type AnyPostgresClient,
   DEFAULT_POOL_SIZE,
   isStandbyWaitCancelled,
   type Parameter,
   type PostgresJsClient,
+  type ReservedConnection,
   type Row,
   UNABLE,
   UNCONFIRMED,
@@ -48,7 +48,7 @@ const NOTICES = "postgres:notice";
 const UNKNOWN_TYPE = 705;
 
 /** Takes connections from a client of `npm:postgres`. */
-export class PostgresJs implements Client {
+export class PostgresJs implements AnyPostgresClient {
   readonly size: number;
   readonly cancelsAfterMs: number;
   readonly isKnown: boolean;
@@ -69,7 +69,7 @@ export class PostgresJs implements Client {
     if (this.#channels === undefined) this.lacks.add(`node:diagnostics_channel, to ${UNABLE.seeCancel}`);
   }
 
-  async connect(isSession: boolean): Promise<Connection> {
+  async connect(isSession: boolean): Promise<ReservedConnection> {
     const sql = this.#sql;
     // A reserved connection keeps statements from queueing behind the program's. But a program with one connection
     // may have begun a transaction on it, which the end of a reservation would roll back.

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Database } from "./database.ts";
+import type { StatementRunner } from "./statement_runner.ts";
 import { FUNCTIONS_5 } from "./format_5.ts";
 import { PACKET_FUNCTION } from "./packet_script.ts";
 import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
@@ -67,7 +67,7 @@ begin
 end $repair$`;
 
 /** `ALTER SCHEMA ... RENAME` does not change the bodies of functions, which would use the tables of `formerName`. */
-export async function repairFunctions(database: Database, schema: string, formerName: string): Promise<void> {
+export async function repairFunctions(database: StatementRunner, schema: string, formerName: string): Promise<void> {
   const { fault } = await database.query(inSchema(RENAME_IN_FUNCTIONS, schema), []);
   if (fault === undefined) return;
   const action = `Cannot open ${database.name}: its schema was renamed, and its functions still use "${formerName}". ` +
@@ -76,7 +76,7 @@ export async function repairFunctions(database: Database, schema: string, former
 }
 
 /** Logical replication copies no sequence. A session that cannot write needs none, and other faults show no damage. */
-export async function repairSequence(database: Database, schema: string): Promise<void> {
+export async function repairSequence(database: StatementRunner, schema: string): Promise<void> {
   const { fault } = await database.write(inSchema(ADVANCE_SEQUENCE, schema), []);
   if (fault?.code !== SEQUENCE_BEHIND) return;
   const why =

@@ -53,7 +53,7 @@ import { primaryCode, SQLITE_CONSTRAINT, SQLITE_IOERR, SQLITE_MISMATCH, SQLITE_T
 import { NUMBERS, type Statement } from "./statements.ts";
 import { storeError } from "./store_error.ts";
 import { SqliteError, type SqliteThread } from "./thread.ts";
-import { addWrites, Transaction } from "./transaction.ts";
+import { addWrites, TransactionEncoder } from "./transaction.ts";
 
 /** The codes for a row that cannot be stored. The commit was rolled back. */
 const ROW_CODES: ReadonlySet<number> = new Set([SQLITE_TOOBIG, SQLITE_CONSTRAINT, SQLITE_MISMATCH]);
@@ -84,7 +84,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   async claim(): Promise<Claim> {
-    await this.#write(new Transaction().add("endEpoch").add("nextEpoch", newClaimId()));
+    await this.#write(new TransactionEncoder().add("endEpoch").add("nextEpoch", newClaimId()));
     return await this.#owner();
   }
 
@@ -97,7 +97,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
-    const transaction = new Transaction();
+    const transaction = new TransactionEncoder();
     if (batch.turns === 0) transaction.mustAdd("checkClaim", epoch, id, batch.before);
     else transaction.mustAdd("fence", batch.turns, epoch, id, batch.before);
     for (const { position, n } of batch.handled) transaction.mustAdd("deleteTell", position, n);
@@ -266,7 +266,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   async markIndexed(kind: string, { epoch, id }: Claim): Promise<void> {
-    await this.#write(new Transaction().add("markIndexed", kind, epoch, id));
+    await this.#write(new TransactionEncoder().add("markIndexed", kind, epoch, id));
   }
 
   async history(kind: string, afterId: number): Promise<HistoryPage> {
@@ -287,7 +287,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   async moveCursor(projection: string, id: number): Promise<void> {
-    await this.#write(new Transaction().add("putCursor", projection, id));
+    await this.#write(new TransactionEncoder().add("putCursor", projection, id));
   }
 
   async projections(): Promise<readonly StoredProjection[]> {
@@ -301,7 +301,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   async addRelease(kind: string, { id, version, text }: ReleaseRow): Promise<void> {
-    await this.#write(new Transaction().add("addRelease", kind, id, version, text));
+    await this.#write(new TransactionEncoder().add("addRelease", kind, id, version, text));
   }
 
   async compactedActors(kind: string): Promise<number> {
@@ -316,21 +316,23 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   async forgetCursor(projection: string): Promise<void> {
-    await this.#write(new Transaction().add("deleteCursor", projection));
+    await this.#write(new TransactionEncoder().add("deleteCursor", projection));
   }
 
   // Works in small transactions, so that commits can run in between.
   async tidy(now: number): Promise<void> {
-    await this.#repeat(new Transaction().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
+    await this.#repeat(new TransactionEncoder().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
     while ((await this.#read(["detached", 0], 1)).length > 0) {
-      await this.#write(new Transaction().add("deleteDetachedItems").add("deleteDetached"));
+      await this.#write(new TransactionEncoder().add("deleteDetachedItems").add("deleteDetached"));
     }
     for (let after = "";;) {
       const page = await this.#read(["obsolete", 0, after, ACTORS_AT_A_TIME], 1);
       const last = page.at(-1)?.[0];
       if (last === undefined) return;
-      await this.#repeat(new Transaction().mustAdd("deleteObsoleteEvents", after, last, PAGE_ROWS));
-      await this.#write(new Transaction().add("deleteEmptyStates", after, last).add("deleteObsolete", after, last));
+      await this.#repeat(new TransactionEncoder().mustAdd("deleteObsoleteEvents", after, last, PAGE_ROWS));
+      await this.#write(
+        new TransactionEncoder().add("deleteEmptyStates", after, last).add("deleteObsolete", after, last),
+      );
       after = last;
     }
   }
@@ -342,7 +344,10 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   async promoteSnapshots(streams: readonly string[], beforeMs: number | undefined): Promise<void> {
     const selection = [JSON.stringify(streams), beforeMs ?? ""];
     await this.#write(
-      new Transaction().add("compact", ...selection).add("obsoleteEvents", ...selection).add("spent", ...selection),
+      new TransactionEncoder().add("compact", ...selection).add("obsoleteEvents", ...selection).add(
+        "spent",
+        ...selection,
+      ),
     );
   }
 
@@ -363,13 +368,13 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 
   /** Runs a transaction until it changes nothing any more. */
-  async #repeat(transaction: Transaction): Promise<void> {
+  async #repeat(transaction: TransactionEncoder): Promise<void> {
     while (await this.#write(transaction) === undefined);
   }
 
-  async #write({ text }: Transaction): Promise<{ readonly stoppedAt: number } | undefined> {
+  async #write({ text }: TransactionEncoder): Promise<{ readonly stoppedAt: number } | undefined> {
     try {
-      return await this.#watched(this.#thread.ask("write", `${text}\0${new Transaction().add("addLink").text}`));
+      return await this.#watched(this.#thread.ask("write", `${text}\0${new TransactionEncoder().add("addLink").text}`));
     } catch (error) {
       throw storeError(`Cannot write ${this.name}`, error);
     }

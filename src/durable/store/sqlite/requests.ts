@@ -117,4 +117,4 @@ export function failureOf(error: unknown): Failure {
 }
 
 /** The reply to a request. Id 0 is for notifications: that the thread is ready, and the progress of a backup. */
-export type Reply = readonly [id: number, result: unknown, error?: Failure];
+export type ThreadReply = readonly [id: number, result: unknown, error?: Failure];

@@ -16,7 +16,7 @@ const PARTS_PER_PIECE = 65_536;
 const LONG_PART_LENGTH = 2_097_152;
 
 /** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
-export class Transaction {
+export class TransactionEncoder {
   readonly #parts: (string | number)[] = [];
   /** The earlier parts of a very large transaction, as UTF-8. Unlike a text, they take no room on the heap. */
   #pieces: Uint8Array[] | undefined;
@@ -41,7 +41,7 @@ export class Transaction {
     return this.#add(`${NUMBERS[name]}!`, parameters);
   }
 
-  /** Adds a query for the value that {@linkcode Transaction.addForSelected} uses. */
+  /** Adds a query for the value that {@linkcode TransactionEncoder.addForSelected} uses. */
   select(name: Statement, ...parameters: readonly (string | number)[]): this {
     return this.#add(`${NUMBERS[name]}=`, parameters);
   }
@@ -79,7 +79,7 @@ function bytesOf(parts: readonly (string | number)[]): Uint8Array {
 }
 
 /** Adds the writes of a commit for one actor. */
-export function addWrites(transaction: Transaction, stream: string, writes: Writes): void {
+export function addWrites(transaction: TransactionEncoder, stream: string, writes: Writes): void {
   const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
   if (isDeleted) {
     transaction.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
@@ -109,7 +109,7 @@ export function addWrites(transaction: Transaction, stream: string, writes: Writ
   }
 }
 
-function addRows(transaction: Transaction, stream: string, name: string, { isCleared, rows }: RowWrites): void {
+function addRows(transaction: TransactionEncoder, stream: string, name: string, { isCleared, rows }: RowWrites): void {
   if (isCleared) transaction.add("detach", stream, name);
   if (rows.size === 0) return;
   const values = rows.values().reduce((count, row) => count + Number(row !== null), 0);

@@ -39,7 +39,7 @@ interface PostgresJs {
   begin(run: (tx: Transaction) => Promise<void>): PromiseLike<unknown>;
 }
 
-interface PgPool {
+interface TransactionPool {
   readonly totalCount: number;
   connect(): Promise<{
     query(sql: string): Promise<unknown>;
@@ -57,7 +57,7 @@ export function checkDatabase(name: string, value: unknown): void {
         "(run) => knex.transaction((tx) => run(tx, (text) => tx.raw(text)))",
     );
   }
-  const { begin, totalCount } = (value ?? {}) as Partial<PostgresJs & PgPool>;
+  const { begin, totalCount } = (value ?? {}) as Partial<PostgresJs & TransactionPool>;
   if (typeof value === "function" || typeof begin === "function" || typeof totalCount === "number") return;
   throw new TypeError(
     `Cannot run the transaction "${name}": its second argument must be a client of postgres, a Pool of pg, or a ` +
@@ -69,10 +69,10 @@ export function checkDatabase(name: string, value: unknown): void {
 export function inTransaction(database: Database<unknown>, run: Run): PromiseLike<unknown> {
   // A client of `npm:postgres` is a function too.
   if ("begin" in database) return (database as unknown as PostgresJs).begin((tx) => run(tx, tx));
-  return typeof database === "function" ? database(run) : inPgTransaction(database as unknown as PgPool, run);
+  return typeof database === "function" ? database(run) : inPgTransaction(database as unknown as TransactionPool, run);
 }
 
-async function inPgTransaction(pool: PgPool, run: Run): Promise<void> {
+async function inPgTransaction(pool: TransactionPool, run: Run): Promise<void> {
   const client = await pool.connect();
   // Without a listener, a connection that the server closes would end the process.
   const onError = ignore("The next statement fails");

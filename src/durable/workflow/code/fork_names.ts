@@ -6,7 +6,7 @@
 import { streamOf } from "../../store/turn.ts";
 import type { Command } from "../history/commands.ts";
 import { labelOf } from "../history/names.ts";
-import type { Address } from "../history/watcher.ts";
+import type { DurableAddress } from "../history/watcher.ts";
 
 /**
  * The label under which the code of the workflow `key` asks for the next command of its history. Labels often contain
@@ -33,7 +33,7 @@ function endsOfPrefixes(name: string, [first = "", ...rest]: readonly string[], 
  * for `2/c` where the copied history has started `1/c`. Whatever it later sends to `2/c` is meant for `1/c`.
  */
 export class CopiedTargets {
-  readonly #targets: Map<string, Address> = new Map();
+  readonly #targets: Map<string, DurableAddress> = new Map();
 
   /** Notes that the code has asked for `wanted`, and got the copied command. */
   note(wanted: Command, copied: Command): void {

@@ -14,10 +14,10 @@ import type { LostMessages } from "../legacy/lost_messages.ts";
 import { noteForeign, noteMade, whenForeign } from "./bare_races.ts";
 import { Branch } from "./branch.ts";
 
-type Handler = ((value: never) => unknown) | null | undefined;
+type ThenCallback = ((value: never) => unknown) | null | undefined;
 
 interface Reaction {
-  readonly handlers: readonly Handler[];
+  readonly handlers: readonly ThenCallback[];
   readonly derived: CommandPromise<unknown>;
   readonly branch: Branch | undefined;
 }
@@ -157,7 +157,7 @@ export function combinators(active: typeof watcherOf): Exchangeable[] {
 
   /** As much of a promise class as the combinators use. */
   class Race {
-    constructor(start: (resolve: Handler, reject: Handler) => void) {
+    constructor(start: (resolve: ThenCallback, reject: ThenCallback) => void) {
       const { promise, resolve, reject } = CommandPromise.pending(true);
       start(deciding(promise, resolve), deciding(promise, reject));
       noteMade(promise);
@@ -202,7 +202,7 @@ function isThenable(value: unknown): boolean {
 }
 
 /** A resolving function of a race that notes its call, whatever kind of promise makes it. */
-function deciding(race: CommandPromise<unknown>, settle: (value: unknown) => void): Handler {
+function deciding(race: CommandPromise<unknown>, settle: (value: unknown) => void): ThenCallback {
   const handler = (value: unknown): void => {
     called.set(handler, true);
     decided.add(race);
@@ -224,13 +224,13 @@ function noting<V, R>(handler: ((value: V) => R) | null | undefined, chained?: (
 }
 
 /** Whether the platform or a race has made the handler. Only those are known to work once. */
-function isBuiltIn(handler: Handler): boolean {
+function isBuiltIn(handler: ThenCallback): boolean {
   if (races.has(handler!)) return true;
   return typeof handler === "function" && handler.name === "" &&
     (called.has(handler) || Function.prototype.toString.call(handler).includes("[native code]"));
 }
 
 /** Whether calling the handler has no effect any more. */
-function isSpent(handler: Handler): boolean {
+function isSpent(handler: ThenCallback): boolean {
   return called.get(handler!) === true || races.get(handler!)?.hasLost === true;
 }

@@ -7,7 +7,7 @@ import type { ErrorCode } from "../../common/error_codes.ts";
 import { PAGE_LENGTH } from "../../common/limits.ts";
 import { codeOfOlderRefusal } from "../../common/older_errors.ts";
 import type { Refusal } from "./refusal.ts";
-import type { Address } from "./watcher.ts";
+import type { DurableAddress } from "./watcher.ts";
 
 /**
  * What distinguishes the kinds of commands. One that `runsHere` is work for the process that has the workflow, so the
@@ -44,7 +44,7 @@ export interface Outgoing {
   readonly name: string;
   readonly id: string;
   readonly noUndo?: true | undefined;
-  readonly to: Address;
+  readonly to: DurableAddress;
   /** The input, the text of the message, or the reason of a cancel. */
   readonly text?: string | undefined;
   /** Ms after which a call cancels its child. */

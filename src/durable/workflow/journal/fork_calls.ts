@@ -7,7 +7,7 @@
 import type { Entry } from "../history/commands.ts";
 import { copiedBefore, copyOf } from "../history/fork.ts";
 import { type HistoryView, outcomeOf } from "../history/lifecycle.ts";
-import type { Address } from "../history/watcher.ts";
+import type { DurableAddress } from "../history/watcher.ts";
 import { isOutgoing } from "./calls.ts";
 
 /** How the original is tied to other workflows. */
@@ -15,7 +15,7 @@ export interface ForkCalls {
   /** The calls that are not copied, and that the fork would make with the same key. */
   readonly repeated: readonly RepeatedCall[];
   /** The workflows whose calls have waited for it. */
-  readonly callers: readonly Address[];
+  readonly callers: readonly DurableAddress[];
   readonly isUndone: boolean;
   /** Its own key, and those of its forks and of the workflows that it has copied from. */
   readonly family: readonly string[];
@@ -23,7 +23,7 @@ export interface ForkCalls {
 
 /** A call that a fork would make again. */
 export interface RepeatedCall {
-  readonly child: Address;
+  readonly child: DurableAddress;
   /** Whether the fork begins with it. */
   readonly isFirst: boolean;
 }

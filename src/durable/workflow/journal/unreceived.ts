@@ -7,7 +7,7 @@ import { deliveryFailed } from "../../host/retries.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";
-import { type Envelope, envelopeOf, type Inbox, selects } from "../history/inbox.ts";
+import { envelopeOf, type Inbox, type KeptMessage, selects } from "../history/inbox.ts";
 import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
 import { withWaits } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
@@ -31,7 +31,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
 }
 
 /** The message that has left the inbox, if the code was dropped before it could react to it. */
-function takenInVain({ entries, heard }: HistoryView): Envelope[] {
+function takenInVain({ entries, heard }: HistoryView): KeptMessage[] {
   const next = entries[heard];
   if (next === undefined || !("settled" in next) || next.settled.value === undefined) return [];
   const { name, value, ticket } = next.settled;

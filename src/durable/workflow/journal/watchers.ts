@@ -10,7 +10,7 @@ import { type Ended, readReplyNote, type ReplyReader } from "../../actor/message
 import { decodeValue } from "../../value/values.ts";
 import type { StepResult } from "../history/commands.ts";
 import { rejectionFrom } from "../history/refusal.ts";
-import type { Address, Watcher, WorkflowEnded } from "../history/watcher.ts";
+import type { DurableAddress, Watcher, WorkflowEnded } from "../history/watcher.ts";
 import type { CancelByTell, StartFields, Watch } from "./requests.ts";
 
 /** The part of a turn's context that is needed here. */
@@ -20,12 +20,12 @@ type Teller = Pick<DurableContext<never>, "tell" | "now" | "key">;
  * Registers `watcher` to be told when a workflow is over, or at once if it already is. With `start`, starts the
  * workflow unless it has begun. If nobody starts it within a day, the watcher gets a rejection.
  */
-export function watch(ctx: Teller, workflow: Address, watcher: Watcher, start?: StartFields): void {
+export function watch(ctx: Teller, workflow: DurableAddress, watcher: Watcher, start?: StartFields): void {
   ctx.tell<Watch>({ name: workflow.kind }, workflow.key, { type: "watch", watcher, start });
 }
 
 /** Cancels a workflow, also if its start is still on its way. */
-export function cancelByTell(ctx: Teller, workflow: Address, cancel: Omit<CancelByTell, "type">): void {
+export function cancelByTell(ctx: Teller, workflow: DurableAddress, cancel: Omit<CancelByTell, "type">): void {
   ctx.tell<CancelByTell>({ name: workflow.kind }, workflow.key, { type: "cancelByTell", ...cancel });
 }
 

@@ -18,14 +18,14 @@ export interface EntrantWatcher {
   lost(entrant: Entrant): void;
 }
 
-type Handler = (value: unknown) => unknown;
+type ThenCallback = (value: unknown) => unknown;
 
 /** Notes the result of the promise that is its `this`, and passes it on to the handler of a race. */
-type Relay = (this: object, handler: Handler, value: unknown) => void;
+type Relay = (this: object, handler: ThenCallback, value: unknown) => void;
 
 /** As much of a promise as a combinator uses. */
 export interface Thenable {
-  then(fulfilled: Handler, rejected: Handler): unknown;
+  then(fulfilled: ThenCallback, rejected: ThenCallback): unknown;
 }
 
 /**
@@ -82,7 +82,7 @@ export class Entrant {
   }
 
   static #newRelay(race: Contest, watcher: EntrantWatcher): Relay {
-    return function (this: object, handler: Handler, value: unknown): void {
+    return function (this: object, handler: ThenCallback, value: unknown): void {
       const entrant = Entrant.#of(this);
       entrant.#isFulfilled = true;
       if ((entrant.#race ?? race).isOver) watcher.lost(entrant);

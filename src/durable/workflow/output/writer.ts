@@ -36,7 +36,7 @@ export interface WritingAttempt {
   spoil(error: HeldError): void;
 }
 
-type Encoded = string | { readonly error: unknown };
+type EncodedItem = string | { readonly error: unknown };
 
 /** Stores the first chunk at once, and then those of each `OUTPUT_FLUSH_MS` as one event. */
 export class OutputWriter {
@@ -44,7 +44,7 @@ export class OutputWriter {
   readonly #host: OutputWriterHost;
   readonly #owner: WritingAttempt;
   /** For each chunk in the stream's own queue, its text or why it has none. */
-  readonly #queued: Queue<Encoded> = new Queue();
+  readonly #queued: Queue<EncodedItem> = new Queue();
   #controller!: WritableStreamDefaultController;
   #token: WriteToken | undefined;
   /** The texts of the chunks that wait, and their characters. */
@@ -102,7 +102,7 @@ export class OutputWriter {
     this.#makeRoom();
   }
 
-  #encode(chunk: unknown): Encoded {
+  #encode(chunk: unknown): EncodedItem {
     try {
       checkOutputKey(this.#host.stream);
       return encodeChunk(chunk, `a chunk of the output of "${this.#owner.step}"`);
@@ -111,7 +111,7 @@ export class OutputWriter {
     }
   }
 
-  #add(text: Encoded): Promise<void> | undefined {
+  #add(text: EncodedItem): Promise<void> | undefined {
     if (typeof text !== "string") {
       this.#owner.spoil(new HeldError(describe(text.error)));
       this.stop(text.error);

@@ -9,20 +9,20 @@ import { CLOSING_AWAITED_MS } from "../../common/limits.ts";
 import { type AnsweredId, streamOf } from "../../store/turn.ts";
 import type { OpenTransaction } from "../history/transactions.ts";
 import type { JournalMessage } from "../journal/requests.ts";
-import { type Outcome, Transactions, type TransactionsHost } from "../steps/transactions.ts";
+import { type StepOutcome, Transactions, type TransactionsHost } from "../steps/transactions.ts";
 
-const TERMINATED: Outcome = { refusal: { text: "The workflow was terminated" } };
+const TERMINATED: StepOutcome = { refusal: { text: "The workflow was terminated" } };
 
-type Send = (key: string, message: JournalMessage) => Promise<unknown>;
+type SendToJournal = (key: string, message: JournalMessage) => Promise<unknown>;
 
 /** Works for the workflows of one kind in one shard. A timer of their journals calls it until it has succeeded. */
 export class Closer {
   readonly #host: TransactionsHost;
   readonly #kind: string;
-  readonly #send: Send;
+  readonly #send: SendToJournal;
   readonly #underWay: Map<string, { readonly transactions: Transactions; readonly done: Promise<void> }> = new Map();
 
-  constructor(host: TransactionsHost, kind: string, send: Send) {
+  constructor(host: TransactionsHost, kind: string, send: SendToJournal) {
     this.#host = host;
     this.#kind = kind;
     this.#send = send;

@@ -17,7 +17,7 @@
 import { BACKOFF_LOADED_MS, BACKOFF_UNSTORED_MS, CRASHES_MAX } from "../../common/limits.ts";
 import { HeldError } from "../api/errors.ts";
 import type { AttemptRecord } from "../history/attempt_record.ts";
-import type { Outcome } from "./transactions.ts";
+import type { StepOutcome } from "./transactions.ts";
 import type { StepAttempt } from "./step_attempt.ts";
 
 /** The ms from a failed attempt to the next, or why the step's `backoff` holds it. */
@@ -46,9 +46,9 @@ export type TaskState =
   /** It was given up in a back-off. It still waits for its turn, because a cancel may give up very many at once. */
   | { readonly is: "abandoned" }
   /** It waits for the code of aborted attempts to stop. A result that `aborted` still returns counts. */
-  | { readonly is: "ending"; readonly outcome?: Outcome; readonly aborted?: StepAttempt }
+  | { readonly is: "ending"; readonly outcome?: StepOutcome; readonly aborted?: StepAttempt }
   /** Without an outcome it was given up, and its effect is unknown. */
-  | { readonly is: "ended"; readonly outcome: Outcome | undefined }
+  | { readonly is: "ended"; readonly outcome: StepOutcome | undefined }
   /** This run does not work on it. */
   | { readonly is: "stopped" };
 
@@ -61,7 +61,7 @@ export type Occurrence =
   /** The code of the attempt has returned, thrown or timed out. One of the next three follows. */
   | { readonly type: "attemptEnded" }
   /** The attempt has a result, or was refused. */
-  | { readonly type: "answered"; readonly outcome: Outcome }
+  | { readonly type: "answered"; readonly outcome: StepOutcome }
   | { readonly type: "brokeRule"; readonly error: HeldError }
   /** It has thrown or timed out. The user's `backoff` must be asked only if another attempt follows. */
   | { readonly type: "threw"; readonly backoff: () => Backoff; readonly now: number }
@@ -69,13 +69,13 @@ export type Occurrence =
   | { readonly type: "pauseEnded" }
   | { readonly type: "gotTurn" }
   /** No aborted attempt is left to wait for. */
-  | { readonly type: "fellQuiet"; readonly lateResult: Outcome | undefined }
+  | { readonly type: "fellQuiet"; readonly lateResult: StepOutcome | undefined }
   /** A cancel lets the current attempt end, and allows no other. */
   | { readonly type: "endRetries" }
   /** A cancel aborts the current attempt too. */
   | { readonly type: "giveUp" }
   /** An operator or a cancel gives the outcome. */
-  | { readonly type: "settle"; readonly outcome: Outcome }
+  | { readonly type: "settle"; readonly outcome: StepOutcome }
   /** Its run stops. */
   | { readonly type: "stop" };
 

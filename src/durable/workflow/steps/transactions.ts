@@ -40,7 +40,7 @@ import { awaitQueries } from "./returned_queries.ts";
 import { resultOf } from "./attempt_result.ts";
 
 /** The outcome of a step or of an undo. */
-export type Outcome = Omit<Settlement, "name">;
+export type StepOutcome = Omit<Settlement, "name">;
 
 /** What the transactions of a kind of workflow need. */
 export interface TransactionsHost {
@@ -73,7 +73,7 @@ export class Transactions {
   readonly #stream: string;
   readonly #delays: Set<Delay> = new Set();
   /** The outcomes that attempts have read, by idempotency key, until their step ends. */
-  readonly #found: Map<string, Outcome> = new Map();
+  readonly #found: Map<string, StepOutcome> = new Map();
   #isStopped = false;
 
   constructor(host: TransactionsHost, stream: string) {
@@ -121,7 +121,7 @@ export class Transactions {
    *
    * Returns nothing if the history has got an outcome before. Never resolves after `stop`.
    */
-  async decide(id: string, proposed: Outcome, spent: AnsweredId[]): Promise<Outcome | undefined> {
+  async decide(id: string, proposed: StepOutcome, spent: AnsweredId[]): Promise<StepOutcome | undefined> {
     const { marks } = this.#host.shard.store;
     if (marks === undefined) return proposed;
     const rows = commitRecordRowsOf(this.#stream, id);
@@ -157,7 +157,7 @@ export class Transactions {
   async #outcomeAfterOutage(
     rows: CommitRecordRows,
     signal: AbortSignal,
-  ): Promise<{ readonly outcome: Outcome | undefined; readonly wasOutage: boolean }> {
+  ): Promise<{ readonly outcome: StepOutcome | undefined; readonly wasOutage: boolean }> {
     for (let failures = 1;; failures++) {
       try {
         return { outcome: await this.#outcomeIn(rows), wasOutage: failures > 1 };
@@ -169,7 +169,7 @@ export class Transactions {
     }
   }
 
-  async #outcomeIn({ outcome: { stream, id } }: CommitRecordRows): Promise<Outcome | undefined> {
+  async #outcomeIn({ outcome: { stream, id } }: CommitRecordRows): Promise<StepOutcome | undefined> {
     const row = await this.#host.shard.store.answered(stream, id);
     return row && JSON.parse(row.answer);
   }

@@ -1,6 +1,6 @@
 import { assertEquals, assertInstanceOf, assertRejects, assertStrictEquals } from "@std/assert";
 import { Actor, ActorFailedError, ActorSystem, AskTimeoutError, MailboxClosedError } from "../../../../mod.ts";
-import { Ask } from "../../../../src/internal/sending/ask.ts";
+import { PendingAsk } from "../../../../src/internal/sending/ask.ts";
 import type { Cell } from "../../../../src/internal/life/cell.ts";
 import { Scheduler } from "../../../../src/internal/running/scheduler.ts";
 import { Deadlines } from "../../../../src/internal/waiting/deadlines.ts";
@@ -23,14 +23,14 @@ Deno.test({
       runtime,
       survive: () => {},
     } as unknown as unknown as Cell;
-    const answered = new Ask(target, take(1), 100);
+    const answered = new PendingAsk(target, take(1), 100);
     const answer = answered.promise();
     assertEquals(answered.begin(), true);
     answered.succeed(1);
     answered.fail(new Error("late"));
     answered.expire();
     assertEquals([await answer, answered.isDone, answered.begin()], [1, true, false]);
-    const failed = new Ask(target, take(1), 100);
+    const failed = new PendingAsk(target, take(1), 100);
     const failure = failed.promise().catch((error) => error);
     assertEquals([failed.fail("first"), failed.fail("second")], [true, false]);
     failed.succeed(2);

@@ -24,7 +24,7 @@ const CHECK_INTERVAL_MS = 50;
 const IDLE_CHECK_INTERVAL_MS = 500;
 
 /** The thread's connection to a file. */
-export class Connection {
+export class FileConnection {
   readonly #path: string;
   #database: DatabaseSync;
   #setup: Setup | undefined;

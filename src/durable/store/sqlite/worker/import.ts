@@ -8,7 +8,7 @@ import { EVENT_ID_STEP } from "../../../common/limits.ts";
 import { lineError, newLineReader } from "../../exported_lines.ts";
 import { ADD_LINK } from "../chain.ts";
 import { hasCode, SQLITE_CONSTRAINT } from "../result_codes.ts";
-import type { Connection } from "./connection.ts";
+import type { FileConnection } from "./connection.ts";
 import { CREATE_STAGING, EXISTING_ACTORS, INCONSISTENT_LINES, moveStaged } from "./import_sql.ts";
 import { prepareRows, type Row } from "./pages.ts";
 import { textOfRows } from "./prepared.ts";
@@ -27,12 +27,12 @@ function noInbox(stream: string, verb: string): string {
  * "Invalid", or "Exists" if the store already has one of the actors.
  */
 export class Import {
-  readonly #connection: Connection;
+  readonly #connection: FileConnection;
   readonly #reader: ReturnType<typeof newLineReader>;
   #insert: StatementSync | undefined;
 
   /** Begins an import, and discards what an earlier one has staged. */
-  constructor(connection: Connection) {
+  constructor(connection: FileConnection) {
     this.#connection = connection;
     connection.run(CREATE_STAGING);
     this.#reader = newLineReader((row) => {
