@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Source, sourceOf } from "./internal/running/stream_source.ts";
+import { sourceOf, type StreamSource } from "./internal/running/stream_source.ts";
 import { runThen } from "./internal/waiting/thenable.ts";
 import { LocalEnvelope, type Turn } from "./internal/sending/envelope.ts";
 
@@ -69,7 +69,7 @@ export interface StreamHost {
 /** Reads a stream for an actor, one item ahead at most. */
 export class StreamPump<T> implements Disposable {
   readonly #host: StreamHost;
-  readonly #reader: Source<T>;
+  readonly #reader: StreamSource<T>;
   readonly #handler: StreamHandler<T>;
   #isOver = false;
   /** The item that has been read and waits for its turn. */

@@ -6,7 +6,7 @@
 import type { Clock } from "../../src/clock.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Terminal } from "./output/terminal.ts";
-import type { Target } from "./targets/target.ts";
+import type { CliTarget } from "./targets/target.ts";
 
 /** An option, as the parser and the help need it. */
 export interface Option {
@@ -42,7 +42,7 @@ export interface CommandContext {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: () => AsyncIterable<Uint8Array>;
   /** Opens what `--db` or `--service` names. With `"change"`, a SQLite file is refused before it is opened. */
-  connect(purpose?: "change"): Promise<Target>;
+  connect(purpose?: "change"): Promise<CliTarget>;
   /** Sets what the user must know if the command is interrupted from now on. */
   ifInterrupted(advice: string): void;
 }

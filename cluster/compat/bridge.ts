@@ -29,7 +29,7 @@ import { checkTimeout, type Clock, type ClockTimer, ignore, type Random, toHex }
 import { ActorConnections, type Loss } from "../node/actor_connections.ts";
 import { isEveryHost } from "../node/address.ts";
 import { formatAddress } from "../node/format_address.ts";
-import { ClusterFrameWriter, type Gossip } from "./cluster_frame.ts";
+import { ClusterFrameWriter, type CompatGossip } from "./cluster_frame.ts";
 import { exchange } from "./exchange.ts";
 import { ClusterFraming } from "./framing.ts";
 import { CONNECTIONS_MAX, EXCHANGE_MAX_MS, FRAME_BYTES_MAX } from "./limits.ts";
@@ -243,7 +243,7 @@ export class CompatBridge implements AsyncDisposable {
   }
 
   /** Answers gossip that has come in. */
-  #gossiped(gossip: Gossip, sender: string, remote: Address): Gossip | undefined {
+  #gossiped(gossip: CompatGossip, sender: string, remote: Address): CompatGossip | undefined {
     // This node has its own address as a seed. Reply, so that the calling side notices and drops the address.
     if (sender === this.#options.nodeId && gossip.members[0]?.addr === this.#advertise) return this.#state();
     const heard = { gossip, sender, from: formatAddress(remote) };
@@ -253,7 +253,7 @@ export class CompatBridge implements AsyncDisposable {
   }
 
   /** This node's gossip: itself, its own actors, and the peers that are Up. The rest of our cluster is not included. */
-  #state(): Gossip {
+  #state(): CompatGossip {
     const { nodeId, ownActors } = this.#options;
     const self = { id: nodeId, addr: this.#advertise, status: "up" } as const;
     const actors = Array.from(ownActors(), ({ name, actorType }) => ({ actorId: name, nodeId, actorType }));

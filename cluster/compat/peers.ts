@@ -8,7 +8,7 @@
 
 import type { Random } from "../../src/spi.ts";
 import { parseAddress } from "../../remote/spi.ts";
-import type { CompatStatus, Gossip, NodeInfo } from "./cluster_frame.ts";
+import type { CompatGossip, CompatStatus, NodeInfo } from "./cluster_frame.ts";
 import { Contacts } from "./contacts.ts";
 import { FORGET_MS, NAME_MAX, PEERS_MAX } from "./limits.ts";
 import { type PeerActorChange, type PeerActorNode, PeerActors } from "./peer_actors.ts";
@@ -16,7 +16,7 @@ import { Repeats } from "./repeats.ts";
 
 /** Received gossip and its origin. */
 export interface Heard {
-  readonly gossip: Gossip;
+  readonly gossip: CompatGossip;
   /** The sender's node id. */
   readonly sender: string;
   /** The sender's address, for events. */

@@ -7,7 +7,7 @@ import type { StopReason } from "../../mod.ts";
 import type { Watchable } from "../../src/spi.ts";
 import { isSameActor, type Location } from "../directory/entry.ts";
 import { groupNameOf } from "../directory/groups.ts";
-import { type FindTarget, Subscription, type Watch } from "./subscription.ts";
+import { type DirectoryWatch, type FindTarget, WatchSubscription } from "./subscription.ts";
 import { idOf, type WatchTarget, type WatchTargets } from "./watch_targets.ts";
 
 /** Where actors are. */
@@ -22,7 +22,7 @@ interface Directory {
 export class ActorWatches {
   readonly #directory: Directory;
   readonly #targets: WatchTargets | undefined;
-  readonly #watches: Map<string, Set<Watch>> = new Map();
+  readonly #watches: Map<string, Set<DirectoryWatch>> = new Map();
   // Held weakly: with keys there may be any number of addresses over time, and one is needed only as long as an address
   // or a watch uses it.
   readonly #watchables: Map<string, WeakRef<Watchable>> = new Map();
@@ -84,15 +84,15 @@ export class ActorWatches {
     return watchable;
   }
 
-  #subscribe(find: FindTarget, ended: (reason: StopReason) => void): Subscription {
-    const subscription = new Subscription({
+  #subscribe(find: FindTarget, ended: (reason: StopReason) => void): WatchSubscription {
+    const subscription = new WatchSubscription({
       find: (found) => {
         const wasClosed = this.#isClosed;
         return find((target) => found(this.#isClosed ? afterLeave(target, wasClosed) : target));
       },
       add: (watch) => {
         const { name } = watch.location;
-        this.#watches.set(name, (this.#watches.get(name) ?? new Set<Watch>()).add(watch));
+        this.#watches.set(name, (this.#watches.get(name) ?? new Set<DirectoryWatch>()).add(watch));
       },
       remove: (watch) => this.#forget(watch),
     });
@@ -104,12 +104,12 @@ export class ActorWatches {
     return this.#directory.hosts(location.name).some((host) => isSameActor(host, location));
   }
 
-  #end(watch: Watch, reason: string): void {
+  #end(watch: DirectoryWatch, reason: string): void {
     this.#forget(watch);
     watch.end(reason);
   }
 
-  #forget(watch: Watch): void {
+  #forget(watch: DirectoryWatch): void {
     const { name } = watch.location;
     const watches = this.#watches.get(name);
     if (watches?.delete(watch) && watches.size === 0) this.#watches.delete(name);

@@ -5,7 +5,7 @@
 
 import type { Message } from "../../mod.ts";
 import { json, NoRouteError, type Protocol, protocol } from "../../remote/mod.ts";
-import type { Service, Services } from "./services.ts";
+import type { NodeService, Services } from "./services.ts";
 
 /** Asks for one route of an observer. The reply is its JSON, or `null` where the node does not show it. */
 interface Look extends Message<string | null> {
@@ -22,7 +22,7 @@ const LookProtocol: Protocol<Look> = protocol<Look>({
 
 /** The observers of one node. Where it has several, the oldest one answers. */
 export class Observers {
-  readonly #service: Service<Look>;
+  readonly #service: NodeService<Look>;
   readonly #shown: Set<Show> = new Set();
 
   constructor(services: Services) {

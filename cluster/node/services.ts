@@ -115,7 +115,7 @@ export class Services {
    *
    * @throws {CinemaError} When there is one of that name.
    */
-  open<M extends AnyMessage>(options: ServiceOptions<M>): Service<M> {
+  open<M extends AnyMessage>(options: ServiceOptions<M>): NodeService<M> {
     const { name } = options;
     if (this.#services.has(name)) throw new CinemaError(`Cannot open the service "${name}" twice on one node`);
     const given = options as unknown as ServiceOptions<AnyMessage>;
@@ -125,7 +125,7 @@ export class Services {
     });
     this.#services.set(name, service);
     for (const lane of lanesOf(name)) this.#lanes.set(lane, service);
-    return service as unknown as Service<M>;
+    return service as unknown as NodeService<M>;
   }
 
   /** The receiver of a lane's messages. */
@@ -161,7 +161,7 @@ export class Services {
 }
 
 /** A service that is open on this node. */
-export interface Service<in M extends AnyMessage> {
+export interface NodeService<in M extends AnyMessage> {
   /** The current run of this node. The uid may rise during the join, if other nodes remember an earlier run. */
   readonly self: NodeStart;
   /**
@@ -185,8 +185,8 @@ export interface Service<in M extends AnyMessage> {
   close(): void;
 }
 
-/** See {@linkcode Service}. */
-class OpenService implements Service<AnyMessage>, Receiver {
+/** See {@linkcode NodeService}. */
+class OpenService implements NodeService<AnyMessage>, Receiver {
   readonly options: ServiceOptions<AnyMessage>;
   readonly codecs: ReadonlyMap<string, MessageCodecs>;
   readonly receive: Receiver["receive"];

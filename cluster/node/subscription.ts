@@ -10,7 +10,7 @@ import { isSameActor, type Location } from "../directory/entry.ts";
 import type { WatchTarget } from "./watch_targets.ts";
 
 /** A watch of a registration that is in the directory. */
-export interface Watch {
+export interface DirectoryWatch {
   readonly location: Location;
   /** Called when the registration has ended. */
   readonly end: (reason: string) => void;
@@ -22,15 +22,15 @@ export type FindTarget = (found: (target: WatchTarget) => void) => { cancel(): v
 /** What a subscription needs of its node. */
 export interface SubscriptionHost {
   readonly find: FindTarget;
-  readonly add: (watch: Watch) => void;
-  readonly remove: (watch: Watch) => void;
+  readonly add: (watch: DirectoryWatch) => void;
+  readonly remove: (watch: DirectoryWatch) => void;
 }
 
 /** The notice for one registration, from its first watch until no later watch can be a repeat. */
 interface Notice {
   readonly location: Location | undefined;
   /** Set while the registration lasts. */
-  watch: Watch | undefined;
+  watch: DirectoryWatch | undefined;
   /** How many watches had begun when the watcher took the notice. Infinity until then. */
   takenAfter: number;
 }
@@ -48,7 +48,7 @@ const REASONS: Readonly<Record<StopReason, true>> = {
 };
 
 /** Finds the target of each watch, and drops those that repeat a watch whose notice the watcher had not taken yet. */
-export class Subscription implements RemoteWatch {
+export class WatchSubscription implements RemoteWatch {
   readonly #host: SubscriptionHost;
   /** The watches whose target is not found yet, by their number. */
   readonly #searches: Map<number, ReturnType<FindTarget>> = new Map();

@@ -4,13 +4,13 @@
  * @module
  */
 
-import type { Answer, DurableCounts, DurableProbe, Handling, TracedAttempt } from "../../src/spi.ts";
+import type { DurableCounts, DurableProbe, Handling, ReplyProbe, TracedAttempt } from "../../src/spi.ts";
 import { measure, OpenHandling, type Recorders } from "./actor_probe.ts";
 import { idText, nameText } from "./labels.ts";
 import { errorType } from "./spans.ts";
 
 /** The no-op used when spans are disabled. */
-const NO_SPAN: Answer = { replied: () => {}, failed: () => {} };
+const NO_SPAN: ReplyProbe = { replied: () => {}, failed: () => {} };
 
 /** The OpenTelemetry implementation of {@linkcode DurableProbe}. */
 export class OpenDurableProbe implements DurableProbe {
@@ -38,7 +38,7 @@ export class OpenDurableProbe implements DurableProbe {
     });
   }
 
-  storing(id: string): Answer {
+  storing(id: string): ReplyProbe {
     const span = this.#recorders.spans?.store(() => ({ "cinema.actor.id": idText(id) }));
     return span === undefined ? NO_SPAN : { replied: () => span.end(), failed: (error) => span.fail(error, true) };
   }

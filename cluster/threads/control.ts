@@ -5,7 +5,7 @@
 
 import type { LogRecord } from "../../mod.ts";
 import type { MemberRecord } from "../membership/member.ts";
-import type { Gossip } from "./gossip_relay.ts";
+import type { RelayedPacket } from "./gossip_relay.ts";
 import type { Dial } from "./transport.ts";
 
 /** The id of the thread that has started the others. */
@@ -34,7 +34,7 @@ export interface ThreadData {
 }
 
 /** A message that the main thread forwards from one thread to another. */
-export type Relayed = Dial | Gossip;
+export type Relayed = Dial | RelayedPacket;
 
 /** A message from the main thread to a worker. */
 export type ToThread =

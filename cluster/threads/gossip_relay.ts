@@ -8,7 +8,7 @@ import { queueRealMicrotask } from "../../src/spi.ts";
 import type { GossipChannel, GossipEvents, GossipNetwork, GossipPeer } from "../node/gossip_connections.ts";
 
 /** A packet on its way from one thread to another. */
-export interface Gossip {
+export interface RelayedPacket {
   readonly kind: "gossip";
   readonly from: string;
   readonly to: string;
@@ -18,10 +18,10 @@ export interface Gossip {
 /** The gossip of one thread. A packet for a thread that has ended is dropped. */
 export class GossipRelay implements GossipNetwork {
   readonly #id: string;
-  readonly #post: (gossip: Gossip) => void;
+  readonly #post: (gossip: RelayedPacket) => void;
 
   /** Creates the relay of the thread `id`. */
-  constructor(id: string, post: (gossip: Gossip) => void) {
+  constructor(id: string, post: (gossip: RelayedPacket) => void) {
     this.#id = id;
     this.#post = post;
   }

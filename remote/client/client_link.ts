@@ -11,7 +11,7 @@ import { EncryptedConnection } from "../transport/encrypted.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
 import type { Dialled } from "./dialler.ts";
 import type { Outbox } from "./outbox.ts";
-import type { Session } from "./outgoing.ts";
+import type { OutgoingSession } from "./outgoing.ts";
 
 /** How the connection is used. */
 interface ClientLinkOptions {
@@ -36,7 +36,7 @@ export class ClientLink implements LinkSession {
   readonly #outbox: Outbox;
   readonly #link: Link;
   // A plain `ClientSession`, unless the server runs Cinema-rs.
-  readonly #session: Session;
+  readonly #session: OutgoingSession;
   readonly #encrypted: EncryptedConnection | undefined;
 
   /** Creates the driver of a connection whose handshake is done. */

@@ -2,7 +2,7 @@
  * A client's outgoing messages. The outbox outlives individual connections.
  *
  * A tell is sent immediately if there is credit for its actor ({@linkcode SendWindow}). Otherwise it is queued in its
- * {@linkcode Target} as a {@linkcode PendingTell}, until a grant calls {@linkcode Outbox.roomFor}, a new connection
+ * {@linkcode RemoteTarget} as a {@linkcode PendingTell}, until a grant calls {@linkcode Outbox.roomFor}, a new connection
  * calls {@linkcode Outbox.attach}, or it times out. Asks queue the same way, and then wait for their reply.
  * @module
  */
@@ -37,9 +37,9 @@ import { errorOf, withoutValues } from "../faults.ts";
 import type { Fault } from "../wire/envelope.ts";
 import { Losses } from "../losses.ts";
 import type { SendWindow } from "../wire/send_window.ts";
-import { aboutOf, messageOf, type OutgoingMessage, type Session, type UnacknowledgedTell } from "./outgoing.ts";
+import { aboutOf, messageOf, type OutgoingMessage, type OutgoingSession, type UnacknowledgedTell } from "./outgoing.ts";
 import { PendingAsk, type PendingSend, PendingTell, sendTellNow } from "./pending.ts";
-import { Target } from "./target.ts";
+import { RemoteTarget } from "./target.ts";
 import { StreamedTell } from "./writable.ts";
 
 /** The bounds of an outbox. */
@@ -87,10 +87,10 @@ export class Outbox {
   readonly #options: OutboxOptions;
   readonly #losses: Losses;
   readonly #deadlines: Deadlines;
-  readonly #targets: Map<string, Target> = new Map();
-  readonly #stalled: Set<Target> = new Set();
+  readonly #targets: Map<string, RemoteTarget> = new Map();
+  readonly #stalled: Set<RemoteTarget> = new Set();
   readonly #now: () => number;
-  #session: Session | undefined;
+  #session: OutgoingSession | undefined;
   // Why new messages are rejected. `#outage` lasts until the next connection; `#closed` is permanent.
   #outage: Refusal | undefined;
   #closed: Refusal | undefined;
@@ -103,7 +103,7 @@ export class Outbox {
   // One callback per closing `writable()`, which checks whether its last message was acknowledged.
   readonly #endingStreams: Set<() => void> = new Set();
   // Targets of the large-message outbox that wait until earlier messages from this outbox are accepted.
-  readonly #followers: Set<Target> = new Set();
+  readonly #followers: Set<RemoteTarget> = new Set();
 
   /** Creates an empty outbox without a session. */
   constructor(options: OutboxOptions) {
@@ -115,9 +115,9 @@ export class Outbox {
   }
 
   /** Returns the target for an actor name, creating it on first use. */
-  target(name: string, id: string): Target {
+  target(name: string, id: string): RemoteTarget {
     let target = this.#targets.get(name);
-    if (target === undefined) this.#targets.set(name, target = new Target(this, name, id));
+    if (target === undefined) this.#targets.set(name, target = new RemoteTarget(this, name, id));
     return target;
   }
 
@@ -225,7 +225,7 @@ export class Outbox {
   }
 
   /** Starts using the session of a new connection, and sends the queued messages. */
-  attach(session: Session): void {
+  attach(session: OutgoingSession): void {
     this.#session = session;
     this.#outage = undefined;
     this.#isOpening = false;
@@ -244,7 +244,7 @@ export class Outbox {
   }
 
   /** Handles a lost connection: open asks fail, and unacknowledged tells become dead letters. */
-  lose(session: Session, cause: unknown): void {
+  lose(session: OutgoingSession, cause: unknown): void {
     if (this.#session === session) this.detach();
     session.lost(
       (ask, outcome) => ask.lose(outcome, cause),
@@ -323,11 +323,11 @@ export class Outbox {
   }
 
   /** Registers a target of another outbox, to be resumed once its actor has accepted this outbox's messages. */
-  addFollower(target: Target): void {
+  addFollower(target: RemoteTarget): void {
     this.#followers.add(target);
   }
 
-  #resumeFollower(target: Target): void {
+  #resumeFollower(target: RemoteTarget): void {
     this.#followers.delete(target);
     target.outbox.roomFor(target.name);
   }
@@ -346,14 +346,14 @@ export class Outbox {
   }
 
   /** Counts a message that was added to a target's queue. */
-  joined(target: Target, bytes: number): void {
+  joined(target: RemoteTarget, bytes: number): void {
     this.#waiting++;
     this.#waitingBytes += bytes;
     this.#stalled.add(target);
   }
 
   /** Counts a message that was removed from a target's queue. */
-  left(target: Target, bytes: number): void {
+  left(target: RemoteTarget, bytes: number): void {
     this.#waiting--;
     this.#waitingBytes -= bytes;
     if (target.waiting === 0) this.#stalled.delete(target);
@@ -377,7 +377,7 @@ export class Outbox {
   }
 
   /** Records a tell that is not known to have been handled: as an event, a metric and a default report. */
-  dropTell(target: Target, message: AnyMessage, outcome: Outcome, error: unknown): void {
+  dropTell(target: RemoteTarget, message: AnyMessage, outcome: Outcome, error: unknown): void {
     this.#deadLetter(target.id, message, outcome, error);
     if (!target.isService) this.#losses.dropped(target, typeOf(message), error);
   }

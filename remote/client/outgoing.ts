@@ -8,7 +8,7 @@ import type { MessageCodecs } from "../protocol.ts";
 import type { ClientSession, Extras } from "../wire/client_session.ts";
 import type { WireRoute } from "../wire/frame_writer.ts";
 import type { PendingAsk } from "./pending.ts";
-import type { Target } from "./target.ts";
+import type { RemoteTarget } from "./target.ts";
 import { StreamedTell } from "./writable.ts";
 
 /** The target and message type to name in errors. */
@@ -17,7 +17,7 @@ export function aboutOf({ about, target: { id: target }, codecs: { type: message
 }
 
 /** The session of a client, as the rest of this layer uses it. */
-export type Session = ClientSession<PendingAsk, UnacknowledgedTell>;
+export type OutgoingSession = ClientSession<PendingAsk, UnacknowledgedTell>;
 
 type About = Pick<MessageErrorOptions, "target" | "messageType">;
 
@@ -38,7 +38,7 @@ export interface OutgoingMessage extends Extras {
   /** The original message, for dead-letter events. */
   readonly message: AnyMessage;
   /** The actor. */
-  readonly target: Target;
+  readonly target: RemoteTarget;
   /** The codecs of the message. */
   readonly codecs: MessageCodecs;
   /** The names of the message and of the actor. */

@@ -9,7 +9,7 @@ import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
-import { aboutOf, type OutgoingMessage, type Session } from "./outgoing.ts";
+import { aboutOf, type OutgoingMessage, type OutgoingSession } from "./outgoing.ts";
 import { StreamedTell } from "./writable.ts";
 
 /** The longest deadline that fits on the wire. An ask with a longer timeout is sent without a deadline. */
@@ -28,7 +28,7 @@ export abstract class PendingSend extends Deadline {
   }
 
   /** Sends the message if there is room, and returns whether it was sent. */
-  abstract sendNow(session: Session, now: () => number): boolean;
+  abstract sendNow(session: OutgoingSession, now: () => number): boolean;
 
   /** Fails the message without sending it. */
   abstract reject(result: "closed" | "refused", error: Error): void;
@@ -51,7 +51,7 @@ export abstract class PendingSend extends Deadline {
 }
 
 /** Sends a tell if there is room; false if there is none. */
-export function sendTellNow(session: Session, outgoing: OutgoingMessage): boolean {
+export function sendTellNow(session: OutgoingSession, outgoing: OutgoingMessage): boolean {
   const { target, route, payload, kept } = outgoing;
   const window = target.windowIn(session);
   if (!session.canTell(window) || !target.maySend()) return false;
@@ -70,7 +70,7 @@ export class PendingTell extends PendingSend {
     this.#settle = settle;
   }
 
-  override sendNow(session: Session): boolean {
+  override sendNow(session: OutgoingSession): boolean {
     if (!sendTellNow(session, this.outgoing)) return false;
     this.#end("sent", undefined);
     return true;
@@ -103,7 +103,7 @@ export class PendingAsk extends PendingSend {
   readonly #reject: (error: unknown) => void;
   readonly #unheard: (promise: Promise<unknown>, error: unknown) => void;
   readonly #isRaw: boolean;
-  #session: Session | undefined;
+  #session: OutgoingSession | undefined;
   #correlation = 0;
 
   /** Creates an ask; a raw one is answered with the envelope of the reply. */
@@ -124,7 +124,7 @@ export class PendingAsk extends PendingSend {
     this.#isRaw = isRaw;
   }
 
-  override sendNow(session: Session, now: () => number): boolean {
+  override sendNow(session: OutgoingSession, now: () => number): boolean {
     const { target, route, payload } = this.outgoing;
     const window = target.windowIn(session);
     if (!session.canAsk(window) || !target.maySend()) return false;

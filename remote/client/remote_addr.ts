@@ -20,7 +20,7 @@ import { KEY_BYTES_MAX } from "../wire/envelope.ts";
 import type { WireRoute } from "../wire/frame_writer.ts";
 import type { Outbox } from "./outbox.ts";
 import type { KeyedSendOptions, OutgoingMessage } from "./outgoing.ts";
-import type { Target } from "./target.ts";
+import type { RemoteTarget } from "./target.ts";
 import { writableTo } from "./writable.ts";
 
 /** An undecoded reply, as returned by {@linkcode RemoteAddr.sendEnvelope}. */
@@ -124,12 +124,12 @@ export interface KeyedAddr {
 /** Implements {@linkcode RemoteAddr}. */
 export class ClientAddr implements Loaded {
   readonly #client: ClientContext;
-  readonly #target: Target;
+  readonly #target: RemoteTarget;
   readonly #routes: ReadonlyMap<string, MessageRoute>;
   readonly #key: string | undefined;
 
   /** `table` has the codecs by message type; `key` is the default for messages sent without a key. */
-  constructor(client: ClientContext, target: Target, table: ReadonlyMap<string, MessageCodecs>, key?: string) {
+  constructor(client: ClientContext, target: RemoteTarget, table: ReadonlyMap<string, MessageCodecs>, key?: string) {
     this.#client = client;
     this.#key = key;
     this.#target = target;

@@ -6,11 +6,11 @@
 import { WINDOW_BYTES, WINDOW_MESSAGES } from "../limits.ts";
 import type { SendWindow } from "../wire/send_window.ts";
 import type { Outbox } from "./outbox.ts";
-import type { Session, UnacknowledgedTell } from "./outgoing.ts";
+import type { OutgoingSession, UnacknowledgedTell } from "./outgoing.ts";
 import type { PendingSend } from "./pending.ts";
 
 /** One remote actor: its send window, and the queue of messages that wait for credit. */
-export class Target {
+export class RemoteTarget {
   /** The name under which the server routes the actor. */
   readonly name: string;
   /** Identifies the actor in errors. */
@@ -23,14 +23,14 @@ export class Target {
   // A `Set` keeps insertion order and allows removal from the middle.
   readonly #queue: Set<PendingSend> = new Set();
   #queuedBytes = 0;
-  #session: Session | undefined;
+  #session: OutgoingSession | undefined;
   #window: SendWindow<UnacknowledgedTell> | undefined;
   // This actor's target on the large-message connection, until all messages sent there are accepted.
-  #large: Target | undefined;
+  #large: RemoteTarget | undefined;
   // Like `#large`, but never cleared, because asks sent there may still be open.
-  #lastLarge: Target | undefined;
+  #lastLarge: RemoteTarget | undefined;
   // On a large-message target: the normal target whose earlier messages must be accepted first.
-  #predecessor: Target | undefined;
+  #predecessor: RemoteTarget | undefined;
 
   constructor(outbox: Outbox, name: string, id: string) {
     this.outbox = outbox;
@@ -58,7 +58,7 @@ export class Target {
    * large message waits until the actor has accepted all earlier messages. Later messages follow on the large-message
    * connection until the actor has accepted everything sent there.
    */
-  targetFor(isLarge: boolean, large: () => Outbox): Target {
+  targetFor(isLarge: boolean, large: () => Outbox): RemoteTarget {
     if (this.#large?.isAllAccepted === false) return this.#large;
     this.#large = undefined;
     if (!isLarge) return this;
@@ -85,7 +85,7 @@ export class Target {
   }
 
   /** Returns the actor's send window in `session`. */
-  windowIn(session: Session): SendWindow<UnacknowledgedTell> {
+  windowIn(session: OutgoingSession): SendWindow<UnacknowledgedTell> {
     if (this.#session !== session) {
       this.#session = session;
       this.#window = session.windowOf(this.name);
@@ -115,7 +115,7 @@ export class Target {
   }
 
   /** Sends queued messages in order, while there is room. */
-  sendWaiting(session: Session, now: () => number): void {
+  sendWaiting(session: OutgoingSession, now: () => number): void {
     for (const pending of this.#queue) {
       if (!pending.sendNow(session, now)) return;
       this.leave(pending);

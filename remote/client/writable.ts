@@ -8,7 +8,7 @@ import { typeOf } from "../../src/spi.ts";
 import { refusedMessage } from "../faults.ts";
 import type { SendWindow } from "../wire/send_window.ts";
 import type { KeyedSendOptions, UnacknowledgedTell } from "./outgoing.ts";
-import type { Target } from "./target.ts";
+import type { RemoteTarget } from "./target.ts";
 
 /** An address that forwards send options unchanged. */
 interface StreamedAddr {
@@ -63,7 +63,7 @@ export class StreamedTell {
   readonly failed: (error: unknown) => void;
   /** The window that the tell was sent through, which identifies the connection. Undefined until sent. */
   window: SendWindow<UnacknowledgedTell> | undefined;
-  #target: Target | undefined;
+  #target: RemoteTarget | undefined;
   #sequence = 0;
 
   /** Creates a tell that was not sent yet. */
@@ -73,7 +73,7 @@ export class StreamedTell {
   }
 
   /** Records where the tell was sent, and its sequence number. */
-  sent(target: Target, window: SendWindow<UnacknowledgedTell>): void {
+  sent(target: RemoteTarget, window: SendWindow<UnacknowledgedTell>): void {
     this.#target = target;
     this.window = window;
     this.#sequence = window.sent;

@@ -14,8 +14,8 @@ import {
   decodeHandshake,
   encodeHandshake,
   type HandshakeMessage,
+  type HandshakeRefusal,
   type Hello,
-  type Refusal,
   type RefusalCode,
   type Welcome,
 } from "./handshake_codec.ts";
@@ -209,7 +209,7 @@ function isSupported(version: number): boolean {
   return version >= VERSION_MIN && version <= VERSION_MAX;
 }
 
-function refused({ code, message }: Refusal): readonly Effect[] {
+function refused({ code, message }: HandshakeRefusal): readonly Effect[] {
   return fail(failureOf(code), message === "" ? "The server refused the connection" : message);
 }
 
@@ -267,7 +267,7 @@ export class ServerHandshake {
   }
 
   /** Welcomes the client, or sends `refusal` if there is one. */
-  decided(refusal: Omit<Refusal, "step"> | undefined): readonly Effect[] {
+  decided(refusal: Omit<HandshakeRefusal, "step"> | undefined): readonly Effect[] {
     if (this.#leave() !== "deciding") return fail("malformed", "The connection was accepted or refused out of order");
     if (refusal !== undefined) return refuse(refusal.code, refusal.message);
     const hello = this.#hello!;

@@ -89,7 +89,7 @@ export type RefusalCode =
   | "closing";
 
 /** One side ends the handshake. */
-export interface Refusal {
+export interface HandshakeRefusal {
   /** Which step this is. */
   readonly step: "refusal";
   readonly code: RefusalCode;
@@ -98,7 +98,7 @@ export interface Refusal {
 }
 
 /** A step of the handshake. */
-export type HandshakeMessage = Hello | Challenge | Proof | Welcome | Refusal;
+export type HandshakeMessage = Hello | Challenge | Proof | Welcome | HandshakeRefusal;
 
 const REFUSALS: readonly RefusalCode[] = [
   "unspecified",
@@ -203,7 +203,7 @@ function decodeWelcome(welcome: cinema.Welcome): Welcome {
   };
 }
 
-function decodeRefusal({ code, message }: cinema.Refusal): Refusal {
+function decodeRefusal({ code, message }: cinema.Refusal): HandshakeRefusal {
   return { step: "refusal", code: REFUSALS[code] ?? "unspecified", message: short("message", message) };
 }
 

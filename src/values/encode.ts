@@ -48,7 +48,7 @@ export function textOfValue(value: unknown, options: EncodeOptions = NO_OPTIONS)
   const look = { hasNegativeZero: false, length: 0, onArrayLoss: options.onArrayLoss };
   // A registered class may look like a message that has only fields.
   const hasType = typeof value === "object" && value !== null && typeOfValue(value) !== undefined;
-  if (hasType || jsonLoss(value, look, false) !== undefined) return new Writer(options).text(value);
+  if (hasType || jsonLoss(value, look, false) !== undefined) return new TreeWriter(options).text(value);
   if (look.length > (options.lengthMax ?? Infinity)) throw new ValueTooLongError(look.length, options.lengthMax!);
   return look.hasNegativeZero && options.keepsNegativeZero ? JSON.stringify(value, keepZero) : JSON.stringify(value);
 }
@@ -63,7 +63,7 @@ function keepZero(_name: string, value: unknown): unknown {
 }
 
 /** Makes the tree of one value: JSON data with tags. Parts that need no change are not copied. */
-export class Writer {
+export class TreeWriter {
   /** Whether the tree has a part twice, or an object without a prototype. Its text shows neither. */
   hasLinks = false;
   /** Whether the value has a field that is `undefined`, or -0. */

@@ -20,7 +20,7 @@ import {
   streamOf,
 } from "../durable/spi.ts";
 import { type Clock, ignore } from "../spi.ts";
-import type { Call, Subscribe } from "./browser/wire.ts";
+import type { CallFrame, Subscribe } from "./browser/wire.ts";
 import { ClientFailure, failed, failureOf, refusal, unavailable } from "./failure.ts";
 import { hazardIn, isLonger } from "./frames.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
@@ -128,7 +128,7 @@ export class Door {
   }
 
   /** The kind that a call or subscription is for, if that is listed, and the user may reach the key. */
-  async enter(user: GatewayUser, request: Call | Subscribe): Promise<Listed> {
+  async enter(user: GatewayUser, request: CallFrame | Subscribe): Promise<Listed> {
     const { op, kind, key } = request;
     const listed = this.#kinds.get(kind);
     if (listed === undefined) throw refusal(404, "This kind is not listed");
@@ -162,7 +162,7 @@ export class Door {
   }
 
   /** The store refuses a start whose own key does not fit. The key of the output is longer, and is stored later. */
-  async #checkOutputFits({ kind: { name } }: Listed, call: Call): Promise<void> {
+  async #checkOutputFits({ kind: { name } }: Listed, call: CallFrame): Promise<void> {
     if (!this.#hasOutput(name)) return;
     const fits = await this.#internals.canStoreTimer(...outputTimerOf(streamOf(name, call.key))).catch((error) => {
       this.report(actionOf(call), error, call);
@@ -176,7 +176,7 @@ export class Door {
   }
 
   /** Whether the keys of a call are so long that only the store can say if they fit. It may compress them. */
-  #hasLongKeys(user: GatewayUser, { kind, key, id }: Call): boolean {
+  #hasLongKeys(user: GatewayUser, { kind, key, id }: CallFrame): boolean {
     const { name } = this.#kinds.get(kind)!.kind;
     // Some indexes have the name of the kind twice.
     return isLonger(name + name + key + (idempotencyKeyOf(user, id) ?? ""), this.#internals.keyBytesMax());
@@ -188,7 +188,7 @@ export class Door {
   }
 
   /** Whether a subscription is a presence that the actor of a call is told of. A kind may have several names. */
-  isPresenceAt({ op, kind, key }: Subscribe, call: Call): boolean {
+  isPresenceAt({ op, kind, key }: Subscribe, call: CallFrame): boolean {
     if (op !== "presence" || key !== call.key) return false;
     const listed = this.#kinds.get(kind);
     return listed?.options.onPresence !== undefined && listed.kind.name === this.#kinds.get(call.kind)?.kind.name;
@@ -200,7 +200,11 @@ export class Door {
    *
    * @throws {ClientFailure} And nothing else.
    */
-  async call(user: GatewayUser, call: Call & Receiver, introduced?: Promise<boolean>): Promise<string | undefined> {
+  async call(
+    user: GatewayUser,
+    call: CallFrame & Receiver,
+    introduced?: Promise<boolean>,
+  ): Promise<string | undefined> {
     const timeout = Math.min(call.timeout ?? WAIT_MS, CALL_MS_MAX);
     const endsAt = this.clock.now() + timeout;
     let isSent = false;
@@ -233,7 +237,7 @@ export class Door {
   /** Checks a call, and returns the function that sends it. */
   async #prepare(
     user: GatewayUser,
-    call: Call & Receiver,
+    call: CallFrame & Receiver,
   ): Promise<(options: { timeout: number }) => Promise<unknown>> {
     const { op, key, value, id, isRepeat } = call;
     const listed = await this.enter(user, call);
@@ -272,7 +276,7 @@ export class Door {
   }
 
   /** What the client is told of an error. The details are reported to the operator. */
-  failure(error: unknown, request: (Call | Subscribe) & Receiver): ClientFailure {
+  failure(error: unknown, request: (CallFrame | Subscribe) & Receiver): ClientFailure {
     return failureOf(error, request, (error) => this.report(actionOf(request), error, request));
   }
 
@@ -301,6 +305,6 @@ function keyTooLong(): ClientFailure {
   return refusal(400, "The key is too long for the store, together with its kind and the user's id; use a shorter one");
 }
 
-function actionOf({ op }: Call | Subscribe): string {
+function actionOf({ op }: CallFrame | Subscribe): string {
   return `serve "${op}"`;
 }

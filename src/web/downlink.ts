@@ -28,7 +28,7 @@ import type { GatewaySocket } from "./upgrade.ts";
 const SIGN_OF_LIFE = "{}";
 
 /** A subscription that waits until the link has room. */
-export interface Sender {
+export interface WaitingSubscription {
   /** Writes at most one frame that has waited. It queues up again if it has more. */
   takeTurn(): void;
 }
@@ -51,7 +51,7 @@ export class Downlink {
   readonly #clock: Clock;
   readonly #connection: GatewayConnection;
   #isClosed = false;
-  #waitingSenders: Set<Sender> | undefined;
+  #waitingSenders: Set<WaitingSubscription> | undefined;
   /** An upper bound of the bytes that are unsent. Asking the socket each time would slow a broadcast down. */
   #unsentBytes = 0;
   /** While the socket is full, this timer polls for room. */
@@ -102,11 +102,11 @@ export class Downlink {
   }
 
   /** Gives a subscription a turn, after those that already wait. */
-  join(sender: Sender): void {
+  join(sender: WaitingSubscription): void {
     (this.#waitingSenders ??= new Set()).add(sender);
   }
 
-  leave(sender: Sender): void {
+  leave(sender: WaitingSubscription): void {
     this.#waitingSenders?.delete(sender);
   }
 

@@ -7,17 +7,17 @@
 import { MessageError, Rejection } from "../../mod.ts";
 import { codeOf } from "../durable/spi.ts";
 import { TAGGED, treeOfText } from "../spi.ts";
-import type { Failure } from "./browser/wire.ts";
+import type { FailureFrame } from "./browser/wire.ts";
 import { detailForPage, type Receiver } from "./values.ts";
 
 /** A failure as the client sees it, with its status in HTTP. */
 export class ClientFailure extends Error {
   readonly status: number;
-  readonly failure: Failure;
+  readonly failure: FailureFrame;
   /** Whether its detail is a tree with tags. */
   readonly hasTags: boolean;
 
-  constructor(status: number, failure: Failure, hasTags = false) {
+  constructor(status: number, failure: FailureFrame, hasTags = false) {
     super(failure.message);
     this.status = status;
     this.failure = failure;

@@ -16,7 +16,7 @@ import { failureOf, refusal } from "./failure.ts";
 import { HttpExchange, METHODS, responseOf } from "./http.ts";
 import { CLOSE_MS, DEFAULT_LIMITS, type GatewayLimits } from "./limits.ts";
 import { checkPresenceHandlers, Listed, TOOLS } from "./listed.ts";
-import { Session } from "./session.ts";
+import { SocketSession } from "./session.ts";
 import { Sources } from "./sources.ts";
 import { Tunnels } from "./tunnels.ts";
 import type { Exposed, GatewayTools, GatewayUser } from "./types.ts";
@@ -273,7 +273,7 @@ const PREFLIGHT = {
 function acceptSocket(connections: Connections, request: Request, upgrade: Upgrade): Response {
   const offered = request.headers.get("sec-websocket-protocol")?.split(",").map((name) => name.trim());
   if (!offered?.includes(SUBPROTOCOL)) throw refusal(400, `The subprotocol must be ${SUBPROTOCOL}`);
-  const session = new Session(connections, request);
+  const session = new SocketSession(connections, request);
   try {
     return upgrade(request, session);
   } catch (error) {

@@ -4,12 +4,12 @@
  */
 
 import { readBody } from "./body.ts";
-import type { Call, Subscribe } from "./browser/wire.ts";
+import type { CallFrame, Subscribe } from "./browser/wire.ts";
 import { GatewayConnection } from "./connections.ts";
 import { type ClientFailure, refusal, unavailable } from "./failure.ts";
 import { parseJson } from "./frames.ts";
 import { CREDIT_MAX, UNSENT_BYTES_MAX, WAIT_MS } from "./limits.ts";
-import type { Opener, Source } from "./sources.ts";
+import type { Opener, SubscriptionSource } from "./sources.ts";
 
 /** The methods that a gateway answers. */
 export const METHODS = "GET, POST, PUT, DELETE";
@@ -33,13 +33,13 @@ export function responseOf({ status, failure: { outcome, message, detail } }: Cl
 export class HttpExchange extends GatewayConnection {
   /** Set only for an event stream. */
   #out: ReadableStreamDefaultController<Uint8Array> | undefined;
-  #source: Source | undefined;
+  #source: SubscriptionSource | undefined;
   #isDismissed = false;
 
   /** Never rejects. */
   async answer(request: Request): Promise<Response> {
     const { door, sources } = this.connections;
-    let asked: Call | Subscribe = { op: "send", kind: "", key: "" };
+    let asked: CallFrame | Subscribe = { op: "send", kind: "", key: "" };
     this.calls++;
     try {
       const token = /^Bearer +(.*)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
@@ -47,7 +47,7 @@ export class HttpExchange extends GatewayConnection {
       asked = await this.#read(request);
       if (this.#isDismissed) throw unavailable();
       if (request.method === "GET") return this.#stream(await sources.check(user, asked as Subscribe));
-      const text = await door.call(user, asked as Call);
+      const text = await door.call(user, asked as CallFrame);
       const headers = { "content-type": "application/json" };
       return new Response(text === undefined ? "{}" : `{"reply":${text}}`, { headers });
     } catch (error) {
@@ -73,7 +73,7 @@ export class HttpExchange extends GatewayConnection {
   }
 
   /** What a request asks for. The last two parts of its path are the kind and the key. */
-  async #read(request: Request): Promise<Call | Subscribe> {
+  async #read(request: Request): Promise<CallFrame | Subscribe> {
     const { method, headers } = request;
     const { pathname, searchParams: query } = new URL(request.url);
     const [kind = "", key = ""] = pathname.split("/").slice(-2).map(decodePart);

@@ -18,7 +18,7 @@ export interface Item {
  * Items that travel together. Either all of them have tags or none has, since a plain text does not escape names like
  * `$Date`.
  */
-export class Page {
+export class ItemPage {
   readonly items: readonly Item[];
   /** Where the subscription resumes after them. That position may be past events that are not listed. */
   readonly after: string | undefined;
@@ -69,8 +69,8 @@ export class Page {
 const AFTER_RESET = withView("0.0", "0");
 
 /** Tells a follower to drop what it has. */
-export function resetPage(isTruncated: boolean): Page {
-  return new Page([{ text: JSON.stringify(resetItem(isTruncated)) }], AFTER_RESET);
+export function resetPage(isTruncated: boolean): ItemPage {
+  return new ItemPage([{ text: JSON.stringify(resetItem(isTruncated)) }], AFTER_RESET);
 }
 
 /** Makes the pages of the listed events of one kind, as one version of it names them. */
@@ -78,7 +78,7 @@ export class EventPages {
   /** A hash of the list and the version, which is part of each cursor. Another view may show events that this hides. */
   readonly view: string;
   readonly #types: ReadonlySet<string>;
-  readonly #pages: WeakMap<EventBatch, readonly Page[]> = new WeakMap();
+  readonly #pages: WeakMap<EventBatch, readonly ItemPage[]> = new WeakMap();
 
   constructor(types: readonly string[], version: number) {
     this.#types = new Set([...types, "~deleted"]);
@@ -86,19 +86,19 @@ export class EventPages {
   }
 
   /** The pages of a batch: at least one. */
-  of(batch: EventBatch): readonly Page[] {
+  of(batch: EventBatch): readonly ItemPage[] {
     let pages = this.#pages.get(batch);
     if (pages === undefined) this.#pages.set(batch, pages = this.#cut(batch));
     return pages;
   }
 
-  #cut({ events, cursor: end }: EventBatch): Page[] {
-    const pages: Page[] = [];
+  #cut({ events, cursor: end }: EventBatch): ItemPage[] {
+    const pages: ItemPage[] = [];
     let items: Item[] = [];
     let length = 0;
     let form: Form | undefined;
     const cut = () => {
-      pages.push(new Page(items, items.at(-1)!.cursor));
+      pages.push(new ItemPage(items, items.at(-1)!.cursor));
       [items, length] = [[], 0];
     };
     for (const { type, text, cursor: position, at } of events) {
@@ -112,7 +112,7 @@ export class EventPages {
       length += text.length;
       if (length >= PAGE_LENGTH) cut();
     }
-    return [...pages, new Page(items, withView(end, this.view))];
+    return [...pages, new ItemPage(items, withView(end, this.view))];
   }
 }
 

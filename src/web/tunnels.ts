@@ -11,7 +11,7 @@ import { refusal, unavailable } from "./failure.ts";
 import { isCount, isObject, parseJson } from "./frames.ts";
 import { EVENT_STREAM_HEADERS } from "./http.ts";
 import { BEAT_MS, TUNNEL_BODIES_BYTES, TUNNEL_BODIES_MIN, TUNNEL_REQUESTS_PER_SOCKET, WAIT_MS } from "./limits.ts";
-import { Session } from "./session.ts";
+import { SocketSession } from "./session.ts";
 import { Tunnel, type TunnelOperation } from "./tunnel.ts";
 
 type Read = Extract<TunnelRequest, { op: "read" }>;
@@ -63,7 +63,7 @@ export class Tunnels {
 
   #open(request: Request): TunnelOpened {
     const { door: { clock, relay }, limits: { frameBytes, framesPerSecond } } = this.#connections;
-    const session = new Session(this.#connections, request);
+    const session = new SocketSession(this.#connections, request);
     const tunnel: Tunnel = new Tunnel(session, {
       clock,
       relay,

@@ -2,14 +2,14 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Clock } from "../../src/clock.ts";
-import type { AnyPostgresClient, Parameter, Row } from "../../src/durable/store/postgres/client.ts";
+import type { AnyPostgresClient, Parameter, PostgresRow } from "../../src/durable/store/postgres/client.ts";
 import { StatementRunner } from "../../src/durable/store/postgres/statement_runner.ts";
 import { PostgresEngine } from "../../src/durable/store/postgres/engine.ts";
 import { Pool } from "../../src/durable/store/postgres/pool.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 
-type Run = (text: string, parameters: readonly Parameter[]) => Promise<readonly Row[]>;
+type Run = (text: string, parameters: readonly Parameter[]) => Promise<readonly PostgresRow[]>;
 
 function clientOf(connect: AnyPostgresClient["connect"], size = 10): AnyPostgresClient {
   return { size, cancelsAfterMs: Infinity, isKnown: true, lacks: new Set(), connect, endHungConnects() {}, leave() {} };
@@ -32,7 +32,7 @@ async function withServer(
 const never = (): Promise<never> => new Promise(() => {});
 const isProbe = (text: string): boolean => text.includes("pg_stat_activity");
 const isHeartbeat = (text: string): boolean => text.includes("heard_at = now()");
-const LEASE: Row[] = [["1", "a", "timeline"]];
+const LEASE: PostgresRow[] = [["1", "a", "timeline"]];
 const CLAIM = { epoch: 1, id: "c", position: 0 };
 
 const commitTo = (engine: PostgresEngine) =>

@@ -12,7 +12,7 @@ import { UsageError } from "../errors.ts";
 import { PAGE_ROWS, ROWS_DEFAULT } from "../limits.ts";
 import { type Column, Table } from "../output/table.ts";
 import { durationText, label, tagsText, timeText } from "../output/text.ts";
-import type { Filter, Page, Reader } from "../targets/target.ts";
+import type { Filter, ListPage, StoreReader } from "../targets/target.ts";
 import { typeOfKind } from "./lookup.ts";
 
 const FILTERS = ["status", "tag", "since", "until", "failing", "paused"];
@@ -122,13 +122,17 @@ async function listKinds(args: Arguments, { connect, terminal }: CommandContext)
 
 const PARTIAL = "Some workflows are missing: those of an import or an earlier release are not indexed yet.";
 
-async function countWorkflows(reader: Reader, filter: Filter, { kind, args, context }: ListColumns): Promise<void> {
+async function countWorkflows(
+  reader: StoreReader,
+  filter: Filter,
+  { kind, args, context }: ListColumns,
+): Promise<void> {
   const { count, isPartial } = await reader.count(kind, filter);
   await (args.has("json") ? context.terminal.printJson([{ kind, count }]) : context.terminal.print([`${count}`]));
   if (isPartial) throw new Error(PARTIAL);
 }
 
-async function listWorkflows(reader: Reader, filter: Filter, listing: ListColumns): Promise<void> {
+async function listWorkflows(reader: StoreReader, filter: Filter, listing: ListColumns): Promise<void> {
   const now = unixMs();
   const columns: Column<WorkflowRow>[] = [
     { title: "KEY", cell: ({ key }) => label(key) },
@@ -146,7 +150,7 @@ async function listWorkflows(reader: Reader, filter: Filter, listing: ListColumn
   if (isAnyPartial) throw new Error(PARTIAL);
 }
 
-async function listActors(reader: Reader, listing: ListColumns): Promise<void> {
+async function listActors(reader: StoreReader, listing: ListColumns): Promise<void> {
   const { kind, args } = listing;
   args.refuse([...FILTERS, "count"], `for ${JSON.stringify(kind)}, which is a kind of actor`);
   // The last column of a table is cut, and keys must not be.
@@ -161,7 +165,7 @@ async function listActors(reader: Reader, listing: ListColumns): Promise<void> {
 async function printPages<R extends object>(
   { kind, limit, args, context: { terminal, signal } }: ListColumns,
   columns: readonly Column<R>[],
-  read: (page: Page) => Promise<{ readonly rows: readonly R[]; readonly next: string | undefined }>,
+  read: (page: ListPage) => Promise<{ readonly rows: readonly R[]; readonly next: string | undefined }>,
 ): Promise<void> {
   const table = new Table(columns, terminal.columns);
   let [after, count] = [args.text("after"), 0];

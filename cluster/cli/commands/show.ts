@@ -11,7 +11,7 @@ import { CELL_CHARS, PAGE_ROWS, PIPE_COLUMNS, ROWS_DEFAULT } from "../limits.ts"
 import { type Column, fieldLines, Table } from "../output/table.ts";
 import { clip, durationText, label, tagsText, timeText } from "../output/text.ts";
 import { valueLine, valueLines } from "../output/values.ts";
-import type { Extent, InspectedActor, KindAndKey, Reader } from "../targets/target.ts";
+import type { Extent, InspectedActor, KindAndKey, StoreReader } from "../targets/target.ts";
 import { statusText } from "./list.ts";
 import { typeOfKind } from "./lookup.ts";
 
@@ -61,7 +61,7 @@ interface View {
 const NAME_WIDTH = 13;
 
 async function readWorkflow(
-  reader: Reader,
+  reader: StoreReader,
   address: KindAndKey,
   extent: Extent,
 ): Promise<WorkflowDocument | "pending"> {

@@ -10,14 +10,14 @@ import type { WorkflowDocument } from "../../observer/stored/documents.ts";
 import type { CommandContext } from "../command.ts";
 import { nameOf, noWorkflow, UnavailableError } from "../errors.ts";
 import { OUTAGE_MS, POLL } from "../limits.ts";
-import type { KindAndKey, Reader } from "../targets/target.ts";
+import type { KindAndKey, StoreReader } from "../targets/target.ts";
 
 /**
  * Resolves with the workflow once it is done or undone. While it waits, it reports the reason for the delay, if that is
  * known.
  */
 export async function waitForEnd(
-  reader: Reader,
+  reader: StoreReader,
   address: KindAndKey,
   context: CommandContext,
 ): Promise<WorkflowDocument> {

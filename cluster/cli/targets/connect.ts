@@ -9,9 +9,9 @@ import type { CommandContext } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { Http } from "./http.ts";
 import { openPostgres } from "./postgres.ts";
-import { Service } from "./service.ts";
+import { ServiceTarget } from "./service.ts";
 import { openSqlite, WHERE_URL_IS } from "./sqlite.ts";
-import type { Target } from "./target.ts";
+import type { CliTarget } from "./target.ts";
 
 /** What `--db` names. */
 export type NamedDatabase = Exclude<Where, { readonly is: "memory" }>;
@@ -42,9 +42,9 @@ export async function connect(
   args: Arguments,
   { env, ...context }: Pick<CommandContext, "env" | "clock" | "signal" | "cleanUp">,
   purpose: "change" | undefined,
-): Promise<Target> {
+): Promise<CliTarget> {
   const where = namedTarget(args, env);
-  if (where.is === "service") return new Service(new Http(where.url, env["CINEMA_TOKEN"], context));
+  if (where.is === "service") return new ServiceTarget(new Http(where.url, env["CINEMA_TOKEN"], context));
   if (where.is === "postgres") return await openPostgres(where.url, context);
   if (purpose === undefined) return await openSqlite(where.path, context);
   const aside = args.command === "retry" ? ". A held workflow is also retried when the service starts" : "";

@@ -12,10 +12,13 @@ import type { AnyMessage } from "../../../src/message.ts";
 import type { CommandContext } from "../command.ts";
 import { nameOf, noWorkflow, UsageError } from "../errors.ts";
 import { StoredReader } from "./stored.ts";
-import type { Changed, KindAndKey, Target, Writer } from "./target.ts";
+import type { Changed, CliTarget, KindAndKey, StoreWriter } from "./target.ts";
 
 /** Connects to a database that has a store. It creates and upgrades no tables. */
-export async function openPostgres(url: string, context: Pick<CommandContext, "clock" | "cleanUp">): Promise<Target> {
+export async function openPostgres(
+  url: string,
+  context: Pick<CommandContext, "clock" | "cleanUp">,
+): Promise<CliTarget> {
   const { clock, cleanUp } = context;
   const caller = cleanUp.use(await Caller.open(url, { create: false }));
   const engine = backendOf(caller).shared!(clock) as PostgresEngine;
@@ -29,7 +32,7 @@ export async function openPostgres(url: string, context: Pick<CommandContext, "c
 }
 
 /** A row in the inbox gets no reply, so this checks the store first, and refuses what a service would refuse. */
-class InboxWriter implements Writer {
+class InboxWriter implements StoreWriter {
   readonly #caller: Caller;
   readonly #reader: StoredReader;
 

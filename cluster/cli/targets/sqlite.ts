@@ -10,7 +10,7 @@ import { KEEPS_FORMAT, SqliteStore } from "../../../src/durable/store/sqlite/sto
 import { backendOf } from "../../../src/durable/store/store.ts";
 import type { CommandContext } from "../command.ts";
 import { StoredReader } from "./stored.ts";
-import type { Target } from "./target.ts";
+import type { CliTarget } from "./target.ts";
 
 /** For a user who is sent to `--service`, and may have no observer yet. */
 export const WHERE_URL_IS = "In the service, await serveObserver(entities) prints that URL";
@@ -19,7 +19,7 @@ export const WHERE_URL_IS = "In the service, await serveObserver(entities) print
 export async function openSqlite(
   path: string,
   { clock, cleanUp }: Pick<CommandContext, "clock" | "cleanUp">,
-): Promise<Target> {
+): Promise<CliTarget> {
   const advice = `If that is your service, use --service with the URL of its observer. ${WHERE_URL_IS}`;
   const store = cleanUp.use(await openExisting(path, advice));
   const engine = backendOf(store).exclusive as SqliteEngine;

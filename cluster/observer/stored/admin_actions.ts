@@ -12,7 +12,7 @@ import { errorText } from "../shown_text.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { RepairProgress } from "./documents.ts";
-import { Query, quoted, RouteError, straySpaceIn, withHint } from "./query.ts";
+import { quoted, RequestFields, RouteError, straySpaceIn, withHint } from "./query.ts";
 import { ONE_CHANGED } from "./repairs.ts";
 import { unknownWorkflow } from "./workflows.ts";
 
@@ -98,7 +98,7 @@ async function send(body: Body, census: Census, shown: Disclosure): Promise<Repa
 }
 
 async function backfill(body: Body, census: Census): Promise<RepairProgress> {
-  const query = Query.of(body, ["action", "kind", "schedule", "from", "to"]);
+  const query = RequestFields.of(body, ["action", "kind", "schedule", "from", "to"]);
   const kind = await census.kind(query.required("kind"), "workflow");
   const [name, now] = [query.required("schedule"), unixMs()];
   query.required("from");
@@ -119,7 +119,7 @@ async function backfill(body: Body, census: Census): Promise<RepairProgress> {
 }
 
 async function changeQueue(body: Body, census: Census): Promise<RepairProgress> {
-  const query = Query.of(body, ["action", "kind"]);
+  const query = RequestFields.of(body, ["action", "kind"]);
   const [action, kind] = [query.required("action"), await census.kind(query.required("kind"), "workflow")];
   const [{ entities }, pauses] = [kind.view, action === "pause-queue"];
   const changing = pauses ? entities.pauseQueue(kind, TIMED) : entities.resumeQueue(kind, TIMED);
@@ -133,12 +133,15 @@ function mayTakeEffect(error: unknown): boolean {
 }
 
 /** The parameters of a request whose field `valueName` may be any JSON. */
-function queryOf(body: Body, valueName: string): Query {
-  return Query.of({ ...body, [valueName]: "" }, ["action", "kind", "key", valueName, "idempotencyKey"]);
+function queryOf(body: Body, valueName: string): RequestFields {
+  return RequestFields.of({ ...body, [valueName]: "" }, ["action", "kind", "key", valueName, "idempotencyKey"]);
 }
 
 /** Refuses keys that are too long for the store's indexes, because its error would look like an outage. */
-function keysOf(query: Query, { name, view }: ReachedKind): { key: string; idempotencyKey: string | undefined } {
+function keysOf(
+  query: RequestFields,
+  { name, view }: ReachedKind,
+): { key: string; idempotencyKey: string | undefined } {
   const [key, idempotencyKey] = [query.required("key"), query.text("idempotencyKey")];
   const bytesMax = internalsOf(view.entities)!.keyBytesMax();
   // Some indexes have the name of the kind twice.

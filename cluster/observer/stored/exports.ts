@@ -10,7 +10,7 @@ import { EXPORT_STALL_MS } from "../limits.ts";
 import { answer } from "../responses.ts";
 import type { Census } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
-import { Query, RouteError } from "./query.ts";
+import { RequestFields, RouteError } from "./query.ts";
 
 /** The last segment of the route's path. */
 export const EXPORT_ROUTE = "export.jsonl";
@@ -51,7 +51,7 @@ export class Exports implements Disposable {
       const option = disclosure.isOn ? "the option hide" : "data: false";
       throw new RouteError(403, `An export contains all stored data, so an observer with ${option} does not allow it`);
     }
-    const view = await this.#viewOf(new Query(values, ["kind"]).text("kind"));
+    const view = await this.#viewOf(new RequestFields(values, ["kind"]).text("kind"));
     const store = view.source as Partial<Exportable> | undefined;
     if (store?.export === undefined) {
       throw new RouteError(409, `Cannot export ${view.store}: only SQLite and PostgreSQL stores can be exported`);

@@ -9,14 +9,14 @@ import { unixMs } from "../../../src/spi.ts";
 import type { ReachedKind } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { ActorsDocument } from "./documents.ts";
-import { type Query, quoted, RouteError } from "./query.ts";
+import { quoted, type RequestFields, RouteError } from "./query.ts";
 import { parseTime, TIME_FORMS } from "./times.ts";
 
 /** The parameters of the route, besides those of its page. */
 export const INDEX_NAMES: readonly string[] = ["index", "is", "from", "below", "reverse"];
 
 /** Reads `actors.json`. */
-export async function listActors(kind: ReachedKind, query: Query, shown: Disclosure): Promise<ActorsDocument> {
+export async function listActors(kind: ReachedKind, query: RequestFields, shown: Disclosure): Promise<ActorsDocument> {
   const index = query.required("index");
   const fields = kind.indexes?.find(({ name }) => name === index)?.fields;
   if (fields === undefined) throw new RouteError(404, `${quoted(kind.name)} has no index ${quoted(index)}`);

@@ -37,7 +37,7 @@ export function withHint(message: string, hint: string | undefined): string {
 }
 
 /** The query of a URL, or the fields of a JSON object. */
-export class Query {
+export class RequestFields {
   readonly #values: URLSearchParams;
 
   /** Refuses a parameter that is not among `names`. */
@@ -48,7 +48,7 @@ export class Query {
   }
 
   /** Reads the fields of an object. A list counts as a parameter that is repeated. */
-  static of(fields: unknown, names: readonly string[]): Query {
+  static of(fields: unknown, names: readonly string[]): RequestFields {
     if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
       throw new RouteError(400, `Expected a JSON object with the fields ${names.join(", ")}`);
     }
@@ -60,7 +60,7 @@ export class Query {
       }
       throw new RouteError(400, `${quoted(name)} must be a string, a number, a boolean, or a list of one or more`);
     });
-    return new Query(new URLSearchParams(pairs), names);
+    return new RequestFields(new URLSearchParams(pairs), names);
   }
 
   all(name: string): string[] {

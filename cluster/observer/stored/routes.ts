@@ -19,7 +19,7 @@ import type { StoredKind, StoredKinds, TroublesDocument } from "./documents.ts";
 import { EXPORT_ROUTE, Exports } from "./exports.ts";
 import { FILTER_NAMES } from "./filter.ts";
 import { INDEX_NAMES, listActors } from "./indexed_actors.ts";
-import { Query, RouteError } from "./query.ts";
+import { RequestFields, RouteError } from "./query.ts";
 import { repair } from "./repairs.ts";
 import { SharedRead } from "./shared_read.ts";
 import { readProjections, readTroubles } from "./troubles.ts";
@@ -96,9 +96,9 @@ export class StoredRoutes implements Disposable {
     const ofKind = async (
       type: StoredKind["type"],
       names: readonly string[],
-      read: (kind: ReachedKind, query: Query, shown: Disclosure) => Promise<object>,
+      read: (kind: ReachedKind, query: RequestFields, shown: Disclosure) => Promise<object>,
     ) => {
-      const query = new Query(values, ["kind", ...names]);
+      const query = new RequestFields(values, ["kind", ...names]);
       return await read(await census.kind(query.required("kind"), type), query, disclosure);
     };
     if (STORE_ROUTES.includes(segment) && !control && !disclosure.isOn) {
@@ -117,9 +117,9 @@ export class StoredRoutes implements Disposable {
       case "projections.json":
         return await readProjections(census);
       case "queues.json":
-        return await listQueues(census, new Query(values, ["kind"]), disclosure);
+        return await listQueues(census, new RequestFields(values, ["kind"]), disclosure);
       case "schedules.json":
-        return await listSchedules(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES]), disclosure);
+        return await listSchedules(census, new RequestFields(values, ["kind", "prefix", ...PAGE_NAMES]), disclosure);
       case "workflows.json":
         return await ofKind("workflow", [...FILTER_NAMES, ...PAGE_NAMES, "waits"], listWorkflows);
       case "count.json":
@@ -127,7 +127,7 @@ export class StoredRoutes implements Disposable {
       case "workflow.json":
         return await ofKind("workflow", ["key", "from", "limit", ...PART_NAMES], readWorkflow);
       case "keys.json":
-        return await listKeys(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES, "troubled"]));
+        return await listKeys(census, new RequestFields(values, ["kind", "prefix", ...PAGE_NAMES, "troubled"]));
       case "actors.json":
         return await ofKind("actor", [...INDEX_NAMES, ...PAGE_NAMES], listActors);
       case "actor.json":

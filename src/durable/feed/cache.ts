@@ -5,7 +5,7 @@
 
 import { BATCH_LENGTH_MAX, FOLLOW_CACHE_LENGTH_MAX, FOLLOW_CACHE_ROWS_MAX } from "../common/limits.ts";
 import { encodeCursor, NO_EVENT, type Position } from "./cursor.ts";
-import { lengthOf, type Row } from "./protocol.ts";
+import { type FollowedRow, lengthOf } from "./protocol.ts";
 
 /** An event, as its text. */
 export interface FeedEvent {
@@ -63,10 +63,10 @@ export class Segment {
   readers: number | undefined;
   readonly #cache: Cache;
   #anchor: Position;
-  #rows: Row[] = [];
+  #rows: FollowedRow[] = [];
   #length = 0;
   /** The last batch that was taken, with its first row and the room that it was made for. */
-  #taken: (Taken & { readonly first: Row; readonly room: number }) | undefined;
+  #taken: (Taken & { readonly first: FollowedRow; readonly room: number }) | undefined;
 
   constructor(cache: Cache, anchor: Position) {
     this.#cache = cache;
@@ -84,7 +84,7 @@ export class Segment {
   }
 
   /** Adds the rows that follow its end, and drops the oldest beyond the limit. */
-  append(rows: readonly Row[]): void {
+  append(rows: readonly FollowedRow[]): void {
     const before = this.#length;
     for (const row of rows) {
       this.#rows.push(row);
@@ -145,7 +145,7 @@ export class Segment {
 }
 
 /** The events of a row. The cursor of each but the last says how many parts the reader has. */
-export function eventsOf({ seq, at, parts }: Row): FeedEvent[] {
+export function eventsOf({ seq, at, parts }: FollowedRow): FeedEvent[] {
   return parts.map(([type, text], index) => {
     const cursor = encodeCursor({ seq, at, parts: index + 1 < parts.length ? index + 1 : undefined });
     return { cursor, at, type, text };

@@ -21,7 +21,7 @@ import {
   PRESENCE_GAP_MS,
 } from "../common/limits.ts";
 import type { Feed, FeedOwner } from "./feed.ts";
-import type { FeedOperation, Granted, Interest, Page, Read } from "./protocol.ts";
+import type { EventPage, FeedOperation, Granted, Interest, ReadEvents } from "./protocol.ts";
 import { lengthOfChange } from "./roster.ts";
 
 /** What leases need of their node. */
@@ -104,12 +104,16 @@ export class Leases implements FeedOwner {
   }
 
   /** See {@linkcode FeedOwner.read}. */
-  read(feed: Feed, request: Omit<Read, "name" | "node">): Promise<Page> {
+  read(feed: Feed, request: Omit<ReadEvents, "name" | "node">): Promise<EventPage> {
     const isWanted = () => !this.#isClosed && feed.readers.size > 0 && feed.run === request.run;
-    return this.#reads.run(async (): Promise<Page> => {
+    return this.#reads.run(async (): Promise<EventPage> => {
       if (!isWanted()) return { kind: "stale" };
       try {
-        const page = await this.#ask<Page>(feed.stream, { name: "feed.read", node: this.#host.self(), ...request });
+        const page = await this.#ask<EventPage>(feed.stream, {
+          name: "feed.read",
+          node: this.#host.self(),
+          ...request,
+        });
         this.#reading.failures = 0;
         if (page.kind !== "stale" || !isWanted()) return page;
         // The reader continues when the lease has named the next run.

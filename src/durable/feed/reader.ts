@@ -12,7 +12,7 @@ import { ActorHeldError } from "../common/errors.ts";
 import { type EventBatch, eventsOf, type Segment } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";
 import type { OffsetResult } from "./start_offsets.ts";
-import type { Page, Read } from "./protocol.ts";
+import type { EventPage, ReadEvents } from "./protocol.ts";
 
 /** What all subscribers of a feed have in common. */
 export interface Sink {
@@ -35,8 +35,8 @@ export interface EventSink extends Sink {
 
 /** A page with its rows in the cache, and the run that they belong to. */
 export type CachedPage =
-  | (Omit<Extract<Page, { kind: "page" }>, "rows"> & { readonly segment: Segment; readonly run: string })
-  | Exclude<Page, { kind: "page" }>;
+  | (Omit<Extract<EventPage, { kind: "page" }>, "rows"> & { readonly segment: Segment; readonly run: string })
+  | Exclude<EventPage, { kind: "page" }>;
 
 /** What a reader needs of its feed. */
 export interface ReaderFeed {
@@ -47,21 +47,23 @@ export interface ReaderFeed {
   /** The latest events; undefined while the head is not known. */
   readonly tail: Segment | undefined;
   /** Reads from the store. Never rejects. */
-  read(request: Pick<Read, "after" | "isTrusted" | "isPartial" | "last" | "counted" | "mark">): Promise<CachedPage>;
+  read(
+    request: Pick<ReadEvents, "after" | "isTrusted" | "isPartial" | "last" | "counted" | "mark">,
+  ): Promise<CachedPage>;
 }
 
 /** Where a reader begins. */
-export interface ReaderStart extends Pick<Read, "last" | "counted"> {
+export interface ReaderStart extends Pick<ReadEvents, "last" | "counted"> {
   readonly cursor: Cursor | undefined;
-  /** Whether it waits for {@linkcode Reader.marked}. */
+  /** Whether it waits for {@linkcode EventReader.marked}. */
   readonly needsMark: boolean;
 }
 
 /** Gives a sink the events after its cursor: from the cache if that has the cursor's own event, or from the store. */
-export class Reader {
+export class EventReader {
   readonly #sink: EventSink;
   readonly #feed: ReaderFeed;
-  readonly #latest: Pick<Read, "last" | "counted">;
+  readonly #latest: Pick<ReadEvents, "last" | "counted">;
   readonly #closed: () => void;
   /** Undefined until it is known where the reader begins. */
   #cursor: Cursor | undefined;
@@ -199,7 +201,7 @@ export class Reader {
   }
 }
 
-function errorOf(stream: string, { why, isHeld }: Extract<Page, { kind: "failed" }>): Error {
+function errorOf(stream: string, { why, isHeld }: Extract<EventPage, { kind: "failed" }>): Error {
   const text = `Cannot follow /${stream}: ${why}`;
   return isHeld ? new ActorHeldError(text, { target: `/${stream}`, messageType: "follow" }) : new CinemaError(text);
 }

@@ -12,9 +12,9 @@ import {
   type EventSubscription,
   type FeedReaders,
   type Feeds,
+  type FeedSubscription,
   type PresenceSubscription,
   type Start,
-  type Subscription,
 } from "../feed/feeds.ts";
 import type { PresenceSink } from "../feed/presence.ts";
 import type { EventSink, Sink } from "../feed/reader.ts";
@@ -66,7 +66,7 @@ export class ForwardedFeeds implements FeedReaders {
     };
   }
 
-  watch(kind: Kind, key: string, sink: ChangeSink): Subscription {
+  watch(kind: Kind, key: string, sink: ChangeSink): FeedSubscription {
     return new Lasting(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
       return feeds.watch(kind, key, { changed: () => sink.changed(), published: sink.published, ended });
     });
@@ -81,7 +81,7 @@ export class ForwardedFeeds implements FeedReaders {
 }
 
 /** Subscribes as soon as its kind is served, and again whenever its generation is replaced. */
-class Lasting<S extends Subscription> implements Subscription {
+class Lasting<S extends FeedSubscription> implements FeedSubscription {
   current: S | undefined;
   readonly #forwarder: ReloadRoutes;
   readonly #kind: string;

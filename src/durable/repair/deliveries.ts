@@ -18,7 +18,7 @@ import { isLastPage } from "../store/store.ts";
 import { AT_START, keyOf, kindOf, type TellId, type TellRow, type TimerRow, Turn } from "../store/turn.ts";
 import { describe } from "../workflow/api/errors.ts";
 import type { PendingDelivery, Trouble } from "./inspector.ts";
-import { type DeliveryId, type Page, type Read, textOfId } from "./operations.ts";
+import { type DeliveryId, type RepairPage, type RepairRead, textOfId } from "./operations.ts";
 import { readActor } from "./read_actor.ts";
 import { parsed } from "./reads.ts";
 
@@ -29,8 +29,8 @@ const NOBODY = "~repair/";
 export async function readTimers(
   shard: Shard,
   stream: string,
-  { after, limit }: Read<"timers">,
-): Promise<Page<PendingDelivery, TimerPosition>> {
+  { after, limit }: RepairRead<"timers">,
+): Promise<RepairPage<PendingDelivery, TimerPosition>> {
   const timers = (await shard.store.load(stream)).timers
     .filter((timer) => timer.dueAt !== AT_START && (after === undefined || compareTimers(timer, after) > 0))
     .sort(compareTimers);
@@ -48,8 +48,8 @@ export async function readTimers(
 /** The tells to `target` among the next page of those that this shard has stored. */
 export async function readTells(
   shard: Shard,
-  { target, after }: Read<"tells">,
-): Promise<Page<PendingDelivery, TellId>> {
+  { target, after }: RepairRead<"tells">,
+): Promise<RepairPage<PendingDelivery, TellId>> {
   const rows = await shard.store.tells(after);
   const items = rows.filter((row) => row.target === target).map((row): PendingDelivery => ({
     id: tellId(shard, row),

@@ -12,7 +12,7 @@ import { encodeKey, isCollectionName } from "../store/row_keys.ts";
 import { keyOf, kindOf, type TellId } from "../store/turn.ts";
 import type { WorkflowClient } from "../workflow/client/client.ts";
 import type { InspectedEvent, InspectedRow, Inspector, PendingDelivery } from "./inspector.ts";
-import { type ActorOperation, idFrom, type Page, type Read } from "./operations.ts";
+import { type ActorOperation, idFrom, type RepairPage, type RepairRead } from "./operations.ts";
 
 /** The inspector of the actor `stream`. Its operations are routed like those on workflows. */
 export function inspect(
@@ -32,7 +32,7 @@ export function inspect(
     return true;
   };
   async function* pending(limit: number): AsyncIterableIterator<PendingDelivery> {
-    yield* paged<PendingDelivery, Read<"timers">["after"]>((after) => {
+    yield* paged<PendingDelivery, RepairRead<"timers">["after"]>((after) => {
       return ask({ name: "inspect", part: "timers", after, limit });
     });
     for (const shard of await home.sendersTo(stream)) {
@@ -88,7 +88,7 @@ export function inspect(
 }
 
 /** The items of all pages. */
-async function* paged<T, C>(read: (after: C | undefined) => Promise<Page<T, C>>): AsyncIterableIterator<T> {
+async function* paged<T, C>(read: (after: C | undefined) => Promise<RepairPage<T, C>>): AsyncIterableIterator<T> {
   let after: C | undefined;
   do {
     const { items, next } = await read(after);

@@ -24,7 +24,7 @@ type Reads =
   | { readonly part: "tells"; readonly target: string; readonly after: TellId | undefined };
 
 /** The read of this part. */
-export type Read<P extends Reads["part"]> = Extract<Reads, { part: P }>;
+export type RepairRead<P extends Reads["part"]> = Extract<Reads, { part: P }>;
 
 /** An operation on a durable actor. */
 export type ActorOperation =
@@ -32,7 +32,7 @@ export type ActorOperation =
   | { readonly name: "deliverNow" | "drop"; readonly target: string; readonly id: DeliveryId };
 
 /** A part of a list, which may be empty. There is more if it has a `next`. */
-export interface Page<T, C> {
+export interface RepairPage<T, C> {
   readonly items: readonly T[];
   readonly next: C | undefined;
 }

@@ -5,7 +5,7 @@
 
 import type { Clock } from "../../clock.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
-import { ShardLostError, type Writer } from "../actor/gate.ts";
+import { type CommitWriter, ShardLostError } from "../actor/gate.ts";
 import { BEAT_MS } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
 import type { Batch } from "../store/batch.ts";
@@ -25,7 +25,7 @@ export interface LeasedWriterOptions {
 }
 
 /** Writes one shard for as long as this node has its lease. */
-export class LeasedWriter implements Writer {
+export class LeasedWriter implements CommitWriter {
   readonly #options: LeasedWriterOptions;
   /** Whether the lease has held since the store last confirmed the claim. */
   #hasLeaseHeld: () => boolean;
@@ -42,7 +42,7 @@ export class LeasedWriter implements Writer {
   }
 
   /** A gate that cannot settle a commit closes. If that would abort work, this waits for the end of an outage. */
-  async settle(claim: Claim): ReturnType<Writer["settle"]> {
+  async settle(claim: Claim): ReturnType<CommitWriter["settle"]> {
     const { store, heartbeat, truce, clock, shard } = this.#options;
     while (true) {
       try {

@@ -8,7 +8,7 @@ import { InMemoryShard } from "./in_memory_shard.ts";
 import { asJsonResponse } from "./json_askers.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "./own_shards.ts";
 import { type PeerResponse, responseOf } from "./peer_response.ts";
-import type { Call } from "./peers.ts";
+import type { IncomingCall } from "./peers.ts";
 import { Undelivered } from "./sending.ts";
 import { doHere, type ShardTask } from "./shard_task.ts";
 
@@ -30,7 +30,7 @@ export class Receiver {
   }
 
   /** Runs the request of a node that believes that the shard is here, or tells it where to try next. */
-  async receive(index: number, request: ShardTask["request"], call: Call): Promise<PeerResponse> {
+  async receive(index: number, request: ShardTask["request"], call: IncomingCall): Promise<PeerResponse> {
     const earlier = this.#forwardedBefore(index, request);
     if (earlier !== undefined) await earlier;
     const shard = await this.#takeOrRedirect(index);

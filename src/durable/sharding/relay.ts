@@ -7,7 +7,7 @@
 import { textHash } from "../actor/messages/answers.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { PeerResponse } from "./peer_response.ts";
-import type { Call, PeerRequest, Peers } from "./peers.ts";
+import type { IncomingCall, PeerRequest, Peers } from "./peers.ts";
 
 /** Answers the requests for one address. */
 export type RelayHandler = (request: unknown) => Promise<unknown>;
@@ -69,7 +69,7 @@ export class Relay {
   }
 
   /** Answers another node; undefined if the request is not for a relay. */
-  receive(request: PeerRequest, call: Call): Promise<PeerResponse> | undefined {
+  receive(request: PeerRequest, call: IncomingCall): Promise<PeerResponse> | undefined {
     if (request.type !== "deliver" || !request.stream.startsWith(PREFIX)) return undefined;
     call.accepted();
     const address = request.stream.slice(PREFIX.length);

@@ -10,7 +10,7 @@ import { MailboxClosedError, MailboxFullError, MessageRefusedError } from "../..
 import { Delivery } from "../actor/messages/delivery.ts";
 import type { Operation } from "../host/routes.ts";
 import type { LocalShard } from "./own_shards.ts";
-import type { Call, PeerRequest } from "./peers.ts";
+import type { IncomingCall, PeerRequest } from "./peers.ts";
 import { Undelivered } from "./sending.ts";
 
 /** A request to run on the shard's owner. */
@@ -54,7 +54,7 @@ export function receivedFrom({ message, origin }: Extract<PeerRequest, { type: "
 export async function doHere(
   shard: LocalShard,
   request: ShardTask["request"],
-  { timeout, signal, accepted: admitted }: SendOptions & Partial<Pick<Call, "accepted">>,
+  { timeout, signal, accepted: admitted }: SendOptions & Partial<Pick<IncomingCall, "accepted">>,
 ): Promise<unknown> {
   try {
     if (request.type === "operate") {

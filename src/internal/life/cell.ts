@@ -15,7 +15,7 @@ import type { DeadLetterReason } from "../../events.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
 import { closedErrorOf, failDeadAsks, failOpenAsks } from "../sending/ask.ts";
 import { Children } from "./children.ts";
-import type { Failure } from "./control_requests.ts";
+import type { PendingFailure } from "./control_requests.ts";
 import { type Described, IS_RESENT_TO, LABEL } from "./described.ts";
 import { causeOfDrop } from "../reporting/drops.ts";
 import { classNameOf, wasToldToEnd } from "./incarnation.ts";
@@ -320,13 +320,13 @@ export class Cell {
   }
 
   /** Reports a failure that does not end the actor. {@linkcode end} reports the one that does. */
-  survive(failure: Failure): void {
+  survive(failure: PendingFailure): void {
     this.report(failure.error);
     this.reportIfUnobserved(failure);
   }
 
   /** Passes a non-fatal failure to `onUnobservedFailure`, unless an asker or a reader of the events has seen it. */
-  reportIfUnobserved({ error, isKnown }: Failure): void {
+  reportIfUnobserved({ error, isKnown }: PendingFailure): void {
     const { addr, runtime: { events, reports } } = this;
     if (!isKnown && !events.isObserved) reports.failed({ addr, reason: "failed", error, isFatal: false });
   }

@@ -29,7 +29,7 @@ export interface StopRequest {
 }
 
 /** A failure to which the strategy has not been applied yet. */
-export interface Failure {
+export interface PendingFailure {
   /** The thrown value, which may be `undefined`. */
   readonly error: unknown;
   /** Whether an asker has received the error. */
@@ -54,11 +54,11 @@ export class Suspension {
 }
 
 /** A shared empty list; never modified. */
-const NO_FAILURES: Failure[] = [];
+const NO_FAILURES: PendingFailure[] = [];
 
 /** The next control request. */
 export type ControlRequest =
-  | { readonly kind: "recover"; readonly failure: Failure }
+  | { readonly kind: "recover"; readonly failure: PendingFailure }
   | { readonly kind: "end"; readonly stop: StopRequest }
   | { readonly kind: "rest"; readonly suspension: Suspension };
 
@@ -73,7 +73,7 @@ export class ControlRequests {
   /** Ends the wait for a back-off or for a group restart, while there is one. */
   cutShort: (() => void) | undefined;
   #history: RestartHistory | undefined;
-  #failures: Failure[] = NO_FAILURES;
+  #failures: PendingFailure[] = NO_FAILURES;
 
   /** The times of the actor's recent restarts. */
   get history(): RestartHistory {
@@ -86,18 +86,18 @@ export class ControlRequests {
   }
 
   /** Adds a failure of the actor itself, or one that a child escalated. */
-  fail(failure: Failure): void {
+  fail(failure: PendingFailure): void {
     if (this.#failures === NO_FAILURES) this.#failures = [failure];
     else this.#failures.push(failure);
   }
 
   /** Takes the oldest pending failure. */
-  takeFailure(): Failure | undefined {
+  takeFailure(): PendingFailure | undefined {
     return this.#failures.shift();
   }
 
   /** Takes all pending failures, which need no recovery once their incarnation has ended. */
-  takeFailures(): readonly Failure[] {
+  takeFailures(): readonly PendingFailure[] {
     const failures = this.#failures;
     this.#failures = NO_FAILURES;
     return failures;

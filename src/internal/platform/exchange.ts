@@ -114,7 +114,7 @@ class Slot {
 }
 
 /** Globals that are exchanged together. */
-export class Exchange {
+export class GlobalsExchange {
   readonly #slots: readonly Slot[];
   #isEntered = false;
   #readOnly: string | undefined;
@@ -123,7 +123,7 @@ export class Exchange {
     this.#slots = globals.map((global) => new Slot(global));
   }
 
-  /** The name of the first global that the latest {@linkcode Exchange.enter} could not replace, if there was one. */
+  /** The name of the first global that the latest {@linkcode GlobalsExchange.enter} could not replace, if there was one. */
   get readOnly(): string | undefined {
     return this.#readOnly;
   }

@@ -18,7 +18,7 @@ export interface MessageTrace {
 }
 
 /** Observes a pending reply. Exactly one of the methods is called, once. */
-export interface Answer {
+export interface ReplyProbe {
   /** There is a reply. */
   replied(): void;
   /** There is an error instead. */
@@ -26,7 +26,7 @@ export interface Answer {
 }
 
 /** The ticket of an ask: its answer ends it. */
-export interface AskTrace extends MessageTrace, Answer {}
+export interface AskTrace extends MessageTrace, ReplyProbe {}
 
 /** Observes one call of a handler. */
 export interface Handling {
@@ -57,7 +57,7 @@ export interface ActorProbe {
 }
 
 /** An ask to another process. */
-export interface RemoteCall extends Answer {
+export interface RemoteCall extends ReplyProbe {
   /** The W3C `traceparent` to send with the message; empty without a trace. */
   readonly traceparent: string;
 }
@@ -167,7 +167,7 @@ export interface DurableProbe {
   /** An actor of a kind was read from the store, or cannot be read. */
   recovered(kind: string, ms: number, error?: unknown): void;
   /** A turn in the active trace begins to wait for its commit. */
-  storing(id: string): Answer;
+  storing(id: string): ReplyProbe;
   /** A message between actors, or a timer, is retried. */
   deliveredAgain(): void;
   /** Something has failed that has no caller. `event` is the kind of its event, and `kind` that of its actor. */

@@ -17,7 +17,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { StopReason } from "../../watch.ts";
 import { runAs } from "../platform/async_context.ts";
 import type { Cell } from "../life/cell.ts";
-import { ControlRequests, type Failure, type StopRequest, Suspension } from "../life/control_requests.ts";
+import { ControlRequests, type PendingFailure, type StopRequest, Suspension } from "../life/control_requests.ts";
 import { tellHandlerOf } from "./dispatch.ts";
 import {
   enveloped,
@@ -171,7 +171,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
   }
 
   /** Queues a failure of the actor itself (`isOwn`), or one that a child has escalated. */
-  fail(failure: Failure, isOwn: boolean): void {
+  fail(failure: PendingFailure, isOwn: boolean): void {
     if (isOwn && this.incarnation !== undefined) this.incarnation.hasFailed = true;
     this.lane.fail(failure);
     this.#interrupt();

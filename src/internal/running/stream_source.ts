@@ -4,14 +4,14 @@
  */
 
 /** The part of a stream reader that an actor uses. */
-export interface Source<T> {
+export interface StreamSource<T> {
   read(): Promise<IteratorResult<T, unknown> | ReadableStreamReadResult<T>>;
   cancel(): Promise<void>;
   releaseLock(): void;
 }
 
 /** Begins to read. Throws a `TypeError` for a locked stream, and for a value that cannot be read. */
-export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): Source<T> {
+export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): StreamSource<T> {
   if (typeof (items as Partial<ReadableStream<T>>)?.getReader === "function") {
     return (items as ReadableStream<T>).getReader();
   }

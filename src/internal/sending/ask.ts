@@ -15,7 +15,7 @@ import type { Cell } from "../life/cell.ts";
 import { isFailure } from "../life/control_requests.ts";
 import { IS_PREPARING } from "../life/described.ts";
 import { cycleOf, type Wait } from "./deadlocks.ts";
-import type { Answer } from "../reporting/instrument.ts";
+import type { ReplyProbe } from "../reporting/instrument.ts";
 import { currentSender } from "./sender.ts";
 import { failUnheard } from "../platform/unheard.ts";
 
@@ -84,12 +84,12 @@ export class PendingAsk extends Wrapper implements Abortable, Deadline, Wait {
   }
 
   /** Creates the reply promise. Call it once, before the ask can settle. `answer` is notified before the promise. */
-  promise(answer?: Answer): Promise<unknown> {
+  promise(answer?: ReplyProbe): Promise<unknown> {
     return this.promiseTo(currentSender(), answer);
   }
 
   /** Like {@linkcode promise}, for callers that have already looked up the asking actor. */
-  promiseTo(asker: Cell | undefined, answer?: Answer): Promise<unknown> {
+  promiseTo(asker: Cell | undefined, answer?: ReplyProbe): Promise<unknown> {
     this.#asker = asker;
     const promise = new Promise(keepSettlers);
     const resolve = this.#resolve = resolveNew;

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isMethodName, methodOf, type Sender } from "./method_stub.ts";
+import { type AnyAddress, isMethodName, methodOf } from "./method_stub.ts";
 
 /** How many names get a getter: more than any program has, unless it takes them from its input. */
 const GETTERS_MAX = 10_000;
@@ -33,9 +33,9 @@ export class MethodCaller {
     Object.setPrototypeOf(this.prototype, new Proxy({}, { get: find }));
   }
 
-  readonly #to: Sender;
+  readonly #to: AnyAddress;
 
-  constructor(to: Sender) {
+  constructor(to: AnyAddress) {
     this.#to = to;
   }
 }

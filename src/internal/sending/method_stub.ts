@@ -4,7 +4,7 @@
  */
 
 /** An address of any kind. */
-export interface Sender {
+export interface AnyAddress {
   send(message: object, options: unknown): Promise<unknown>;
 }
 
@@ -15,7 +15,7 @@ export function isMethodName(name: string | symbol): name is string {
 
 /** The function that sends its fields as a message of this type. `hint` ends the error for wrong fields. */
 export function methodOf(
-  to: Sender,
+  to: AnyAddress,
   type: string,
   hint = "",
 ): (fields?: object, options?: unknown) => Promise<unknown> {

@@ -9,12 +9,12 @@ import { CALL_TIMEOUT_MS, LAST_SHARE } from "./limits.ts";
 import type { Link } from "./link.ts";
 import { behind, type Openings } from "./openings.ts";
 import type { CallOptions } from "./types.ts";
-import { type Call, type Failure, nameOf } from "./wire.ts";
+import { type CallFrame, type FailureFrame, nameOf } from "./wire.ts";
 
 const BEHIND_OTHERS = "Calls to one key go one at a time; send many items in one message";
 
 /** Makes a call, and resolves with its reply. */
-export type CallFunction = (call: Call, options?: CallOptions) => Promise<unknown>;
+export type CallFunction = (call: CallFrame, options?: CallOptions) => Promise<unknown>;
 
 /** Makes the function for the calls of one client. */
 export function callerOf(link: Link, openings: Openings): CallFunction {
@@ -38,7 +38,7 @@ export function callerOf(link: Link, openings: Openings): CallFunction {
       let isOver = false;
       /** Whether an earlier attempt may have been handled. */
       let isRepeat = false;
-      let latest: Failure | undefined;
+      let latest: FailureFrame | undefined;
 
       const finish = () => {
         isOver = true;
@@ -50,7 +50,7 @@ export function callerOf(link: Link, openings: Openings): CallFunction {
         if (!second) lines.delete(name);
         else if (first === takeTurn) second();
       };
-      const fail = ({ outcome, message, detail, isAnswer }: Failure) => {
+      const fail = ({ outcome, message, detail, isAnswer }: FailureFrame) => {
         reject(new CallError(isUnderWay || (isRepeat && !isAnswer) ? "unknown" : outcome, message, detail));
       };
       const abort = () => (reject(signal!.reason), finish());

@@ -11,9 +11,9 @@ import { type Pacer, pacerOf } from "./pacer.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
 import type { ClientStatus, ConnectOptions } from "./types.ts";
 import {
-  type Call,
+  type CallFrame,
   type ClientFrame,
-  type Failure,
+  type FailureFrame,
   LAST_PART,
   PART,
   type Ready,
@@ -25,7 +25,7 @@ import {
 } from "./wire.ts";
 
 /** A call or a subscription. It outlives sockets, but not its user. */
-export interface Exchange {
+export interface LinkExchange {
   login: Login;
   /** Whether it acts in the name of its user, rather than only reads. */
   readonly isCall?: boolean;
@@ -33,13 +33,13 @@ export interface Exchange {
    * The frame that opens it. Called when that is written: on each socket, and after each transient failure. Returns
    * nothing if the exchange has removed itself instead.
    */
-  begin(): Call | Subscribe | void;
+  begin(): CallFrame | Subscribe | void;
   /** Gets each frame with its number, except errors. */
   receive(frame: ServerFrame, text: string): void;
   /** The attempt has ended, for this reason or because its socket was lost. Another one may follow. */
-  interrupt(failure?: Failure): void;
+  interrupt(failure?: FailureFrame): void;
   /** It is over, for this reason or because the client was closed. */
-  end(failure?: Failure): void;
+  end(failure?: FailureFrame): void;
 }
 
 /** The URL and token of a link, and the callbacks for its status. */
@@ -51,7 +51,7 @@ export interface LinkOptions {
 }
 
 interface Open {
-  readonly exchange: Exchange;
+  readonly exchange: LinkExchange;
   failures: number;
   /** The socket on which it was last opened. */
   socket?: ClientSocket | undefined;
@@ -63,9 +63,9 @@ export interface Link {
   readonly platform: Platform;
   readonly logins: Logins;
   /** Why the last socket was lost, until another is ready. */
-  trouble?: Failure | undefined;
+  trouble?: FailureFrame | undefined;
   /** Opens an exchange, and returns its number. None of its callbacks is called before this has returned. */
-  add(exchange: Exchange): number;
+  add(exchange: LinkExchange): number;
   /** Forgets an exchange. */
   remove(n: number): void;
   /** Forgets a subscription, and tells the gateway if it was opened there. */
@@ -344,7 +344,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
   }
 
   /** Ends all exchanges, including the calls that were waiting for them and start meanwhile. */
-  function endAll(failure?: Failure): void {
+  function endAll(failure?: FailureFrame): void {
     hangUp();
     link.trouble = undefined;
     wasRefused = false;
@@ -358,7 +358,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     setStatus("disconnected");
   }
 
-  function end(n: number, failure?: Failure): void {
+  function end(n: number, failure?: FailureFrame): void {
     const open = opens.get(n);
     link.remove(n);
     open?.exchange.end(failure);
@@ -369,7 +369,7 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     return platform.random() * Math.min(PAUSE_MIN_MS * 2 ** count, PAUSE_MAX_MS);
   }
 
-  function noteRetry({ outcome, message }: Failure): void {
+  function noteRetry({ outcome, message }: FailureFrame): void {
     queueMicrotask(() => onRetry?.(new CallError(outcome, message)));
   }
 

@@ -5,11 +5,11 @@
  * @module
  */
 
-import type { Target } from "./wire.ts";
+import type { FrameTarget } from "./wire.ts";
 
 /** A follower that has no cursor yet. */
-export interface Opening {
-  readonly target: Target;
+export interface NewFollower {
+  readonly target: FrameTarget;
   /** Resumes the calls that wait for it. Undefined once it lets calls pass. */
   waiting: (() => void)[] | undefined;
   /** Whether a call to its key was made after it. */
@@ -17,17 +17,17 @@ export interface Opening {
 }
 
 /** The followers of one client that have no cursor yet. Each holds back the later calls to its key. */
-export type Openings = Set<Opening>;
+export type Openings = Set<NewFollower>;
 
 /** Lets the calls pass that wait for a follower. */
-export function release(opening: Opening): void {
+export function release(opening: NewFollower): void {
   const { waiting = [] } = opening;
   opening.waiting = undefined;
   for (const resume of waiting) resume();
 }
 
 /** Wraps the start of a call, so that it waits for the followers that its key has now. */
-export function behind(openings: Openings, { kind, key }: Target, start: () => void): () => void {
+export function behind(openings: Openings, { kind, key }: FrameTarget, start: () => void): () => void {
   const ahead = [...openings].filter(({ target }) => target.kind === kind && target.key === key);
   for (const opening of ahead) opening.hasCalls = true;
   const resume = (): void => {

@@ -8,7 +8,7 @@ import { CallError } from "./errors.ts";
 import { copyOf } from "./json.ts";
 import type { Link } from "./link.ts";
 import { type Ending, subscribe } from "./streams.ts";
-import { nameOf, type Target } from "./wire.ts";
+import { type FrameTarget, nameOf } from "./wire.ts";
 
 /** What a client shows at one key, for as long as it has subscriptions there. */
 interface ShownEntry {
@@ -27,9 +27,9 @@ interface ShownEntry {
 /** Keeps the lists of who is present, and what this client shows in them. */
 export interface Presences {
   /** Is present until the returned function is called, and passes each list to `put`. If that throws, it ends. */
-  join(target: Target, ending: Ending, put: (values: unknown[], total: number) => void): () => void;
+  join(target: FrameTarget, ending: Ending, put: (values: unknown[], total: number) => void): () => void;
   /** Shows a value. One call is under way at a time, and only the latest value waits for it. */
-  set(target: Target, value: unknown): Promise<void>;
+  set(target: FrameTarget, value: unknown): Promise<void>;
 }
 
 /** Makes the presences of a client. */

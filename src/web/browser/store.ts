@@ -7,7 +7,7 @@ import { CallError } from "./errors.ts";
 import { freeze, type Reduce, reduceFrozen } from "./frozen.ts";
 import type { Link } from "./link.ts";
 import { webPlatform } from "./platform.ts";
-import { observing, type Reader } from "./streams.ts";
+import { type FrameConsumer, observing } from "./streams.ts";
 
 /**
  * What a {@linkcode StreamStore} holds. Each change makes a new object.
@@ -242,7 +242,7 @@ function read(
 }
 
 /** Makes a subscription report when it is interrupted, and when it works again. */
-function reportConnection(subscription: Reader, link: Link, report: (changes: Partial<State>) => void): void {
+function reportConnection(subscription: FrameConsumer, link: Link, report: (changes: Partial<State>) => void): void {
   const { begin, receive, interrupt } = subscription;
   const connected = () => report({ status: "connected", error: undefined });
   subscription.begin = () => {

@@ -6,14 +6,14 @@
 import { CallError, CLOSED } from "./errors.ts";
 import { CREDIT } from "./limits.ts";
 import type { Link } from "./link.ts";
-import { type Opening, type Openings, release } from "./openings.ts";
-import type { Failure, ServerFrame, Subscribe } from "./wire.ts";
+import { type NewFollower, type Openings, release } from "./openings.ts";
+import type { FailureFrame, ServerFrame, Subscribe } from "./wire.ts";
 
 /** What a kind of subscription does with its frames. */
-export interface Reader {
+export interface FrameConsumer {
   begin(): Subscribe;
   receive(frame: ServerFrame, text: string): void;
-  interrupt?(failure?: Failure): void;
+  interrupt?(failure?: FailureFrame): void;
   /**
    * Whether it has a last item. If the client closes before that, the stream fails, so that it does not look complete.
    */
@@ -21,7 +21,7 @@ export interface Reader {
 }
 
 /** An open subscription. */
-export interface Subscription {
+export interface ClientSubscription {
   readonly n: number;
   /** Ends it without closing or failing its stream. */
   cancel(): void;
@@ -30,10 +30,10 @@ export interface Subscription {
 /** Receives the end of a subscription. */
 export type Ending = Pick<ReadableStreamDefaultController, "close" | "error">;
 
-let observer: ((reader: Reader, link: Link) => void) | undefined;
+let observer: ((reader: FrameConsumer, link: Link) => void) | undefined;
 
 /** Calls `open`, and passes each subscription that it makes to `observe` first, which may wrap its methods. */
-export function observing<T>(open: () => T, observe: (reader: Reader, link: Link) => void): T {
+export function observing<T>(open: () => T, observe: (reader: FrameConsumer, link: Link) => void): T {
   observer = observe;
   try {
     return open();
@@ -43,7 +43,7 @@ export function observing<T>(open: () => T, observe: (reader: Reader, link: Link
 }
 
 /** Opens a subscription. */
-export function subscribe(link: Link, ending: Ending, reader: Reader): Subscription {
+export function subscribe(link: Link, ending: Ending, reader: FrameConsumer): ClientSubscription {
   observer?.(reader, link);
   const n = link.add({
     login: link.logins.now(),
@@ -67,9 +67,9 @@ export function everyItem(
   let { after } = target;
   /** How many items the gateway may still send; undefined between attempts. */
   let credit: number | undefined;
-  let subscription: Subscription;
+  let subscription: ClientSubscription;
   let cancelOther: (() => void) | undefined;
-  let opening: Opening | undefined;
+  let opening: NewFollower | undefined;
   let resolveReady: () => void;
   const ready = new Promise<void>((resolve) => resolveReady = resolve);
   const opened = () => {

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import type { ClusterNode } from "../../../cluster/mod.ts";
 import { servicesOf } from "../../../cluster/node/cluster_node.ts";
-import type { Service, ServiceChange, ServiceOptions } from "../../../cluster/node/services.ts";
+import type { NodeService, ServiceChange, ServiceOptions } from "../../../cluster/node/services.ts";
 import { ActorFailedError, type AskTimeoutError, type Message, Rejection } from "../../../mod.ts";
 import { ConnectionLostError, json, NoRouteError, protocol } from "../../../remote/mod.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
@@ -22,7 +22,7 @@ const SaidProtocol = protocol<Said>({
 });
 
 /** A service that answers with who has asked for what. */
-function open(node: ClusterNode, options: Partial<ServiceOptions<Said>> = {}): Service<Said> {
+function open(node: ClusterNode, options: Partial<ServiceOptions<Said>> = {}): NodeService<Said> {
   return servicesOf(node).open<Said>({
     name: "test",
     protocol: SaidProtocol,

@@ -4,7 +4,7 @@ import { assert, assertEquals, assertFalse, assertMatch, assertThrows } from "@s
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { observer } from "../../../cluster/observer/mod.ts";
 import type { TroubleGroup } from "../../../cluster/observer/stored/documents.ts";
-import { Query } from "../../../cluster/observer/stored/query.ts";
+import { RequestFields } from "../../../cluster/observer/stored/query.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import {
@@ -682,7 +682,7 @@ Deno.test("a workflow is found and repaired by the error of each of its failing 
 
 Deno.test("times may have spaces, a carriage return and any letter case", () => {
   const now = Date.parse("2026-12-25T12:00Z");
-  const timeOf = (since: string) => new Query(new URLSearchParams({ since }), ["since"]).time("since", now);
+  const timeOf = (since: string) => new RequestFields(new URLSearchParams({ since }), ["since"]).time("since", now);
   const tenOClock = [" 2h\r", "2 H", "120  m", "120 MIN", "7200S", `${now - 7_200_000}\r\n`, "2026-12-25t10:00z "];
   tenOClock.push(" 2026-12-25  10:00", "2026-12-25 T 11:00 +01:00\r", "2026-12-25 10:00 utc", "2026-12-25 10:00 am");
   for (const text of tenOClock) assertEquals(timeOf(text), now - 7_200_000, text);

@@ -1,4 +1,4 @@
-import type { Exchange, PacketRow } from "../../../src/durable/store/postgres/packet_table.ts";
+import type { PacketExchange, PacketRow } from "../../../src/durable/store/postgres/packet_table.ts";
 
 /** A row as it is stored: its `peer` is the sender. */
 export type StoredRow = PacketRow & { readonly recipient: string };
@@ -15,7 +15,7 @@ export class MemoryPacketTable {
   /** What is stored in place of the next row. */
   replaceNext: ((row: StoredRow) => StoredRow[]) | undefined;
 
-  async exchange(self: string, { received, outgoing, cursors }: Exchange): Promise<PacketRow[]> {
+  async exchange(self: string, { received, outgoing, cursors }: PacketExchange): Promise<PacketRow[]> {
     this.statements.push(self);
     await this.before(self);
     this.rows = this.rows.filter((row) => {

@@ -5,13 +5,13 @@ import { assert, assertEquals, assertInstanceOf, assertNotStrictEquals, assertTh
 import protobuf from "protobufjs/minimal.js";
 import { cinema as cluster } from "../../../proto/gen/cluster.js";
 import { cinema } from "../../../proto/gen/envelope.js";
-import { FIELDS_MAX, Reader, Writer } from "../../../remote/wire/protobuf.ts";
+import { FIELDS_MAX, ProtobufReader, ProtobufWriter } from "../../../remote/wire/protobuf.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { fromHex, toHex } from "../../support/frames.ts";
 
 const permissions = "none";
-const encode = (fields: cinema.IEnvelope) => cinema.Envelope.encode(fields, new Writer()).finish();
-const decode = (bytes: Uint8Array) => new Reader(bytes).read(cinema.Envelope);
+const encode = (fields: cinema.IEnvelope) => cinema.Envelope.encode(fields, new ProtobufWriter()).finish();
+const decode = (bytes: Uint8Array) => new ProtobufReader(bytes).read(cinema.Envelope);
 
 Deno.test("64-bit integers are exact, whether or not the program has switched Long off", { permissions }, () => {
   const { Long } = protobuf.util;
@@ -42,7 +42,7 @@ Deno.test("half a surrogate pair arrives as the replacement character", { permis
 });
 
 Deno.test("a writer has its buffer to itself, also after it has grown, and returns a copy", { permissions }, () => {
-  const writer = new Writer();
+  const writer = new ProtobufWriter();
   for (const size of [1, 1_000, 100_000]) {
     const { buf } = writer.bytes(new Uint8Array(size));
     assertEquals(buf.buffer.byteLength, buf.length);
@@ -54,7 +54,7 @@ Deno.test("a writer has its buffer to itself, also after it has grown, and retur
 Deno.test("a message of too many fields is refused before the rest is read", { permissions }, () => {
   const fields = (count: number) => new Uint8Array(2 * count).fill(0x30);
   assert(decode(fields(FIELDS_MAX)).isResponse);
-  const reader = new Reader(fields(2 * FIELDS_MAX));
+  const reader = new ProtobufReader(fields(2 * FIELDS_MAX));
   assertThrows(() => reader.read(cinema.Envelope), WireError, "more than 2000000 fields");
   assertEquals(reader.pos, 2 * FIELDS_MAX);
 });

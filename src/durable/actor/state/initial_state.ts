@@ -21,7 +21,7 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 export type FieldNames = readonly ReadonlySet<string>[];
 
 /** What a handler has done with an initial state, besides changing it. */
-export interface Watch {
+export interface InitialStateWatch {
   /** Whether the handler has read a generated value, which would differ in the next initial state. */
   readonly hasReadDrawn: boolean;
   /**
@@ -143,7 +143,7 @@ export class InitialState {
   }
 
   /** Watches the state of an actor that was never stored, while a handler runs. */
-  watch(state: object): Watch {
+  watch(state: object): InitialStateWatch {
     const fields = this.#fields.slice(0, WATCHED_FIELDS_MAX);
     const paths = this.drawn.length === 0 ? fields : [...this.drawn, ...fields.filter((path) => !this.#isDrawn(path))];
     const restorers: (() => void)[] = [];

@@ -8,7 +8,7 @@ import { checkArray } from "../../../values/array_fields.ts";
 import { MAP } from "../../../values/built_ins.ts";
 import { hasOwnType, typeOfValue } from "../../../values/classes.ts";
 import { treeOfText, valueOfTree } from "../../../values/decode.ts";
-import { type EncodeOptions, textOfValue, Writer } from "../../../values/encode.ts";
+import { type EncodeOptions, textOfValue, TreeWriter } from "../../../values/encode.ts";
 import { isError } from "../../../values/errors.ts";
 import { asJson } from "../../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../../values/json_loss.ts";
@@ -92,7 +92,7 @@ export function writeState(
   trees: Map<object, unknown> = new Map(),
 ): { readonly encoded: EncodedState; readonly hasOddParts: boolean } {
   const fields = { ...state };
-  const writer = new Writer({ lengthMax: VALUE_LENGTH_MAX, isComputed: computedIn(state, fields) }, trees);
+  const writer = new TreeWriter({ lengthMax: VALUE_LENGTH_MAX, isComputed: computedIn(state, fields) }, trees);
   try {
     const tree = writer.tree(fields) as object;
     const text = writer.text(fields, tree)!;

@@ -28,7 +28,7 @@ export interface PgPool {
 }
 
 /** A row's columns, in order, as texts or `null`. A client whose parsers cannot be turned off may give numbers. */
-export type Row = readonly unknown[];
+export type PostgresRow = readonly unknown[];
 
 /** A statement parameter; `null` is SQL's NULL. */
 export type Parameter = string | null;
@@ -41,7 +41,7 @@ export interface ReservedConnection {
    *
    * @param isPrepared Whether the server may keep its plan for the next time.
    */
-  run(text: string, parameters: readonly Parameter[], isPrepared: boolean): Promise<readonly Row[]>;
+  run(text: string, parameters: readonly Parameter[], isPrepared: boolean): Promise<readonly PostgresRow[]>;
   /** Returns it to the pool. */
   release(): void;
   /** Closes it. A running statement is not cancelled: that would end a commit's wait for its standby. */

@@ -6,7 +6,7 @@
 import { PAGE_ROWS } from "../../common/limits.ts";
 import { compactActors, type CompactOptions, type SnapshotStore } from "../compaction.ts";
 import { arrayOf } from "./arrays.ts";
-import type { Row } from "./client.ts";
+import type { PostgresRow } from "./client.ts";
 import { EPOCHS_KEPT } from "./confirmations.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
@@ -72,7 +72,7 @@ async function deleteDetached(engine: PostgresEngine, signal: AbortSignal | unde
   for (;;) {
     const ids = (await engine.ask(ACTION, sql.DETACHED)).map(([id]) => Number(id));
     if (ids.length === 0) return;
-    for (let last: Row | undefined = [ids[0], ""]; last !== undefined;) {
+    for (let last: PostgresRow | undefined = [ids[0], ""]; last !== undefined;) {
       signal?.throwIfAborted();
       const [id, key]: [number, string] = [Number(last[0]), `${last[1]}`];
       [last] = await engine.ask(ACTION, sql.DELETE_DETACHED_ITEMS, arrayOf(ids.slice(ids.indexOf(id))), id, key);
@@ -82,6 +82,6 @@ async function deleteDetached(engine: PostgresEngine, signal: AbortSignal | unde
 }
 
 /** Repeats a statement for as long as it removes a full page. */
-async function repeat(remove: () => Promise<readonly Row[]>): Promise<void> {
+async function repeat(remove: () => Promise<readonly PostgresRow[]>): Promise<void> {
   while (Number((await remove())[0]?.[0]) === PAGE_ROWS);
 }

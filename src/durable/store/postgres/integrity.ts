@@ -7,7 +7,7 @@
 import type { StoreError, StoreErrorReason } from "../../common/errors.ts";
 import { EVENT_ID_STEP } from "../../common/limits.ts";
 import { arrayOf } from "./arrays.ts";
-import type { Row } from "./client.ts";
+import type { PostgresRow } from "./client.ts";
 import type { StatementRunner } from "./statement_runner.ts";
 import { FUNCTIONS_5 } from "./format_5.ts";
 import { repairFunctions, repairSequence } from "./repairs.ts";
@@ -99,7 +99,7 @@ export async function checkIntegrity(tables: OpenedTables): Promise<Findings> {
   return { warnings: [...warnings, mismatch.why], defect: database.refusal(mismatch.reason, mismatch.why) };
 }
 
-function checkObjects(tables: OpenedTables, catalog: readonly Row[]): readonly string[] {
+function checkObjects(tables: OpenedTables, catalog: readonly PostgresRow[]): readonly string[] {
   const present = new Set(catalog.map(([sort, name]) => `${sort} ${name}`));
   const missing = (sort: string, names: readonly string[]): readonly string[] =>
     names.filter((name) => !present.has(`${sort} ${name}`)).map((name) => `the ${sort} "${name}"`);
@@ -163,6 +163,10 @@ async function findMismatch(tables: OpenedTables): Promise<Mismatch | undefined>
 }
 
 /** Finds nothing if the statement fails: a table that this role may not read shows no damage. */
-async function tryToRead({ database }: OpenedTables, text: string, values: string[] = []): Promise<readonly Row[]> {
+async function tryToRead(
+  { database }: OpenedTables,
+  text: string,
+  values: string[] = [],
+): Promise<readonly PostgresRow[]> {
   return (await database.write(text, values)).rows ?? [];
 }

@@ -9,8 +9,8 @@ import {
   isStandbyWaitCancelled,
   type Parameter,
   type PgPool,
+  type PostgresRow,
   type ReservedConnection,
-  type Row,
   UNABLE,
   UNCONFIRMED,
 } from "./client.ts";
@@ -153,7 +153,7 @@ export class PgClient implements AnyPostgresClient {
     text: string,
     values: readonly Parameter[],
     isPrepared: boolean,
-  ): Promise<readonly Row[]> {
+  ): Promise<readonly PostgresRow[]> {
     const query = {
       text,
       values: [...values],
@@ -164,7 +164,7 @@ export class PgClient implements AnyPostgresClient {
       // The store has its own time-outs, and an import takes longer than the program's queries may.
       ...this.#hasQueryTimeout ? { "query_timeout": NEVER_MS } : {},
     };
-    return ((await on.query(query)).rows ?? []) as readonly Row[];
+    return ((await on.query(query)).rows ?? []) as readonly PostgresRow[];
   }
 
   /**

@@ -6,15 +6,15 @@
 import type { Clock } from "../../../clock.ts";
 import { Deadline, Deadlines } from "../../../internal/waiting/deadlines.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
-import type { AnyPostgresClient, Parameter, ReservedConnection, Row } from "./client.ts";
+import type { AnyPostgresClient, Parameter, PostgresRow, ReservedConnection } from "./client.ts";
 import { connectFaultOf, type Fault, faultOf, isOutage } from "./store_error.ts";
 
 /** The result of a statement: its rows, or a fault. */
-export type Answer = Succeeded | Failed;
+export type StatementResult = Succeeded | Failed;
 
 /** The result of a statement that has succeeded. */
 interface Succeeded {
-  readonly rows: readonly Row[];
+  readonly rows: readonly PostgresRow[];
   readonly fault?: undefined;
   /** Whether an earlier attempt may have had its effect too. */
   readonly isRepeated?: boolean;
@@ -34,7 +34,7 @@ export interface StatementAttempt {
   /** Ms after which its connection is given up. */
   readonly timeoutMs: number;
   /** Why its rows must not be used, if so. */
-  readonly check?: ((rows: readonly Row[]) => Fault | undefined) | undefined;
+  readonly check?: ((rows: readonly PostgresRow[]) => Fault | undefined) | undefined;
 }
 
 /** A connection that is silent for this fraction of the store's time-out is given up. */
@@ -85,7 +85,7 @@ export class Pool {
   async run(
     connection: ReservedConnection,
     { text, parameters, isPrepared, timeoutMs, check }: StatementAttempt,
-  ): Promise<Answer> {
+  ): Promise<StatementResult> {
     const ms = Math.min(timeoutMs, BEFORE_CANCEL * this.#client.cancelsAfterMs);
     const silence = ms < timeoutMs
       ? "the client's query_timeout limits the wait, and no answer came"
@@ -100,7 +100,7 @@ export class Pool {
   }
 
   /** Runs a statement, and then returns the connection to the pool if it is still of use. */
-  async runLast(connection: ReservedConnection, attempt: StatementAttempt): Promise<Answer> {
+  async runLast(connection: ReservedConnection, attempt: StatementAttempt): Promise<StatementResult> {
     const answer = await this.run(connection, attempt);
     const { fault } = answer;
     if (fault !== undefined && (isOutage(fault) || fault.outcome === "misdirected")) connection.destroy();

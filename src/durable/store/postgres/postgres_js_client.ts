@@ -9,8 +9,8 @@ import {
   isStandbyWaitCancelled,
   type Parameter,
   type PostgresJsClient,
+  type PostgresRow,
   type ReservedConnection,
-  type Row,
   UNABLE,
   UNCONFIRMED,
 } from "./client.ts";
@@ -94,7 +94,7 @@ export class PostgresJs implements AnyPostgresClient {
           this.#inspect(query);
           if (this.#cancelledWaits !== cancelledWaits) throw new Error(UNCONFIRMED.standby);
           if (!isSession && isInTransaction()) throw new Error(UNCONFIRMED.transaction);
-          return rows as readonly Row[];
+          return rows as readonly PostgresRow[];
         } finally {
           isRunning = false;
         }

@@ -48,7 +48,7 @@ import {
 } from "../turn.ts";
 import { StampWatch } from "./lock_stamp.ts";
 import { Reads } from "./reads.ts";
-import type { LockedFile, Query } from "./requests.ts";
+import type { LockedFile, ThreadQuery } from "./requests.ts";
 import { primaryCode, SQLITE_CONSTRAINT, SQLITE_IOERR, SQLITE_MISMATCH, SQLITE_TOOBIG } from "./result_codes.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
 import { storeError } from "./store_error.ts";
@@ -380,7 +380,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     }
   }
 
-  async #ask(...queries: readonly Query[]): Promise<readonly string[]> {
+  async #ask(...queries: readonly ThreadQuery[]): Promise<readonly string[]> {
     try {
       return await this.#watched(this.#reads.ask(queries));
     } catch (error) {
@@ -402,7 +402,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   }
 }
 
-/** A {@linkcode Query} with the name of its statement. */
+/** A {@linkcode ThreadQuery} with the name of its statement. */
 type NamedQuery = readonly [name: Statement, keys: number, ...parameters: (string | number)[]];
 
 function parametersOf({ kind, tag = "", since, before, limit }: RunRange): readonly (string | number)[] {

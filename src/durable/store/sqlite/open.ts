@@ -13,7 +13,7 @@ import { withFileErrors } from "./store_error.ts";
 import type { SqliteThread } from "./thread.ts";
 
 /** A file to open. */
-export interface Opening {
+export interface FileToOpen {
   /** The path as the user gave it. */
   readonly name: string;
   readonly locked: LockedFile;
@@ -27,7 +27,7 @@ const FILE_IDENTITY = `select (select application_id from pragma_application_id)
   (select user_version from pragma_user_version), (select count(*) from sqlite_schema)`;
 
 /** Initializes an empty file, or migrates an old one. Rejects a file of another program or of an unknown format. */
-export async function openFile(thread: SqliteThread, opening: Opening): Promise<void> {
+export async function openFile(thread: SqliteThread, opening: FileToOpen): Promise<void> {
   const { name, locked, file, durability, keepsFormat } = opening;
   const { path } = locked;
   if (locked.hasLog) {

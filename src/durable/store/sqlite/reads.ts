@@ -5,12 +5,12 @@
  */
 
 import { queueInRootContext } from "../../../internal/platform/root_context.ts";
-import type { Query } from "./requests.ts";
+import type { ThreadQuery } from "./requests.ts";
 import type { SqliteThread } from "./thread.ts";
 
 /** A caller that waits for the results of its queries. */
 interface Waiting {
-  readonly queries: readonly Query[];
+  readonly queries: readonly ThreadQuery[];
   readonly resolve: (texts: readonly string[]) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -33,7 +33,7 @@ export class Reads {
   }
 
   /** Runs the queries in one transaction, and returns their results. */
-  ask(queries: readonly Query[]): Promise<readonly string[]> {
+  ask(queries: readonly ThreadQuery[]): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
       const isFirst = this.#waiting.push({ queries, resolve, reject }) === 1;
       if (!isFirst || this.#requests === REQUESTS_MAX) return;

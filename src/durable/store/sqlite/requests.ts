@@ -51,7 +51,7 @@ export interface Setup {
  * A statement number and its parameters. For a paged query, `keys` is the number of cursor columns. They come first in
  * each row, and their parameters come just before the last one, which is the limit. See `PagedQuery`.
  */
-export type Query = readonly [statement: number, keys: number, ...parameters: (string | number)[]];
+export type ThreadQuery = readonly [statement: number, keys: number, ...parameters: (string | number)[]];
 
 /** What the thread can do. */
 export interface Requests {
@@ -104,17 +104,17 @@ export interface Requests {
 }
 
 /** Why a request failed. `code` identifies SQLite errors, and `name` all others. */
-export interface Failure {
+export interface ThreadFailure {
   readonly message: string;
   readonly code: number;
   readonly name: string;
 }
 
 /** What can be sent of an error of SQLite, of the system or of the store. */
-export function failureOf(error: unknown): Failure {
+export function failureOf(error: unknown): ThreadFailure {
   const { message, errcode = -1, name, code } = error as Error & { readonly errcode?: number; readonly code?: string };
   return { message, code: errcode, name: name === "Error" ? code ?? name : name };
 }
 
 /** The reply to a request. Id 0 is for notifications: that the thread is ready, and the progress of a backup. */
-export type ThreadReply = readonly [id: number, result: unknown, error?: Failure];
+export type ThreadReply = readonly [id: number, result: unknown, error?: ThreadFailure];

@@ -9,13 +9,13 @@ import type { Warning } from "../api/warning.ts";
 import type { Moments } from "./moments.ts";
 
 /** The execution of a workflow that the running code belongs to. */
-export interface Reader {
+export interface MomentReader {
   readonly moments: Moments;
   warn(warning: Warning): void;
 }
 
 /** Returns nothing for code that is not that of the running workflow. */
-type ReaderOf = () => Reader | undefined;
+type ReaderOf = () => MomentReader | undefined;
 
 type Method<R> = (this: unknown, ...args: unknown[]) => R;
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Refusal } from "./refusal.ts";
+import type { StoredRejection } from "./refusal.ts";
 
 /** What must be known of the earlier attempts of a step or an undo. Nothing is stored for a first attempt. */
 export interface AttemptRecord {
@@ -28,7 +28,7 @@ export interface AttemptRecord {
   /** What an attempt has last passed to `save`, encoded. */
   readonly saved?: string | undefined;
   /** The rejection of a step that had saved progress. The code gets it once the step is undone. */
-  readonly refusal?: Refusal | undefined;
+  readonly refusal?: StoredRejection | undefined;
   /**
    * How many messages of a type had been sent to an actor at the last `save`. The next attempt continues these counts.
    */

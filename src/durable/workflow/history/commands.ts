@@ -6,7 +6,7 @@
 import type { ErrorCode } from "../../common/error_codes.ts";
 import { PAGE_LENGTH } from "../../common/limits.ts";
 import { codeOfOlderRefusal } from "../../common/older_errors.ts";
-import type { Refusal } from "./refusal.ts";
+import type { StoredRejection } from "./refusal.ts";
 import type { DurableAddress } from "./watcher.ts";
 
 /**
@@ -104,7 +104,7 @@ export function hasUndo(command: Command): boolean {
 /** A result or a rejection. `value` is the text of `encodeValue`, and absent if the result is `undefined`. */
 export interface StepResult {
   readonly value?: string | undefined;
-  readonly refusal?: Refusal | undefined;
+  readonly refusal?: StoredRejection | undefined;
 }
 
 /** The number of characters in a result. */
@@ -125,7 +125,7 @@ export interface Settlement extends StepResult {
 }
 
 /** The code of a rejection, if there is one. */
-export function codeOfRefusal(refusal: Refusal | undefined): ErrorCode | undefined {
+export function codeOfRefusal(refusal: StoredRejection | undefined): ErrorCode | undefined {
   return refusal && (refusal.code ?? codeOfOlderRefusal(refusal.text));
 }
 

@@ -12,7 +12,7 @@ import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { EventOf } from "../../actor/durable_actor.ts";
 import { FOLLOW_RENEW_MS, FOLLOW_RETRY } from "../../common/limits.ts";
 import { decodeCursor, encodeCursor, NO_EVENT } from "../../feed/cursor.ts";
-import type { FeedReaders, Subscription } from "../../feed/feeds.ts";
+import type { FeedReaders, FeedSubscription } from "../../feed/feeds.ts";
 import { type Followed, followStream } from "../../feed/stream.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decodeValue } from "../../value/values.ts";
@@ -154,7 +154,7 @@ class OutputReader {
     let pause: Delay | undefined;
     const wake = () => (changed.resolve(), pause?.end());
     const forget = onAbort(this.#signal, wake);
-    let watch: Subscription | undefined;
+    let watch: FeedSubscription | undefined;
     try {
       for (let failures = 0; !feeds.isClosed && !this.#signal.aborted;) {
         // The watch calls back once its lease is granted, so no change is missed.

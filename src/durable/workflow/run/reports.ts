@@ -12,7 +12,7 @@ import { optional } from "../../common/optional.ts";
 import { nameSteps, type RunningStep } from "../../host/event_loop.ts";
 import { streamOf } from "../../store/turn.ts";
 import type { LogLine } from "../code/notes.ts";
-import { type Refusal, rejectionFrom, textOfRefusal } from "../history/refusal.ts";
+import { rejectionFrom, type StoredRejection, textOfRefusal } from "../history/refusal.ts";
 import type { End } from "../journal/turn.ts";
 import type { RunHost } from "./run.ts";
 
@@ -68,7 +68,7 @@ export function writeLine(workflow: string, key: string, { level, message, field
   );
 }
 
-function errorOf(refusal: Refusal): Error {
+function errorOf(refusal: StoredRejection): Error {
   try {
     return rejectionFrom(refusal);
   } catch {

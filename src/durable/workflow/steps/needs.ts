@@ -12,7 +12,7 @@
 import { CANCELLED, type Fate } from "../code/leftovers.ts";
 import type { Step } from "../code/pending.ts";
 import type { Retries } from "../history/lifecycle.ts";
-import type { Refusal } from "../history/refusal.ts";
+import type { StoredRejection } from "../history/refusal.ts";
 import type { AttemptRecord } from "../history/attempt_record.ts";
 
 /** Which steps the workflow still needs. */
@@ -57,7 +57,7 @@ export function refusalOfGivenUp(
   needs: StepNeeds,
   step: Step,
   { failures = 1, error, thrown }: AttemptRecord,
-): Refusal {
+): StoredRejection {
   const count = Math.min(step.policy.tries, retriesOf(needs, step) === "all" ? Infinity : failures);
   const why = isAborted(needs, step) ? "was aborted" : `failed ${count === 1 ? "once" : `${count} times`}`;
   return { text: `Step "${step.command.name}" ${why}`, cause: error, thrown, isGivenUp: true };

@@ -21,7 +21,7 @@ import type { Warning } from "../api/warning.ts";
 import type { AttemptRecord } from "../history/attempt_record.ts";
 
 /** The task whose attempt sends. */
-export interface Sender {
+export interface SendingTask {
   readonly step: string;
   readonly idempotencyKey: string;
   /** What is known of its earlier attempts. */
@@ -44,7 +44,7 @@ type IdempotentDelivery = Delivery & { readonly origin: Extract<Origin, { kind: 
 /** The sends of one attempt. */
 export class Sends implements Mailboxes {
   readonly #routes: Routes;
-  readonly #sender: Sender;
+  readonly #sender: SendingTask;
   readonly #spoil: (error: HeldError) => void;
   /** How many messages of a type were sent to an actor. */
   readonly #counts: Map<string, number>;
@@ -60,7 +60,7 @@ export class Sends implements Mailboxes {
   #isOver = false;
 
   /** `spoil` makes the attempt end with an error, whatever its code does. */
-  constructor(routes: Routes, sender: Sender, spoil: (error: HeldError) => void) {
+  constructor(routes: Routes, sender: SendingTask, spoil: (error: HeldError) => void) {
     this.#spoil = spoil;
     this.#routes = routes;
     this.#sender = sender;

@@ -10,7 +10,7 @@ import { ADD_LINK } from "../chain.ts";
 import { hasCode, SQLITE_CONSTRAINT } from "../result_codes.ts";
 import type { FileConnection } from "./connection.ts";
 import { CREATE_STAGING, EXISTING_ACTORS, INCONSISTENT_LINES, moveStaged } from "./import_sql.ts";
-import { prepareRows, type Row } from "./pages.ts";
+import { prepareRows, type SqliteRow } from "./pages.ts";
 import { textOfRows } from "./prepared.ts";
 
 /** Why a row of the inbox cannot be imported, and how to get an export without it. */
@@ -38,7 +38,7 @@ export class Import {
     this.#reader = newLineReader((row) => {
       if (row[1] === "inbox") throw lineError(row[0], noInbox(row[2], row[3]));
       try {
-        this.#insert!.run(...(row as Row));
+        this.#insert!.run(...(row as SqliteRow));
       } catch (error) {
         if (!hasCode(error, SQLITE_CONSTRAINT)) throw error;
         throw lineError(row[0], `an earlier line has the same ${row[1]}`);

@@ -6,13 +6,13 @@
 import type { DatabaseSync } from "node:sqlite";
 
 /** A row, without the names of its columns. */
-export type Row = readonly (string | number)[];
+export type SqliteRow = readonly (string | number)[];
 
 /** A statement that returns rows as arrays, which cost half as much as objects. Node's types lack this. */
 export interface Prepared {
   setReturnArrays(enabled: boolean): void;
-  run(...parameters: Row): { readonly changes: number | bigint };
-  all(...parameters: Row): Row[];
+  run(...parameters: SqliteRow): { readonly changes: number | bigint };
+  all(...parameters: SqliteRow): SqliteRow[];
 }
 
 /** Rows that are in memory at a time. */
@@ -50,7 +50,7 @@ export class PagedQuery {
   }
 
   /** The next rows: at most `limit`, and one alone if it is large. `parameters` end with the cursor. */
-  next(parameters: Row, limit: number): { readonly rows: readonly Row[]; readonly isLast: boolean } {
+  next(parameters: SqliteRow, limit: number): { readonly rows: readonly SqliteRow[]; readonly isLast: boolean } {
     const size = Math.min(limit, this.#batchRows);
     const rows = this.#batch.all(...parameters, size);
     const large = rows.findIndex((row) => row[row.length - 1] === null);

@@ -5,11 +5,11 @@
 
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { PAGE_LENGTH } from "../../../common/limits.ts";
-import type { Query } from "../requests.ts";
-import { PagedQuery, type Prepared, prepareRows, type Row } from "./pages.ts";
+import type { ThreadQuery } from "../requests.ts";
+import { PagedQuery, type Prepared, prepareRows, type SqliteRow } from "./pages.ts";
 
 /** Formats rows for a reply: each value is followed by `\0`. */
-export function textOfRows(rows: readonly Row[]): string {
+export function textOfRows(rows: readonly SqliteRow[]): string {
   let text = "";
   for (const row of rows) text += `${row.join("\0")}\0`;
   return text;
@@ -41,7 +41,7 @@ export class PreparedStatements {
     const parts = steps.split("\0");
     this.#beginWriting.run();
     try {
-      let selected: Row[number] = "";
+      let selected: SqliteRow[number] = "";
       let at = 0;
       for (let step = 0; at < parts.length; step++) {
         const name = parts[at]!;
@@ -67,7 +67,7 @@ export class PreparedStatements {
   }
 
   /** See `Requests.read`. */
-  read(groups: readonly (readonly Query[])[]): string[][] {
+  read(groups: readonly (readonly ThreadQuery[])[]): string[][] {
     const results: string[][] = [];
     // Without a transaction each query would lock the file, which takes longer than most queries.
     this.#beginReading.run();
@@ -89,7 +89,7 @@ export class PreparedStatements {
     return this.#prepared[number] ??= prepareRows(this.#database, this.#texts[number]!);
   }
 
-  #query([number, keys, ...parameters]: Query): string {
+  #query([number, keys, ...parameters]: ThreadQuery): string {
     if (keys === 0) return textOfRows(this.#statementOf(number).all(...parameters));
     const query = this.#paged[number] ??= new PagedQuery(this.#database, this.#texts[number]!);
     let [text, length] = ["", 0];

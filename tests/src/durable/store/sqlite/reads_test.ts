@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Reads } from "../../../../../src/durable/store/sqlite/reads.ts";
-import type { Query } from "../../../../../src/durable/store/sqlite/requests.ts";
+import type { ThreadQuery } from "../../../../../src/durable/store/sqlite/requests.ts";
 import { SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
@@ -12,7 +12,7 @@ async function askAll(numbers: readonly number[]): Promise<{ answers: string[]; 
   const asked: number[][] = [];
   const thread = {
     ask(_: string, json: string): Promise<string[][]> {
-      const groups: Query[][] = JSON.parse(json);
+      const groups: ThreadQuery[][] = JSON.parse(json);
       const numbers = groups.map(([query]) => query![0]);
       asked.push(numbers);
       if (numbers[0] === 3) return Promise.reject(new Error("damaged"));
