@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Core, type CoreEffect } from "../cluster/node/core.ts";
+import { type CoreEffect, NodeStateMachine } from "../cluster/node/core.ts";
 import { PRESETS } from "../cluster/membership/config.ts";
 import type { MemberRecord } from "../cluster/membership/member.ts";
 import { type Body, clusterTag } from "../cluster/membership/messages.ts";
@@ -40,15 +40,15 @@ export function recordsOf(count: number): MemberRecord[] {
 }
 
 /** A node that knows nobody. */
-export function coreOf(id: string): Core {
+export function coreOf(id: string): NodeStateMachine {
   const addr = `${id}:7001`;
   const uid = Math.floor(random.next() * UID_MAX);
   const options = { id, uid, addr, cluster: CLUSTER, clusterName: NAME, random, entriesMax: ENTRIES_MAX };
-  return new Core({ ...options, config: PRESETS.lan }, 0);
+  return new NodeStateMachine({ ...options, config: PRESETS.lan }, 0);
 }
 
 /** A node that has been told these records and has passed on all its news. The first of them told it. */
-export function coreWith(records: readonly MemberRecord[]): Core {
+export function coreWith(records: readonly MemberRecord[]): NodeStateMachine {
   const core = coreOf("self");
   const sender = records[0]!;
   core.receive(packetFrom(sender, { kind: "state", records, wantsReply: false }), 0);
@@ -73,7 +73,7 @@ export function sent(effects: readonly CoreEffect[]): ClusterMessage[] {
 }
 
 /** Lets a node fetch all entries of another. */
-export function fetchAll(reader: Core, owner: Core): void {
+export function fetchAll(reader: NodeStateMachine, owner: NodeStateMachine): void {
   let requests = askFor(reader, owner);
   while (requests.length > 0) {
     const pages = requests.flatMap((request) => sent(owner.receive(request, 0)));
@@ -82,12 +82,12 @@ export function fetchAll(reader: Core, owner: Core): void {
 }
 
 /** Lets a node hear of another, and returns what it then asks it for. */
-export function askFor(reader: Core, owner: Core): ClusterMessage[] {
+export function askFor(reader: NodeStateMachine, owner: NodeStateMachine): ClusterMessage[] {
   return sent(reader.receive(packetFrom(owner.self, { kind: "gossip" }), 0));
 }
 
 /** Wakes a node whenever it wants, and lets its members answer; returns how many pings they have answered. */
-export function live(core: Core, members: ReadonlyMap<string, MemberRecord>, untilMs: number): number {
+export function live(core: NodeStateMachine, members: ReadonlyMap<string, MemberRecord>, untilMs: number): number {
   let pings = 0;
   for (let now = core.nextAt; now <= untilMs; now = core.nextAt) {
     for (const effect of core.advance(now)) {

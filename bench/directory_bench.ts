@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Core } from "../cluster/node/core.ts";
+import type { NodeStateMachine } from "../cluster/node/core.ts";
 import type { Location } from "../cluster/directory/entry.ts";
 import { ClusterCodec, type ClusterMessage } from "../cluster/wire/cluster_codec.ts";
 import { SeededRandom } from "../src/testing/mod.ts";
@@ -28,7 +28,7 @@ function namesOf(count: number, prefix: string): string[] {
 }
 
 /** A node that has registered actors. */
-function ownerOf(id: string, names: readonly string[]): Core {
+function ownerOf(id: string, names: readonly string[]): NodeStateMachine {
   const core = coreOf(id);
   for (const name of names) core.register(name, "Account", false, 0);
   return core;
@@ -116,7 +116,7 @@ function tellPage(): void {
 function takePage(): void {
   const { owner, bytes, names } = pageOf();
   const codec = new ClusterCodec();
-  let readers: Core[] = [];
+  let readers: NodeStateMachine[] = [];
   compare({
     name: `directory: take a page of ${PAGE} entries (floor: put them into a map)`,
     operations: PAGE * ROUNDS,
@@ -137,7 +137,7 @@ function takePage(): void {
 }
 
 /** A node with one page of entries, and that page as bytes. */
-function pageOf(): { owner: Core; bytes: Uint8Array; names: readonly string[] } {
+function pageOf(): { owner: NodeStateMachine; bytes: Uint8Array; names: readonly string[] } {
   const names = namesOf(PAGE, "node");
   const owner = ownerOf("owner", names);
   const [request] = askFor(coreOf("self"), owner) as [ClusterMessage];

@@ -18,7 +18,7 @@ export type { NodeStatus };
  * - `"silent"`: it has stopped responding, but may still be running, for example behind a partition;
  * - `"unknown"`: this node has never heard of it, or has forgotten it.
  */
-export type Fate = "alive" | "ended" | "silent" | "unknown";
+export type Liveness = "alive" | "ended" | "silent" | "unknown";
 
 /**
  * A record of a member. The records of one member are ordered, and every node keeps the highest, so all nodes converge

@@ -10,7 +10,7 @@ import { AntiEntropy, RECHECKS, syncScale } from "./anti_entropy.ts";
 import { type Addressee, Gossip } from "./gossip.ts";
 import { ANNOUNCED_MAX } from "./limits.ts";
 import { LivedTime } from "./lived_time.ts";
-import { type Fate, isAlive, type MemberRecord, overrides } from "./member.ts";
+import { isAlive, type Liveness, type MemberRecord, overrides } from "./member.ts";
 import { type Body, type Effect, isBulk, type Packet, PROTOCOL_VERSION, type Update } from "./messages.ts";
 import { Prober } from "./prober.ts";
 import { View } from "./view.ts";
@@ -125,7 +125,7 @@ export class Swim {
   }
 
   /** What became of one run of a node. */
-  fateOf(id: string, uid: number): Fate {
+  fateOf(id: string, uid: number): Liveness {
     const { self } = this;
     if (id !== self.id) return this.#view.fateOf(id, uid);
     if (uid !== self.uid) return uid < self.uid ? "ended" : "unknown";

@@ -10,7 +10,7 @@ import type { MembershipConfig } from "./config.ts";
 import { Dissemination } from "./gossip.ts";
 import { ANNOUNCED_MAX, INCARNATION_STEP_MAX, REFUTATIONS_MAX, UPDATES_MAX } from "./limits.ts";
 import type { LivedTime } from "./lived_time.ts";
-import { type Fate, isAlive, type MemberRecord, overrides, withVersion } from "./member.ts";
+import { isAlive, type Liveness, type MemberRecord, overrides, withVersion } from "./member.ts";
 import { digestOf, MemberList } from "./member_list.ts";
 import { bytesOf, type MemberEvent, type Update } from "./messages.ts";
 import { Suspicion, suspicionBounds } from "./suspicion.ts";
@@ -178,7 +178,7 @@ export class View {
   }
 
   /** What became of one run of a member, as far as this node knows. */
-  fateOf(id: string, uid: number): Fate {
+  fateOf(id: string, uid: number): Liveness {
     const known = this.list.get(id);
     // A restarted node raises its random uid above that of its previous run, once it hears of that run.
     if (known === undefined || known.uid < uid) return "unknown";

@@ -12,7 +12,7 @@ import { LostNames } from "../directory/lost_names.ts";
 import { OwnEntries } from "../directory/own_entries.ts";
 import { hostOfKey } from "../directory/placement.ts";
 import { RecentChanges } from "../directory/recent_changes.ts";
-import { type Fate, isAlive, type MemberRecord } from "../membership/member.ts";
+import { isAlive, type Liveness, type MemberRecord } from "../membership/member.ts";
 import type { Effect as SwimEffect, MemberEvent } from "../membership/messages.ts";
 import { Swim, type SwimOptions } from "../membership/swim.ts";
 import type { ClusterMessage } from "../wire/cluster_codec.ts";
@@ -26,8 +26,8 @@ export interface CoreOptions extends SwimOptions {
   readonly fetchRetryMs?: number | undefined;
 }
 
-/** The driver must call {@linkcode Core.advance} at {@linkcode Core.nextAt}, which any call may change. */
-export class Core {
+/** The driver must call {@linkcode NodeStateMachine.advance} at {@linkcode NodeStateMachine.nextAt}, which any call may change. */
+export class NodeStateMachine {
   #options: CoreOptions;
   /** The members that may have registered a name lately, including this node. */
   readonly recentChanges: RecentChanges = new RecentChanges();
@@ -79,7 +79,7 @@ export class Core {
     return this.#own.size;
   }
 
-  /** When {@linkcode Core.advance} must be called next. */
+  /** When {@linkcode NodeStateMachine.advance} must be called next. */
   get nextAt(): number {
     return Math.min(this.#swim.nextAt, this.#fetches.nextAt);
   }
@@ -97,7 +97,7 @@ export class Core {
   }
 
   /** What became of one run of a node. */
-  fateOf(id: string, uid: number): Fate {
+  fateOf(id: string, uid: number): Liveness {
     return this.#swim.fateOf(id, uid);
   }
 
@@ -106,7 +106,7 @@ export class Core {
     return this.#swim.roundTripOf(member);
   }
 
-  /** Changes the settings or the address. Only valid before {@linkcode Core.start}. */
+  /** Changes the settings or the address. Only valid before {@linkcode NodeStateMachine.start}. */
   configure(change: Partial<Pick<SwimOptions, "config" | "addr">>, now: number): void {
     const { members } = this.#swim;
     this.#options = { ...this.#options, ...change };

@@ -6,7 +6,7 @@
 
 import type { Clock, ClockTimer } from "../../src/spi.ts";
 import type { Handover } from "../directory/handovers.ts";
-import type { Core, CoreEffect, CoreEvent } from "./core.ts";
+import type { CoreEffect, CoreEvent, NodeStateMachine } from "./core.ts";
 import { formatAddress } from "./format_address.ts";
 import { CHECKS_MAX, MESH_MAX, OTHERS_ASKED, PREAMBLE_BYTES_MAX, RECHECK_MS } from "./limits.ts";
 import { GossipConnections, type GossipConnectionsOptions, type GossipPeer } from "./gossip_connections.ts";
@@ -37,7 +37,7 @@ export type AskOthers = (target: MemberRecord, sequence: number) => number;
 /** The dependencies of a driver. */
 export interface DriverOptions extends Pick<GossipConnectionsOptions, "clock" | "network" | "failed"> {
   /** The state machine to drive. */
-  readonly core: Core;
+  readonly core: NodeStateMachine;
   /** Creates the reachability check for joining nodes. */
   readonly joinCheck: (askOthers: AskOthers) => JoinCheck;
   /** The hash of the name of the cluster. */
@@ -63,7 +63,7 @@ interface Incoming {
 
 /** Feeds the core with packets and timer ticks, and performs the effects that it returns. */
 export class Driver {
-  readonly #core: Core;
+  readonly #core: NodeStateMachine;
   readonly #clock: Clock;
   readonly #listener: Pick<DriverOptions, "emit" | "metSelf" | "acked" | "performed">;
   readonly #codec: ClusterCodec = new ClusterCodec();

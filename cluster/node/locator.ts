@@ -11,7 +11,7 @@ import type { Wanted } from "../directory/fetches.ts";
 import { chooseAmong, Groups, hashedName, receiversAmong } from "../directory/groups.ts";
 import type { ActorConnections } from "./actor_connections.ts";
 import { ActorWatches } from "./actor_watches.ts";
-import type { Core, CoreEvent } from "./core.ts";
+import type { CoreEvent, NodeStateMachine } from "./core.ts";
 import type { ClusterEvent } from "./events.ts";
 import type { ClusterAddrHost, ResolvedName, UnknownNames } from "./following_addr.ts";
 import type { NameLookups } from "./name_lookups.ts";
@@ -22,7 +22,7 @@ import { WatchTargets } from "./watch_targets.ts";
 
 /** What a locator needs of its node. */
 interface LocatorHost {
-  readonly core: Core;
+  readonly core: NodeStateMachine;
   readonly own: OwnActors;
   readonly connections: ActorConnections;
   readonly lookups: NameLookups;
@@ -45,7 +45,7 @@ export class Locator implements ClusterAddrHost {
   readonly unknownNames: UnknownNames;
   hasLeft = false;
   readonly #host: LocatorHost;
-  readonly #core: Core;
+  readonly #core: NodeStateMachine;
   readonly #groups: Groups;
   #changes = 0;
 

@@ -20,7 +20,7 @@ import {
 } from "../../remote/spi.ts";
 import { typeOf } from "../../src/spi.ts";
 import type { Location } from "../directory/entry.ts";
-import type { Fate, MemberRecord } from "../membership/member.ts";
+import type { Liveness, MemberRecord } from "../membership/member.ts";
 import { fnv1a } from "../membership/messages.ts";
 import type { CoreEvent } from "./core.ts";
 import { NodeDownError } from "./errors.ts";
@@ -44,7 +44,7 @@ export type ServiceChange =
   /** A node, possibly this one, has made or withdrawn an offer. */
   | { readonly kind: "offered" | "withdrawn"; readonly offer: string; readonly node: NodeStart }
   /** The status of another node has changed. */
-  | { readonly kind: "fate"; readonly node: NodeStart; readonly fate: Fate };
+  | { readonly kind: "fate"; readonly node: NodeStart; readonly fate: Liveness };
 
 /** The definition of a service. */
 export interface ServiceOptions<M extends AnyMessage> {
@@ -74,8 +74,8 @@ export interface ServicesHost {
   readonly self: () => MemberRecord;
   /** The record of a member. */
   readonly member: (id: string) => MemberRecord | undefined;
-  /** See {@linkcode Fate}. */
-  readonly fateOf: (id: string, uid: number) => Fate;
+  /** See {@linkcode Liveness}. */
+  readonly fateOf: (id: string, uid: number) => Liveness;
   /** The connection to the actors of a node. */
   readonly clientOf: (member: MemberRecord) => RemoteClient;
   /** Who offers a name. */
@@ -180,7 +180,7 @@ export interface NodeService<in M extends AnyMessage> {
   /** The live nodes with this offer, including this node. All nodes converge on the same list shortly. */
   offeredBy(what: string): readonly Offerer[];
   /** What became of one run of a node. */
-  fateOf(node: NodeStart): Fate;
+  fateOf(node: NodeStart): Liveness;
   /** Withdraws all offers and stops receiving messages. */
   close(): void;
 }
@@ -238,7 +238,7 @@ class OpenService implements NodeService<AnyMessage>, Receiver {
     return entries.map(({ node: id, uid, actorType }) => ({ id, uid, version: Number(actorType) || 0 }));
   }
 
-  fateOf({ id, uid }: NodeStart): Fate {
+  fateOf({ id, uid }: NodeStart): Liveness {
     return this.#host.fateOf(id, uid);
   }
 

@@ -7,11 +7,11 @@
 
 import { CinemaError } from "../../mod.ts";
 import type { Location } from "../directory/entry.ts";
-import type { Core, CoreEffect } from "./core.ts";
+import type { CoreEffect, NodeStateMachine } from "./core.ts";
 import { offerName } from "./services.ts";
 
 /** Marks an actor of this node. */
-export function markStopping(core: Core, actor: Location, now: number): CoreEffect[] {
+export function markStopping(core: NodeStateMachine, actor: Location, now: number): CoreEffect[] {
   try {
     return core.register(flagNameOf(actor), "stopping", true, now);
   } catch (error) {
@@ -22,12 +22,12 @@ export function markStopping(core: Core, actor: Location, now: number): CoreEffe
 }
 
 /** Removes the mark of an actor of this node, if it has one. */
-export function unmarkStopping(core: Core, actor: Location, now: number): CoreEffect[] {
+export function unmarkStopping(core: NodeStateMachine, actor: Location, now: number): CoreEffect[] {
   return core.unregister(flagNameOf(actor), "stopped", now);
 }
 
 /** Whether an actor of any node is marked. */
-export function isStopping(core: Core, actor: Location): boolean {
+export function isStopping(core: NodeStateMachine, actor: Location): boolean {
   return core.hosts(flagNameOf(actor)).some(({ node }) => node === actor.node);
 }
 

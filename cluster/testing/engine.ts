@@ -4,7 +4,7 @@
  */
 
 import { type Clock, Heap, isDueBefore, type Random } from "../../src/spi.ts";
-import type { Core, CoreEffect, CoreEvent } from "../node/core.ts";
+import type { CoreEffect, CoreEvent, NodeStateMachine } from "../node/core.ts";
 import { Driver, type JoinCheck } from "../node/driver.ts";
 import type { GossipChannel, GossipEvents } from "../node/gossip_connections.ts";
 import { DIAL_TIMEOUT_MS } from "../node/limits.ts";
@@ -107,7 +107,7 @@ export class Engine {
   }
 
   /** Calls a host's core and performs the resulting effects. */
-  do(host: SimulatedHost, act: (core: Core, now: number) => CoreEffect[]): void {
+  do(host: SimulatedHost, act: (core: NodeStateMachine, now: number) => CoreEffect[]): void {
     host.driver.perform((now) => act(host.core, now));
     this.#checkUid(host);
   }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Core, CoreEvent } from "../node/core.ts";
+import type { CoreEvent, NodeStateMachine } from "../node/core.ts";
 import type { Driver } from "../node/driver.ts";
 import type { SimulatedEvent } from "./options.ts";
 
@@ -44,7 +44,7 @@ export class SimulatedHost {
   /** The state of the process. */
   state: HostState = "running";
   /** The node; a restart makes a new one. */
-  core: Core;
+  core: NodeStateMachine;
   /** The node's driver, the same as in a real node. */
   driver!: Driver;
   /** The last uid reported to the judge. */
@@ -58,7 +58,7 @@ export class SimulatedHost {
   #bytes = 0;
 
   /** Creates a host whose process runs. */
-  constructor(name: string, index: number, addr: string, core: Core) {
+  constructor(name: string, index: number, addr: string, core: NodeStateMachine) {
     this.name = name;
     this.index = index;
     this.addr = addr;
@@ -93,7 +93,7 @@ export class SimulatedHost {
   }
 
   /** Replaces the process that has ended by a new one. */
-  replace(core: Core): void {
+  replace(core: NodeStateMachine): void {
     this.core = core;
     this.uid = core.self.uid;
     this.state = "running";

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "../../src/spi.ts";
-import { Core } from "../node/core.ts";
+import { NodeStateMachine } from "../node/core.ts";
 import type { MembershipConfig } from "../membership/config.ts";
 import { clusterTag } from "../membership/messages.ts";
 import type { ClusterMessage } from "../wire/cluster_codec.ts";
@@ -65,7 +65,7 @@ export class Population {
       random,
       entriesMax: ENTRIES_MAX,
     };
-    const core = new Core(options, now() + (known?.clockMs ?? 0));
+    const core = new NodeStateMachine(options, now() + (known?.clockMs ?? 0));
     const host = known ?? new SimulatedHost(name, this.hosts.size, addr, core);
     if (known === undefined) this.hosts.set(name, host);
     else known.replace(core);

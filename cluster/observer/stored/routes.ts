@@ -23,7 +23,7 @@ import { RequestFields, RouteError } from "./query.ts";
 import { repair } from "./repairs.ts";
 import { SharedRead } from "./shared_read.ts";
 import { readProjections, readTroubles } from "./troubles.ts";
-import { within } from "./within.ts";
+import { within } from "./read_deadline.ts";
 import { countWorkflows, listWorkflows, readWorkflow } from "./workflows.ts";
 
 /** The one route that takes a POST. */

@@ -14,7 +14,7 @@ import type { Attendance } from "../host/features.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
-import { Room, type RoomRecord } from "./room.ts";
+import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
 import type { NoticeCheck, TabReport } from "./tabs.ts";
 
 /** See {@linkcode Attendance}. */
@@ -22,7 +22,7 @@ export class ShardAttendance implements Attendance {
   readonly #store: IndexStore;
   readonly #runtime: Runtime;
   /** By stream. */
-  readonly #rooms: Map<string, Room> = new Map();
+  readonly #rooms: Map<string, PresenceNotifier> = new Map();
   /** By kind: the read of its records, and the timer that repeats a failed one. */
   readonly #restored: Map<string, Promise<void>> = new Map();
   readonly #retries: Map<string, ClockTimer> = new Map();
@@ -91,7 +91,7 @@ export class ShardAttendance implements Attendance {
     if (this.#isClosed) return;
     const store = this.#store;
     const { timers, reports } = this.#runtime;
-    const room = new Room({
+    const room = new PresenceNotifier({
       clock: timers,
       confirm: () => store.commit(),
       save: (text) => store.commit(store.writes().attendance(kindOf(stream), keyOf(stream), text)),

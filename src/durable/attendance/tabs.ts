@@ -56,7 +56,7 @@ interface Visit {
 }
 
 /** Keeps tabs in the order of their arrival, each until its time to come back is over. */
-export class Tabs {
+export class PresentTabs {
   #visits: Visit[];
 
   /** The tabs that an earlier owner has stored get their whole time again. */

@@ -8,7 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import { type CollectionKey, encodeKey, encodePrefix, END } from "../store/row_keys.ts";
 import type { Span } from "../store/rows.ts";
 import { decode } from "../value/storable.ts";
-import { Loading, type RowSource } from "./loading.ts";
+import { RowLoader, type RowSource } from "./row_loader.ts";
 import type { RowCaches } from "./row_caches.ts";
 
 /** An actor whose handler has missed a row. */
@@ -64,9 +64,9 @@ export class RowPrefetcher {
     return keys.map((key) => known.get(key)).filter((row) => !!row).map(({ text }) => decode<V>(text));
   }
 
-  /** A `Loading` makes one read at a time. */
-  #withLoading(load: (loading: Loading) => Promise<void>): Promise<void> {
-    const loading = new Loading(this.#source, this.#stream);
+  /** A `RowLoader` makes one read at a time. */
+  #withLoading(load: (loading: RowLoader) => Promise<void>): Promise<void> {
+    const loading = new RowLoader(this.#source, this.#stream);
     return load(loading).finally(() => loading.end());
   }
 }

@@ -27,7 +27,7 @@
 
 import { waitAtMost } from "../../internal/waiting/delay.ts";
 import { runtimeOf } from "../../system.ts";
-import type { Core } from "./core.ts";
+import type { EntitiesCore } from "./core.ts";
 
 /** The arguments of a close. */
 export interface CloseTerms {
@@ -38,7 +38,7 @@ export interface CloseTerms {
 }
 
 /** Runs all stages. */
-export async function closeInStages(core: Core, { timeoutMs, parts }: CloseTerms): Promise<void> {
+export async function closeInStages(core: EntitiesCore, { timeoutMs, parts }: CloseTerms): Promise<void> {
   const { deadline, home, system } = core;
   if (timeoutMs !== undefined) deadline.start(timeoutMs);
   try {
@@ -55,7 +55,7 @@ export async function closeInStages(core: Core, { timeoutMs, parts }: CloseTerms
 }
 
 /** Waits for running steps and async handlers, while the actors that they may call still answer. */
-async function finishWork(core: Core, timeoutMs: number): Promise<void> {
+async function finishWork(core: EntitiesCore, timeoutMs: number): Promise<void> {
   const { home, eventLoop, system: { clock } } = core;
   if (eventLoop.hasSteps) home.retire?.();
   // A shard that moves waits for its handlers itself, and so delays no other.

@@ -41,7 +41,7 @@ const NOWHERE: Routes = {
  * Passes each event to the observer and the readers of `entities.events`. A failure is also counted in a metric and,
  * if there is no reader, passed to `onUnobservedFailure`.
  */
-export class Reporter {
+export class EventReporter {
   readonly events: Events<DurableEvent> = new Events();
   readonly #system: ActorSystem;
   readonly #stores: DurableStores;

@@ -11,22 +11,22 @@ import type { Projection } from "../host/projection.ts";
 import type { OperationRoutes } from "../host/routes.ts";
 import type { IndexRange } from "../index/range.ts";
 import type { ListOptions } from "../workflow/index/list.ts";
-import type { Core, KeysOptions, ProjectionArgs } from "./core.ts";
+import type { EntitiesCore, KeysOptions, ProjectionArgs } from "./core.ts";
 
 /** An item of a list, which says where the list continues. */
 export type ListItem = string | { readonly cursor: string };
 
 /** Reads a list from a core. */
-export type ReadList<O, T> = (core: Core, options: O) => AsyncIterableIterator<T>;
+export type ReadList<O, T> = (core: EntitiesCore, options: O) => AsyncIterableIterator<T>;
 
 /** The routes of one `Entities`. */
 export interface CoreRoutes {
   /** The core that serves calls now. */
-  readonly core: Core;
+  readonly core: EntitiesCore;
   /** The core that was opened with these routes. */
-  readonly own: Core;
+  readonly own: EntitiesCore;
   /** The core whose system, store and node the program may keep. */
-  readonly lasting: Core;
+  readonly lasting: EntitiesCore;
   readonly actors: OperationRoutes;
   readonly feeds: FeedReaders;
   /** Whether a successor will serve the calls, even if `core` has closed. */
@@ -37,7 +37,7 @@ export interface CoreRoutes {
   call<R>(
     kind: string,
     options: SendOptions | undefined,
-    call: (on: { readonly core: Core }) => Promise<R>,
+    call: (on: { readonly core: EntitiesCore }) => Promise<R>,
   ): Promise<R>;
   /** Reads a list. If the core is replaced meanwhile, the rest is read from the next. */
   list<O extends KeysOptions | ListOptions | IndexRange, T extends ListItem>(
@@ -46,7 +46,7 @@ export interface CoreRoutes {
     read: ReadList<O, T>,
   ): AsyncIterableIterator<T>;
   /** Calls `host` with each core that is to run the kind. */
-  host(kind: Kind, host: (core: Core) => void): void;
+  host(kind: Kind, host: (core: EntitiesCore) => void): void;
   project(args: ProjectionArgs): Projection;
   /** Hears of the kind of each address that is made. */
   addressed?(kind: Kind): void;
@@ -55,7 +55,7 @@ export interface CoreRoutes {
 }
 
 /** The routes to a core that is never replaced. */
-export function fixedRoutes(core: Core): CoreRoutes {
+export function fixedRoutes(core: EntitiesCore): CoreRoutes {
   return {
     core,
     own: core,

@@ -9,10 +9,10 @@ import { ignore } from "../../internal/waiting/ignore.ts";
 import { METRICS_WAIT_MS, SCHEDULES_MEASURED_MAX } from "../common/limits.ts";
 import { scheduleRef } from "../schedule/ref.ts";
 import { workflow } from "../workflow/api/declare.ts";
-import type { Core } from "./core.ts";
+import type { EntitiesCore } from "./core.ts";
 
 /** The first schedules by name of each of these kinds of workflow. Those that do not answer soon are left out. */
-export async function scheduleTimes(core: Core, kinds: readonly string[]): Promise<readonly ScheduleTimes[]> {
+export async function scheduleTimes(core: EntitiesCore, kinds: readonly string[]): Promise<readonly ScheduleTimes[]> {
   if (kinds.length === 0) return [];
   const found: ScheduleTimes[] = [];
   const read = async (kind: string): Promise<void> => {

@@ -32,8 +32,8 @@ export interface Taken {
 }
 
 /** Limits the characters of all segments of a node, by emptying those that were filled first. */
-export class Cache {
-  readonly #segments: Set<Segment> = new Set();
+export class EventCache {
+  readonly #segments: Set<CachedSegment> = new Set();
   #length = 0;
 
   /** The characters that are cached. */
@@ -42,7 +42,7 @@ export class Cache {
   }
 
   /** A segment has grown or shrunk by some characters. */
-  resized(segment: Segment, by: number): void {
+  resized(segment: CachedSegment, by: number): void {
     this.#length += by;
     if (by > 0 || segment.isEmpty) this.#segments.delete(segment);
     if (by <= 0) return;
@@ -56,19 +56,19 @@ export class Cache {
 }
 
 /** Events of one actor without a gap, and the position before them. */
-export class Segment {
+export class CachedSegment {
   /** Whether a reader has taken rows since its feed last cleared this flag. */
   isUsed = true;
   /** How many readers are within it, if it is a page; undefined until the first has come. */
   readers: number | undefined;
-  readonly #cache: Cache;
+  readonly #cache: EventCache;
   #anchor: Position;
   #rows: FollowedRow[] = [];
   #length = 0;
   /** The last batch that was taken, with its first row and the room that it was made for. */
   #taken: (Taken & { readonly first: FollowedRow; readonly room: number }) | undefined;
 
-  constructor(cache: Cache, anchor: Position) {
+  constructor(cache: EventCache, anchor: Position) {
     this.#cache = cache;
     this.#anchor = anchor;
   }

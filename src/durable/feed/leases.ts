@@ -22,7 +22,7 @@ import {
 } from "../common/limits.ts";
 import type { Feed, FeedOwner } from "./feed.ts";
 import type { EventPage, FeedOperation, Granted, Interest, ReadEvents } from "./protocol.ts";
-import { lengthOfChange } from "./roster.ts";
+import { lengthOfChange } from "./presence_list.ts";
 
 /** What leases need of their node. */
 export interface LeasesHost {
@@ -41,7 +41,7 @@ interface Streak {
 }
 
 /** Has one request for leases under way at a time, and retries it for as long as it has feeds. */
-export class Leases implements FeedOwner {
+export class FollowLeases implements FeedOwner {
   /** By stream. */
   readonly feeds: Map<string, Feed> = new Map();
   /** The node that granted the last lease. */

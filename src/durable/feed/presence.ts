@@ -7,7 +7,7 @@ import type { Clock, ClockTimer } from "../../clock.ts";
 import { PRESENCE_GRACE_MS, PRESENCE_LENGTH_MAX } from "../common/limits.ts";
 import type { Interest } from "./protocol.ts";
 import type { Sink } from "./reader.ts";
-import { type Entries, type Entry, Roster, type RosterChange } from "./roster.ts";
+import { type Entries, type Entry, PresenceList, type RosterChange } from "./presence_list.ts";
 
 /** The list of those who are present, or what has changed in it. `count` includes those who are not listed. */
 export interface PresenceChange {
@@ -29,14 +29,14 @@ export class Presence {
   readonly #clock: Clock;
   readonly #own: Map<string, string> = new Map();
   /** The entries of this node as the owner was last told them, and whether it is known to have them. */
-  readonly #sent: Roster = new Roster();
+  readonly #sent: PresenceList = new PresenceList();
   #isSent = false;
   #hasChanged = false;
   /** The owner's list, and its run. */
-  readonly #all: Roster = new Roster();
+  readonly #all: PresenceList = new PresenceList();
   #run = "";
   /** What the sinks have. */
-  readonly #shown: Roster = new Roster();
+  readonly #shown: PresenceList = new PresenceList();
   /** The entries that a new owner has not heard of yet. */
   readonly #lingering: Map<string, string> = new Map();
   #grace: ClockTimer | undefined;

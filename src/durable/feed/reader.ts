@@ -9,7 +9,7 @@
 
 import { CinemaError } from "../../errors.ts";
 import { ActorHeldError } from "../common/errors.ts";
-import { type EventBatch, eventsOf, type Segment } from "./cache.ts";
+import { type CachedSegment, type EventBatch, eventsOf } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";
 import type { OffsetResult } from "./start_offsets.ts";
 import type { EventPage, ReadEvents } from "./protocol.ts";
@@ -35,7 +35,7 @@ export interface EventSink extends Sink {
 
 /** A page with its rows in the cache, and the run that they belong to. */
 export type CachedPage =
-  | (Omit<Extract<EventPage, { kind: "page" }>, "rows"> & { readonly segment: Segment; readonly run: string })
+  | (Omit<Extract<EventPage, { kind: "page" }>, "rows"> & { readonly segment: CachedSegment; readonly run: string })
   | Exclude<EventPage, { kind: "page" }>;
 
 /** What a reader needs of its feed. */
@@ -45,7 +45,7 @@ export interface ReaderFeed {
   /** How many migrations the events of this run have had. */
   readonly version: number;
   /** The latest events; undefined while the head is not known. */
-  readonly tail: Segment | undefined;
+  readonly tail: CachedSegment | undefined;
   /** Reads from the store. Never rejects. */
   read(
     request: Pick<ReadEvents, "after" | "isTrusted" | "isPartial" | "last" | "counted" | "mark">,
@@ -72,7 +72,7 @@ export class EventReader {
   /** The run in whose history the cursor was last found. */
   #run: string | undefined;
   /** The page that it has read. The cache may empty it. */
-  #page: Segment | undefined;
+  #page: CachedSegment | undefined;
   #isReading = false;
   /** The version of its last batch; undefined if the sink must get a batch even without events. */
   #version: number | undefined;
@@ -182,7 +182,7 @@ export class EventReader {
     }
   }
 
-  #setPage(page: Segment | undefined): void {
+  #setPage(page: CachedSegment | undefined): void {
     if (this.#page !== undefined) this.#page.readers!--;
     if (page !== undefined) page.readers = (page.readers ?? 0) + 1;
     this.#page = page;

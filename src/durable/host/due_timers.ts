@@ -19,8 +19,8 @@ import {
 } from "../common/limits.ts";
 import { type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
 import { AT_START, type TimerRow } from "../store/turn.ts";
-import { isGivenUp, type Pending, Retries, type RetriesOptions } from "./retries.ts";
-import { Scan } from "./scan.ts";
+import { DeliveryRetries, isGivenUp, type Pending, type RetriesOptions } from "./delivery_retries.ts";
+import { PendingRowScan } from "./pending_row_scan.ts";
 
 /** What {@linkcode DueTimers} need. */
 export interface DueTimersOptions extends RetriesOptions {
@@ -52,12 +52,12 @@ export class DueTimers {
   /** The first attempts, by actor. */
   readonly #queues: Map<string, Semaphore> = new Map();
   #surplus = 0;
-  readonly #retries: Retries;
+  readonly #retries: DeliveryRetries;
   readonly #retrying: Semaphore = new Semaphore(TIMER_RETRIES_AT_A_TIME);
-  readonly #due: Scan<DueTimer>;
+  readonly #due: PendingRowScan<DueTimer>;
   /** For the `AT_START` timers, which fire when a process starts hosting their kind. */
-  readonly #starts: Scan<DueTimer>;
-  readonly #sweep: Scan<DueTimer>;
+  readonly #starts: PendingRowScan<DueTimer>;
+  readonly #sweep: PendingRowScan<DueTimer>;
   /** The times from which the next scan and the next sweep read. */
   #dueFrom = AT_START + 1;
   #sweepFrom = Infinity;
@@ -69,7 +69,7 @@ export class DueTimers {
   constructor(options: DueTimersOptions) {
     const { now } = options;
     this.#options = options;
-    this.#retries = new Retries("timer", options);
+    this.#retries = new DeliveryRetries("timer", options);
     this.#starts = this.#newScan(DELIVERIES_MAX, () => AT_START, () => undefined);
     this.#due = this.#newScan(DELIVERIES_MAX, now, () => {
       const from = this.#dueFrom;
@@ -132,10 +132,15 @@ export class DueTimers {
   }
 
   /** A scan for timers up to `until`, which reads on while fewer than `most` of them are on their first attempt. */
-  #newScan(most: number, until: () => number, begin: () => DueTimer | undefined, limit?: Semaphore): Scan<DueTimer> {
+  #newScan(
+    most: number,
+    until: () => number,
+    begin: () => DueTimer | undefined,
+    limit?: Semaphore,
+  ): PendingRowScan<DueTimer> {
     const { clock, store, isHosted } = this.#options;
     let trying = 0;
-    const scan: Scan<DueTimer> = new Scan({
+    const scan: PendingRowScan<DueTimer> = new PendingRowScan({
       clock,
       begin,
       read: (after) => store.dueTimers(until(), after),

@@ -17,10 +17,10 @@ import type { EventLoop } from "./event_loop.ts";
 import type { Features, Hosting } from "./features.ts";
 import type { InMemoryKind } from "./in_memory_kind.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
-import type { DeliveryFailed } from "./retries.ts";
+import type { DeliveryFailed } from "./delivery_retries.ts";
 import type { OperationRoutes } from "./routes.ts";
 import type { Shard } from "./shard.ts";
-import type { Workload } from "../actor/workload.ts";
+import type { LoadShedder } from "../actor/load_shedder.ts";
 
 /** The report of a kind whose rows in the inbox nobody takes. */
 export type StuckInInbox = DeliveryFailed & { readonly source: "tell" };
@@ -34,7 +34,7 @@ export interface HomeContext {
   readonly probe: DurableProbe | undefined;
   /** The version of a message that is stored now for an actor of a kind. */
   readonly messageVersion: (kind: string) => number;
-  readonly workload: Workload;
+  readonly workload: LoadShedder;
   readonly eventLoop: EventLoop;
   readonly deadline: CloseDeadline;
   /** The home closes them once its actors have stopped. */

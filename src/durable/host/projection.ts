@@ -15,7 +15,7 @@ import type { DurableEvent } from "../common/events.ts";
 import { PROJECTION_STUCK_MS, RETRY } from "../common/limits.ts";
 import type { RecordedEvent, ShardStore } from "../store/store.ts";
 import { DELETED, keyOf } from "../store/turn.ts";
-import type { ProjectionStart } from "./projection_start.ts";
+import type { ProjectionStart } from "./projection_gaps.ts";
 
 /**
  * An event as a projection receives it.

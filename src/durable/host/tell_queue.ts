@@ -5,7 +5,7 @@
 
 import { DELIVERIES_PER_ACTOR, PAGE_LENGTH, QUEUED_DELIVERIES_MAX } from "../common/limits.ts";
 import type { TellRow } from "../store/turn.ts";
-import type { Pending } from "./retries.ts";
+import type { Pending } from "./delivery_retries.ts";
 
 /** A tell that this process is delivering. */
 export interface PendingTell extends Pending<TellRow> {

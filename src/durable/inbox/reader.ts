@@ -14,7 +14,7 @@ import { BEAT_MS, DELIVERIES_MAX, HOSTING_GRACE_MS, INBOX_PACE } from "../common
 import type { Hosting } from "../host/features.ts";
 import type { HomeContext, StuckInInbox } from "../host/entities_home.ts";
 import type { InMemoryKind } from "../host/in_memory_kind.ts";
-import { deliveryFailed } from "../host/retries.ts";
+import { deliveryFailed } from "../host/delivery_retries.ts";
 import type { Routes } from "../host/routes.ts";
 import { type Inbox, INBOX_KIND, type InboxHead, type InboxRow } from "../store/inbox.ts";
 import { streamOf, UNKNOWN_VERSION } from "../store/turn.ts";

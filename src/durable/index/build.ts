@@ -8,15 +8,15 @@ import { textOf } from "../../internal/data/error_text.ts";
 import { warn, warnOnce } from "../../log.ts";
 import { HeldBy } from "../common/errors.ts";
 import { BUILD_REPORT_MS, MISFITS_MAX, PAGE_ROWS } from "../common/limits.ts";
-import { Passes } from "../host/passes.ts";
+import { BackfillScans } from "../host/backfill_scans.ts";
 import type { EntitiesHome } from "../host/entities_home.ts";
 import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexAnswer } from "./protocol.ts";
 
 /** Passes over the actors of a kind, for all shards of this process. A long pass logs its progress. */
-export function passesOver(kind: string, home: EntitiesHome, clock: Clock): Passes {
+export function passesOver(kind: string, home: EntitiesHome, clock: Clock): BackfillScans {
   let [passed, startedAt, reportedAt] = [0, 0, 0];
-  return new Passes(async (_, after) => {
+  return new BackfillScans(async (_, after) => {
     if (after === undefined) [passed, startedAt] = [0, reportedAt = clock.now()];
     const keys = await home.keys(kind, { prefix: "", after, limit: PAGE_ROWS });
     const isLast = keys.length < PAGE_ROWS;
@@ -31,18 +31,18 @@ export function passesOver(kind: string, home: EntitiesHome, clock: Clock): Pass
 }
 
 /** The build of a kind's indexes in one shard. */
-export class Build {
+export class IndexBuild {
   readonly indexes: KindIndexes;
   /** How many actors the current pass has seen. */
   #done = 0;
   /** Why the last try has failed. */
   #failure: string | undefined;
-  readonly #passes: () => Passes;
+  readonly #passes: () => BackfillScans;
   /** The first actors that the last pass could not index, each with a text that says why. */
   #misfits: Map<OpenIndex, Map<string, string>> = new Map();
   #running: Promise<void> | undefined;
 
-  constructor(indexes: KindIndexes, passes: () => Passes) {
+  constructor(indexes: KindIndexes, passes: () => BackfillScans) {
     this.indexes = indexes;
     this.#passes = passes;
   }

@@ -7,12 +7,12 @@ import { waitAtMost } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import type { Entries } from "../actor/entity_host.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
-import type { Passes } from "../host/passes.ts";
+import type { BackfillScans } from "../host/backfill_scans.ts";
 import type { Indexes } from "../host/features.ts";
 import type { Shard } from "../host/shard.ts";
 import { keyOf, kindOf } from "../store/turn.ts";
 import { ActorEntries } from "./actor_entries.ts";
-import { Build } from "./build.ts";
+import { IndexBuild } from "./build.ts";
 import { IndexStore } from "./index_store.ts";
 import { KindIndexes } from "./kind_indexes.ts";
 import type { IndexAnswer, IndexRead } from "./protocol.ts";
@@ -21,10 +21,10 @@ import type { IndexAnswer, IndexRead } from "./protocol.ts";
 export class ShardIndexes implements Indexes {
   readonly store: IndexStore;
   readonly #isWholeStore: boolean;
-  readonly #passes: (kind: string) => Passes;
-  readonly #builds: Map<string, Build> = new Map();
+  readonly #passes: (kind: string) => BackfillScans;
+  readonly #builds: Map<string, IndexBuild> = new Map();
 
-  constructor(shard: Shard, id: string | undefined, passes: (kind: string) => Passes) {
+  constructor(shard: Shard, id: string | undefined, passes: (kind: string) => BackfillScans) {
     this.store = new IndexStore(shard, id ?? "");
     this.#isWholeStore = id === undefined;
     this.#passes = passes;
@@ -33,7 +33,7 @@ export class ShardIndexes implements Indexes {
   host(kind: HostedKind): void {
     if (kind.isBuiltIn) return;
     // A kind without indexes may have had some, whose entries must go.
-    const build = new Build(new KindIndexes(this.store, kind), () => this.#passes(kind.name));
+    const build = new IndexBuild(new KindIndexes(this.store, kind), () => this.#passes(kind.name));
     this.#builds.set(kind.name, build);
     build.run().catch(ignore("It notes its failure, and the next query tries again"));
   }

@@ -45,7 +45,7 @@ export class ForwardedFeeds implements FeedReaders {
   follow(kind: Kind, key: string, start: Start, sink: EventSink): EventSubscription {
     checkStart(kind, start);
     let { after } = start;
-    const lasting = new Lasting(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
+    const lasting = new LastingSubscription(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
       return feeds.follow(kind, key, { ...start, after }, {
         room: () => sink.room(),
         events: (batch, version) => (after = batch.cursor, sink.events(batch, version)),
@@ -58,7 +58,11 @@ export class ForwardedFeeds implements FeedReaders {
 
   /** An entry belongs to its generation, so presence ends with it, and the page joins again. */
   join(kind: Kind, key: string, text: string | undefined, sink: PresenceSink): Omit<PresenceSubscription, "id"> {
-    const lasting = new Lasting(this.#forwarder, { kind, key, sink }, (feeds) => feeds.join(kind, key, text, sink));
+    const lasting = new LastingSubscription(
+      this.#forwarder,
+      { kind, key, sink },
+      (feeds) => feeds.join(kind, key, text, sink),
+    );
     return {
       set: (next) => (text = next, lasting.current?.set(next)),
       whole: () => lasting.current!.whole(),
@@ -67,7 +71,7 @@ export class ForwardedFeeds implements FeedReaders {
   }
 
   watch(kind: Kind, key: string, sink: ChangeSink): FeedSubscription {
-    return new Lasting(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
+    return new LastingSubscription(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
       return feeds.watch(kind, key, { changed: () => sink.changed(), published: sink.published, ended });
     });
   }
@@ -81,7 +85,7 @@ export class ForwardedFeeds implements FeedReaders {
 }
 
 /** Subscribes as soon as its kind is served, and again whenever its generation is replaced. */
-class Lasting<S extends FeedSubscription> implements FeedSubscription {
+class LastingSubscription<S extends FeedSubscription> implements FeedSubscription {
   current: S | undefined;
   readonly #forwarder: ReloadRoutes;
   readonly #kind: string;

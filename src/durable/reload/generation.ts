@@ -14,7 +14,7 @@ import type { AnyMessage } from "../../message.ts";
 import { ActorSystem, runtimeOf } from "../../system.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "../common/limits.ts";
-import type { Core, EntitiesOptions, ProjectionArgs } from "../core/core.ts";
+import type { EntitiesCore, EntitiesOptions, ProjectionArgs } from "../core/core.ts";
 import type { CloseDeadline } from "../host/close_deadline.ts";
 import type { Projection } from "../host/projection.ts";
 import { type OpenOptions, openParts } from "../opening/parts.ts";
@@ -23,11 +23,11 @@ import { forgetSubclasses } from "../value/rejections.ts";
 import { withOwnClasses } from "./crossing.ts";
 
 /** Opens a core on parts that are open already. */
-export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<Core>;
+export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<EntitiesCore>;
 
 /** A core with the system, the store and the node that it owns. Other copies of this library call it too. */
 export class Generation {
-  readonly core: Core;
+  readonly core: EntitiesCore;
   readonly options: OpenOptions;
   /** Set when it begins to close for a successor, to which its unfinished waits and subscriptions then move. */
   isReplaced = false;
@@ -44,7 +44,7 @@ export class Generation {
   #inProjection: AsyncVariable<true> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(core: Core, options: OpenOptions, parts: AsyncDisposableStack) {
+  private constructor(core: EntitiesCore, options: OpenOptions, parts: AsyncDisposableStack) {
     this.core = core;
     this.options = options;
     this.#parts = parts;
@@ -58,7 +58,7 @@ export class Generation {
     const parts = new AsyncDisposableStack();
     const { surviveUnhandledRejections = false } = options;
     const system = parts.use(new ActorSystem({ surviveUnhandledRejections }));
-    let core: Core | undefined;
+    let core: EntitiesCore | undefined;
     const openEntities = async (on: EntitiesOptions): Promise<CloseDeadline> => {
       core = await openCore(system, on);
       return core.deadline;

@@ -15,7 +15,7 @@ import { Delivery } from "../actor/messages/delivery.ts";
 import { declarationCount } from "../common/declarations.ts";
 import type { Kind } from "../common/kind.ts";
 import { CLOSING_STEPS_MS } from "../common/limits.ts";
-import type { Core, KeysOptions, ProjectionArgs } from "../core/core.ts";
+import type { EntitiesCore, KeysOptions, ProjectionArgs } from "../core/core.ts";
 import type { CoreRoutes, ListItem, ReadList } from "../core/routes.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../host/routes.ts";
@@ -34,7 +34,7 @@ const WAITS: readonly string[] = ["wait", "reply"] satisfies WorkflowOperation["
 
 /** The routes of entities that own their parts. They own one generation, and call the latest. */
 export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
-  readonly own: Core;
+  readonly own: EntitiesCore;
   readonly actors: OperationRoutes = this;
   readonly feeds: ForwardedFeeds;
   readonly #openStore: OpenStore;
@@ -56,12 +56,12 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     return this.#isReleased ? this.#own : this.#openStore.latest;
   }
 
-  get core(): Core {
+  get core(): EntitiesCore {
     return this.current.core;
   }
 
   /** Their own until it is replaced. During a build, the latest ones come and go. */
-  get lasting(): Core {
+  get lasting(): EntitiesCore {
     return this.#own.isReplaced || this.#openStore.isGuest ? this.core : this.own;
   }
 
@@ -73,7 +73,7 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     return this.#openStore.expects(kind);
   }
 
-  host(kind: Kind, host: (core: Core) => void): void {
+  host(kind: Kind, host: (core: EntitiesCore) => void): void {
     this.#declaredTwice.hosted(kind);
     this.#install(`host "${kind.name}"`, ({ core, hostedAfter }) => {
       host(core);

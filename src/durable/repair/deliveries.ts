@@ -11,7 +11,7 @@ import { ActorHeldError, NotStoredError, StoreLostError } from "../common/errors
 import { PAGE_LENGTH } from "../common/limits.ts";
 import { optional } from "../common/optional.ts";
 import type { RunningProjection } from "../host/projection.ts";
-import type { Pending } from "../host/retries.ts";
+import type { Pending } from "../host/delivery_retries.ts";
 import type { Shard } from "../host/shard.ts";
 import { compareText } from "../store/key_range.ts";
 import { isLastPage } from "../store/store.ts";

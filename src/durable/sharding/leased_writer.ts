@@ -12,13 +12,13 @@ import type { Batch } from "../store/batch.ts";
 import type { SharedShard } from "../store/shared_store.ts";
 import type { Claim, Commit } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import type { Truce } from "./truce.ts";
+import type { OutageTruce } from "./truce.ts";
 
 /** What a {@linkcode LeasedWriter} needs. */
 export interface LeasedWriterOptions {
   readonly store: SharedShard;
   readonly heartbeat: Heartbeat;
-  readonly truce: Truce;
+  readonly truce: OutageTruce;
   readonly clock: Clock;
   /** The shard that writes through it. */
   readonly shard: () => Shard;

@@ -6,7 +6,7 @@
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock } from "../../clock.ts";
 import { overloadError } from "../actor/messages/overload.ts";
-import type { Workload } from "../actor/workload.ts";
+import type { LoadShedder } from "../actor/load_shedder.ts";
 import { OVERLOAD, REMOTE_ASKS_MAX } from "../common/limits.ts";
 import type { ShardTask } from "./shard_task.ts";
 
@@ -25,10 +25,10 @@ interface NodeLoad {
  */
 export class RemoteAsks {
   readonly #clock: Clock;
-  readonly #workload: Workload;
+  readonly #workload: LoadShedder;
   readonly #loads: Map<string, NodeLoad> = new Map();
 
-  constructor(clock: Clock, workload: Workload) {
+  constructor(clock: Clock, workload: LoadShedder) {
     this.#clock = clock;
     this.#workload = workload;
   }

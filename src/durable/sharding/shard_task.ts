@@ -11,7 +11,7 @@ import { Delivery } from "../actor/messages/delivery.ts";
 import type { Operation } from "../host/routes.ts";
 import type { LocalShard } from "./own_shards.ts";
 import type { IncomingCall, PeerRequest } from "./peers.ts";
-import { Undelivered } from "./sending.ts";
+import { Undelivered } from "./outgoing_message.ts";
 
 /** A request to run on the shard's owner. */
 export interface ShardTask {

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { Core, type CoreEffect, type CoreEvent } from "../../../cluster/node/core.ts";
+import { type CoreEffect, type CoreEvent, NodeStateMachine } from "../../../cluster/node/core.ts";
 import { CATCH_UP_MAX_MS } from "../../../cluster/directory/fetches.ts";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { clusterTag } from "../../../cluster/membership/messages.ts";
@@ -8,7 +8,7 @@ import { SeededRandom } from "../../../src/testing/mod.ts";
 
 /** Nodes whose messages arrive at once, in one order. */
 class Nodes {
-  readonly cores: Map<string, Core> = new Map();
+  readonly cores: Map<string, NodeStateMachine> = new Map();
   readonly events: Map<string, CoreEvent[]> = new Map();
   readonly sent: { from: string; to: string; message: ClusterMessage; isBulk: boolean; isFresh: boolean }[] = [];
   /** Messages to these are lost. */
@@ -25,22 +25,31 @@ class Nodes {
     for (const [i, id] of ids.entries()) this.create(id, 100 + i);
   }
 
-  create(id: string, uid: number, seed = uid, entriesMax = 100): Core {
+  create(id: string, uid: number, seed = uid, entriesMax = 100): NodeStateMachine {
     const cluster = clusterTag("test");
     const random = new SeededRandom(seed);
     const addr = `${id}:1`;
-    const core = new Core({ id, uid, addr, cluster, clusterName: "test", config: this.config, random, entriesMax }, 0);
+    const core = new NodeStateMachine({
+      id,
+      uid,
+      addr,
+      cluster,
+      clusterName: "test",
+      config: this.config,
+      random,
+      entriesMax,
+    }, 0);
     this.cores.set(id, core);
     this.events.set(id, []);
     return core;
   }
 
-  get(id: string): Core {
+  get(id: string): NodeStateMachine {
     return this.cores.get(id)!;
   }
 
   /** Lets a node do something; what follows from it is done as well. */
-  do(id: string, act: (core: Core) => CoreEffect[]): void {
+  do(id: string, act: (core: NodeStateMachine) => CoreEffect[]): void {
     const open = act(this.get(id)).map((effect) => ({ id, effect }));
     for (let next = open.shift(); next !== undefined; next = open.shift()) {
       const { id: from, effect } = next;

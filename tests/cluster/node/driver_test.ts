@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertFalse, assertStringIncludes } from "@std/assert";
-import { Core, type CoreEvent } from "../../../cluster/node/core.ts";
+import { type CoreEvent, NodeStateMachine } from "../../../cluster/node/core.ts";
 import { DialBack } from "../../../cluster/node/dial_back.ts";
 import { Driver, type DriverOptions } from "../../../cluster/node/driver.ts";
 import { type Dial, MachineNetwork } from "../../../cluster/node/gossip_network.ts";
@@ -35,7 +35,7 @@ class Stage implements AsyncDisposable {
   readonly log: string[] = [];
   readonly failures: string[] = [];
   readonly renewed: string[] = [];
-  readonly core: Core;
+  readonly core: NodeStateMachine;
   readonly driver: Driver;
   /** The far ends of what the driver has dialled, by their hosts. */
   readonly far = new Map<string, FarEnd[]>();
@@ -45,7 +45,7 @@ class Stage implements AsyncDisposable {
   constructor() {
     const random = new SeededRandom(1);
     const options = { id: "a", uid: 100, addr: "a:1", cluster, clusterName: "test", random, entriesMax: 100 };
-    this.core = new Core({ ...options, config: { ...PRESETS.lan, suspicionMs: 60_000 } }, 0);
+    this.core = new NodeStateMachine({ ...options, config: { ...PRESETS.lan, suspicionMs: 60_000 } }, 0);
     this.driver = new Driver({
       core: this.core,
       cluster,

@@ -20,7 +20,7 @@ export interface Arrival {
 }
 
 /** Mirrors the actor's timers in the store, so that those that are due can run before a later message. */
-export class Timers {
+export class ActorTimers {
   readonly #byName: Map<string, TimerRow> = new Map();
   /** May have entries of timers that were replaced, cancelled or passed. */
   readonly #queue: Heap<Queued> = new Heap<Queued>(isDueBefore);
@@ -37,7 +37,7 @@ export class Timers {
     return this.#byName.size;
   }
 
-  /** A mark for {@linkcode Timers.firstDue}: the timers that are set from now on come after it. */
+  /** A mark for {@linkcode ActorTimers.firstDue}: the timers that are set from now on come after it. */
   get mark(): number {
     return this.#order;
   }

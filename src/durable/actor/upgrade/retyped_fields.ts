@@ -5,7 +5,7 @@
 
 import { type Path, pathText, valueAt } from "../../value/paths.ts";
 import { areOtherTypes, isClassType, typeOf, typeText } from "../../value/types.ts";
-import type { Release } from "./release.ts";
+import type { CodeVersion } from "./code_version.ts";
 
 /** A field with a value that the running code probably does not expect. */
 export interface RetypedField {
@@ -20,8 +20,8 @@ export interface RetypedField {
  */
 export function* retypedFields(
   state: object,
-  running: Release,
-  earlier: readonly Release[],
+  running: CodeVersion,
+  earlier: readonly CodeVersion[],
   isMigrated: boolean,
 ): Generator<RetypedField> {
   for (const { path, type } of running.defaults) {

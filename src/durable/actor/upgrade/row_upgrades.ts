@@ -8,15 +8,15 @@ import type { CollectionRow } from "../../store/rows.ts";
 import { type Path, pathText, setAt, valueAt } from "../../value/paths.ts";
 import { decode, encode, isFields } from "../../value/storable.ts";
 import { checkVersion, migrateRow, type Migration, undefinedFields, undefinedWarning } from "./migration.ts";
-import type { Default, Release } from "./release.ts";
+import type { CodeVersion, Default } from "./code_version.ts";
 
 /** The upgrades of the rows of one kind. */
 export class RowUpgrades {
   readonly #migrations: readonly Migration[];
-  readonly #releases: readonly Release[];
+  readonly #releases: readonly CodeVersion[];
 
   /** `releases` are oldest first, and end with the running one. */
-  constructor(migrations: readonly Migration[], releases: readonly Release[]) {
+  constructor(migrations: readonly Migration[], releases: readonly CodeVersion[]) {
     this.#migrations = migrations;
     this.#releases = releases;
   }

@@ -7,7 +7,7 @@ import { PAGE_ROWS } from "../../common/limits.ts";
 import { compactActors, type CompactOptions, type SnapshotStore } from "../compaction.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresRow } from "./client.ts";
-import { EPOCHS_KEPT } from "./confirmations.ts";
+import { EPOCHS_KEPT } from "./confirmed_commits.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
 import { shardIdOf } from "./tables.ts";

@@ -47,7 +47,7 @@ import {
   type TimerRow,
 } from "../turn.ts";
 import { StampWatch } from "./lock_stamp.ts";
-import { Reads } from "./reads.ts";
+import { ReadBatcher } from "./reads.ts";
 import type { LockedFile, ThreadQuery } from "./requests.ts";
 import { primaryCode, SQLITE_CONSTRAINT, SQLITE_IOERR, SQLITE_MISMATCH, SQLITE_TOOBIG } from "./result_codes.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
@@ -66,7 +66,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   readonly forgets = false;
   readonly name: string;
   readonly #thread: SqliteThread;
-  readonly #reads: Reads;
+  readonly #reads: ReadBatcher;
   readonly #lock: StampWatch;
   #onIo: ((io: Promise<unknown>) => void) | undefined;
   #imported: (claim: Claim) => void = ignore("No entities use the store, so no claim ends");
@@ -76,7 +76,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     this.name = path;
     this.#lock = new StampWatch(path, stamp);
     this.#thread = thread;
-    this.#reads = new Reads(thread);
+    this.#reads = new ReadBatcher(thread);
   }
 
   get isContested(): boolean {

@@ -22,7 +22,7 @@ interface Waiting {
 const REQUESTS_MAX = 8;
 
 /** Reads of the same tick form one request, and so do those that arrive while too many are in flight. */
-export class Reads {
+export class ReadBatcher {
   readonly #thread: SqliteThread;
   #waiting: Waiting[] = [];
   #requests = 0;

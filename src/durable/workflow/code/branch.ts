@@ -5,7 +5,7 @@
  */
 
 import { type AsyncVariable, newAsyncVariable } from "../../../internal/platform/async_variable.ts";
-import type { Group } from "./group.ts";
+import type { BranchGroup } from "./branch_group.ts";
 import type { Pending } from "./pending.ts";
 
 /** A step that has its result, and may have to be undone with its branch. */
@@ -31,9 +31,9 @@ export class Branch {
   readonly prefix: string;
   #state: "running" | "ended" | "cancelled" | "shielded";
   #error: Error | undefined;
-  #group: Group | undefined;
+  #group: BranchGroup | undefined;
   #commands: Set<Pending> | undefined;
-  #groups: Set<Group> | undefined;
+  #groups: Set<BranchGroup> | undefined;
   #completed: Completed[] | undefined;
   /** How many commands are pending in it, and how many groups are ending. */
   #work = 0;
@@ -98,7 +98,7 @@ export class Branch {
   }
 
   /** Its groups that have not returned, outer ones first. */
-  get groups(): Group[] {
+  get groups(): BranchGroup[] {
     return [...this.#groups ?? []];
   }
 
@@ -114,7 +114,7 @@ export class Branch {
   }
 
   /** From now on its calls throw `error`, and it tells `group` how much work it has left. */
-  cancel(error: Error, group: Group): void {
+  cancel(error: Error, group: BranchGroup): void {
     this.#state = "cancelled";
     this.#error = error;
     this.#group = group;
@@ -139,11 +139,11 @@ export class Branch {
     this.changeWork(-1);
   }
 
-  addGroup(group: Group): void {
+  addGroup(group: BranchGroup): void {
     for (const branch of this.#chain()) (branch.#groups ??= new Set()).add(group);
   }
 
-  removeGroup(group: Group): void {
+  removeGroup(group: BranchGroup): void {
     for (const branch of this.#chain()) branch.#groups!.delete(group);
   }
 

@@ -12,13 +12,13 @@ import type { Warning } from "../api/warning.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { asRejection, isFailure } from "../history/refusal.ts";
 import { Branch, type Completed, hasAsyncContext } from "./branch.ts";
-import { Group, type GroupCall, type GroupHost, type GroupOutcome } from "./group.ts";
-import type { Leftovers } from "./leftovers.ts";
+import { BranchGroup, type GroupCall, type GroupHost, type GroupOutcome } from "./branch_group.ts";
+import type { LeftoverCommands } from "./leftovers.ts";
 import type { Pending } from "./pending.ts";
 
 /** The execution that the branches belong to. */
 export interface BranchesHost {
-  readonly leftovers: Leftovers;
+  readonly leftovers: LeftoverCommands;
   /** Whether a call in this part of the code would be refused. */
   isLate(branch: Branch | undefined): boolean;
   /** Whether the code may run now. If not, it has awaited a foreign promise, and the workflow is held. */
@@ -57,9 +57,9 @@ function foreignLoserWarning(race: string): Warning {
 export class Branches implements GroupHost {
   readonly #host: BranchesHost;
   /** The groups that have not returned, outer ones first. */
-  readonly #groups: Set<Group> = new Set();
+  readonly #groups: Set<BranchGroup> = new Set();
   /** The groups that may be able to make progress. */
-  readonly #woken: Set<Group> = new Set();
+  readonly #woken: Set<BranchGroup> = new Set();
   /** The shields that have ended after a cancel or a return, since the code last blocked. */
   #lifted: Branch[] = [];
   /** How many shields, and how many functions of groups, are running. */
@@ -93,7 +93,7 @@ export class Branches implements GroupHost {
 
   /** Runs the functions of a `race` or a `map`. */
   group(call: GroupCall, name: string): Promise<unknown> {
-    const group = new Group(this, call, name, this.current);
+    const group = new BranchGroup(this, call, name, this.current);
     this.#groups.add(group);
     group.parent?.addGroup(group);
     return group.start();
@@ -140,7 +140,7 @@ export class Branches implements GroupHost {
   }
 
   /** Begins the next undo of each group whose losers have cleaned up. Returns the groups that have none left. */
-  takeFinished(): Group[] {
+  takeFinished(): BranchGroup[] {
     const finished = [...this.#woken].filter((group) => this.#groups.has(group) && !group.isBusy && !this.#undo(group));
     this.#woken.clear();
     for (const { kind, name, parent, wastedMessages, hasForeignLoser } of finished) {
@@ -176,7 +176,7 @@ export class Branches implements GroupHost {
     this.#running -= count;
   }
 
-  accepts({ kind }: Group, outcome: GroupOutcome): boolean {
+  accepts({ kind }: BranchGroup, outcome: GroupOutcome): boolean {
     if (!this.#host.checkActive()) return false;
     if (!("error" in outcome) || !isFailure(outcome.error)) return true;
     // Nothing is cancelled for a bug, so that the history still fits the code once that is fixed.
@@ -188,28 +188,28 @@ export class Branches implements GroupHost {
     return this.#host.mayWin(race, index);
   }
 
-  wake(group: Group): void {
+  wake(group: BranchGroup): void {
     this.#woken.add(group);
   }
 
-  forget(group: Group): void {
+  forget(group: BranchGroup): void {
     this.#groups.delete(group);
     group.parent?.removeGroup(group);
   }
 
-  #leave(group: Group): void {
+  #leave(group: BranchGroup): void {
     if (!this.#host.isLate(group.parent)) return;
     const isIdle = group.uncancelled.every(({ commands }) => commands.every(({ kind }) => kind === "receive"));
     this.#abort(group, this.#host.leftovers.errorAtReturn(isIdle ? undefined : group.name), "none");
   }
 
-  #abort(group: Group, error: Error, retries: Retries): void {
+  #abort(group: BranchGroup, error: Error, retries: Retries): void {
     if (!this.#host.isLate(group.parent)) return;
     group.abort(error);
     this.#cancelLosers(group, error, retries);
   }
 
-  #cancelLosers(group: Group, error: Error, retries: Retries): void {
+  #cancelLosers(group: BranchGroup, error: Error, retries: Retries): void {
     const losers = group.uncancelled;
     group.cancelLosers(error);
     for (const loser of losers) {
@@ -221,7 +221,7 @@ export class Branches implements GroupHost {
   }
 
   /** Begins the next undo of a group, and returns whether it has one. */
-  #undo(group: Group): boolean {
+  #undo(group: BranchGroup): boolean {
     for (let step; (step = group.nextToUndo()) !== undefined;) {
       if (this.#undone.has(step.name)) continue;
       // No cancel interrupts an undo, so it gets a shield of its own.

@@ -16,9 +16,9 @@ import { LenientEnd } from "../legacy/lenient_end.ts";
 import type { Branch } from "./branch.ts";
 import { Branches, type BranchesHost } from "./branches.ts";
 import { LateCalls } from "./late_calls.ts";
-import { Leftovers, type LeftoversHost, RETURNED } from "./leftovers.ts";
+import { LeftoverCommands, type LeftoversHost, RETURNED } from "./leftovers.ts";
 import type { Pending } from "./pending.ts";
-import { Unhandled, type UnhandledHost } from "./unhandled.ts";
+import { UnhandledErrors, type UnhandledHost } from "./unhandled.ts";
 
 /** The execution that ends. */
 export interface EndingHost
@@ -27,10 +27,10 @@ export interface EndingHost
   readonly strict: boolean | undefined;
   /** Whether an end at this point of the history is under the strict rule. */
   isStrictHere(): boolean;
-  /** Lets the code run until it waits again, and then calls {@linkcode Ending.windDown}. */
+  /** Lets the code run until it waits again, and then calls {@linkcode CodeEnding.windDown}. */
   activate(act: () => void): Promise<void>;
-  /** The `Ending` of a second execution that has reached the same point as this one, and runs no step. */
-  copy(): Promise<Ending>;
+  /** The `CodeEnding` of a second execution that has reached the same point as this one, and runs no step. */
+  copy(): Promise<CodeEnding>;
 }
 
 const STUCK_CODE: Warning = {
@@ -40,7 +40,7 @@ const STUCK_CODE: Warning = {
 };
 
 /** Created when the code ends, leaves an error unhandled, or first calls `race`, `map` or `shield`. */
-export class Ending {
+export class CodeEnding {
   /** Whether the main function has returned or thrown. */
   hasMainEnded = false;
   readonly #host: EndingHost;
@@ -53,9 +53,9 @@ export class Ending {
   #error: Error | undefined;
   // Most workflows need none of these, so each is created by its first use.
   #branches: Branches | undefined;
-  #leftovers: Leftovers | undefined;
+  #leftovers: LeftoverCommands | undefined;
   #lateCalls: LateCalls | undefined;
-  #unhandled: Unhandled | undefined;
+  #unhandled: UnhandledErrors | undefined;
 
   constructor(host: EndingHost) {
     this.#host = host;
@@ -82,7 +82,7 @@ export class Ending {
   }
 
   /** The commands that the code no longer needs, if it has had any. */
-  get leftovers(): Leftovers | undefined {
+  get leftovers(): LeftoverCommands | undefined {
     return this.#leftovers;
   }
 
@@ -91,7 +91,7 @@ export class Ending {
     return this.#lenient?.dropped ?? [];
   }
 
-  /** Whether {@linkcode Ending.judgeNewErrors} has anything left from an earlier call. */
+  /** Whether {@linkcode CodeEnding.judgeNewErrors} has anything left from an earlier call. */
   get hasUnjudgedErrors(): boolean {
     return this.#unhandled?.hasRefusals ?? false;
   }
@@ -210,7 +210,7 @@ export class Ending {
     return this.#host.activate(() => finished.forEach((group) => group.finish()));
   }
 
-  /** See {@linkcode Unhandled.judgeNew}. */
+  /** See {@linkcode UnhandledErrors.judgeNew}. */
   judgeNewErrors(): Promise<void> {
     const isIdle = this.#verdict === undefined && this.#host.pending.stepCount === 0;
     return this.#useUnhandled().judgeNew(isIdle);
@@ -288,16 +288,16 @@ export class Ending {
     return this.#error ??= this.#useLeftovers().newError(this.#verdict!.refusal?.text ?? RETURNED);
   }
 
-  #useLeftovers(): Leftovers {
-    return this.#leftovers ??= new Leftovers(this.#host);
+  #useLeftovers(): LeftoverCommands {
+    return this.#leftovers ??= new LeftoverCommands(this.#host);
   }
 
   #useLateCalls(): LateCalls {
     return this.#lateCalls ??= new LateCalls(this.#host.warn);
   }
 
-  #useUnhandled(): Unhandled {
-    return this.#unhandled ??= new Unhandled(this.#host);
+  #useUnhandled(): UnhandledErrors {
+    return this.#unhandled ??= new UnhandledErrors(this.#host);
   }
 
   #newLenientEnd(): LenientEnd<Pending> {

@@ -14,7 +14,7 @@ import { CopiedTargets } from "./fork_names.ts";
 export type MakeCommand = (name: string) => Command;
 
 /** The position of one execution of the code in its history. */
-export class Matcher {
+export class HistoryMatcher {
   /** The commands in the history. `#at` is the index of the next one expected. */
   readonly #known: Command[];
   #at = 0;

@@ -9,7 +9,7 @@ import { asRejection, isFailure } from "../history/refusal.ts";
 import type { LenientEnd } from "../legacy/lenient_end.ts";
 import type { Activations } from "./activations.ts";
 import type { Branches } from "./branches.ts";
-import type { Leftovers } from "./leftovers.ts";
+import type { LeftoverCommands } from "./leftovers.ts";
 import type { Pending } from "./pending.ts";
 
 /** The execution whose errors are judged. */
@@ -25,7 +25,7 @@ export interface UnhandledHost {
 const BUG = "a part of its code that nothing awaits has failed";
 
 /** Created when the code may have left an error unhandled. */
-export class Unhandled {
+export class UnhandledErrors {
   readonly #host: UnhandledHost;
   #hasRefusals = false;
 
@@ -33,7 +33,7 @@ export class Unhandled {
     this.#host = host;
   }
 
-  /** Whether {@linkcode Unhandled.judgeNew} has yet to look at a `Rejection`. */
+  /** Whether {@linkcode UnhandledErrors.judgeNew} has yet to look at a `Rejection`. */
   get hasRefusals(): boolean {
     return this.#hasRefusals;
   }
@@ -57,7 +57,7 @@ export class Unhandled {
   /** Judges what is still unhandled when the code has ended. */
   async judgeEnd(
     { isCancelled, lenient }: { isCancelled: boolean; lenient: LenientEnd<Pending> | undefined },
-    leftovers: Leftovers | undefined,
+    leftovers: LeftoverCommands | undefined,
     branches: Branches | undefined,
   ): Promise<void> {
     let refusal: unknown;

@@ -25,7 +25,7 @@ import { isOpen, withWaits } from "../history/open.ts";
 import { textOfRefusal } from "../history/refusal.ts";
 import { wasForgotten } from "../history/retention.ts";
 import { taskKey } from "../history/attempt_record.ts";
-import { type EntryWithOutlook, storedOutlook } from "./outlook.ts";
+import { type EntryWithOutlook, storedOutlook } from "./pending_outlook.ts";
 
 /** Which entries a page has at most; see {@linkcode HistoryOptions}. */
 export interface HistoryRange {

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { deliveryFailed } from "../../host/retries.ts";
+import { deliveryFailed } from "../../host/delivery_retries.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";

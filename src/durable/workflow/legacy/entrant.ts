@@ -15,7 +15,7 @@ export interface Contest {
 /** The execution in which a promise enters a race. */
 export interface EntrantWatcher {
   /** The promise was fulfilled after its race was over. */
-  lost(entrant: Entrant): void;
+  lost(entrant: RaceEntrant): void;
 }
 
 type ThenCallback = (value: unknown) => unknown;
@@ -33,16 +33,16 @@ export interface Thenable {
  * this object is made only once something happens to the promise, and it shares the race's own call of `then`. A race
  * watches only as many promises as a workflow may have waits.
  */
-export class Entrant {
+export class RaceEntrant {
   /** Whether a combinator is being called. What that does with a promise is not a use. */
   static isCombining: () => boolean;
 
-  static readonly #byPromise: WeakMap<object, Entrant> = new WeakMap();
+  static readonly #byPromise: WeakMap<object, RaceEntrant> = new WeakMap();
   static readonly #relays: WeakMap<Contest, { readonly relay: Relay; watched: number }> = new WeakMap();
   static readonly #prototype: object = Object.create(Promise.prototype, {
     constructor: {
       get(this: object): unknown {
-        if (!Entrant.isCombining()) Entrant.#of(this).#isUsed = true;
+        if (!RaceEntrant.isCombining()) RaceEntrant.#of(this).#isUsed = true;
         return Promise;
       },
     },
@@ -62,28 +62,30 @@ export class Entrant {
   /** Notes that a promise enters a race, and returns what the race gets in its place. */
   static enter(promise: Promise<unknown>, race: Contest, watcher: EntrantWatcher): Thenable {
     const prototype: unknown = Object.getPrototypeOf(promise);
-    if (prototype === Entrant.#prototype) {
-      const known = Entrant.#of(promise);
+    if (prototype === RaceEntrant.#prototype) {
+      const known = RaceEntrant.#of(promise);
       known.#race = race;
       known.#isUsed ||= known.#isFulfilled;
     }
     if (prototype !== Promise.prototype) return promise;
-    if (!Entrant.#relays.has(race)) Entrant.#relays.set(race, { relay: Entrant.#newRelay(race, watcher), watched: 0 });
-    const ofRace = Entrant.#relays.get(race)!;
+    if (!RaceEntrant.#relays.has(race)) {
+      RaceEntrant.#relays.set(race, { relay: RaceEntrant.#newRelay(race, watcher), watched: 0 });
+    }
+    const ofRace = RaceEntrant.#relays.get(race)!;
     if (++ofRace.watched > WAITS_MAX) return promise;
-    Reflect.setPrototypeOf(promise, Entrant.#prototype);
+    Reflect.setPrototypeOf(promise, RaceEntrant.#prototype);
     return { then: (fulfilled, rejected) => promise.then(ofRace.relay.bind(promise, fulfilled), rejected) };
   }
 
-  static #of(promise: object): Entrant {
-    let entrant = Entrant.#byPromise.get(promise);
-    if (entrant === undefined) Entrant.#byPromise.set(promise, entrant = new Entrant());
+  static #of(promise: object): RaceEntrant {
+    let entrant = RaceEntrant.#byPromise.get(promise);
+    if (entrant === undefined) RaceEntrant.#byPromise.set(promise, entrant = new RaceEntrant());
     return entrant;
   }
 
   static #newRelay(race: Contest, watcher: EntrantWatcher): Relay {
     return function (this: object, handler: ThenCallback, value: unknown): void {
-      const entrant = Entrant.#of(this);
+      const entrant = RaceEntrant.#of(this);
       entrant.#isFulfilled = true;
       if ((entrant.#race ?? race).isOver) watcher.lost(entrant);
       handler(value);

@@ -10,7 +10,7 @@
 import type { AnyMessage } from "../../../message.ts";
 import type { Selector } from "../history/commands.ts";
 import { selects } from "../history/inbox.ts";
-import { type Contest, Entrant, type EntrantWatcher, type Thenable } from "./entrant.ts";
+import { type Contest, type EntrantWatcher, RaceEntrant, type Thenable } from "./entrant.ts";
 
 /** Why such a message is reported. */
 export const LOST_TO_RACE: string =
@@ -26,7 +26,7 @@ export interface LostMessagesHost {
 /** A message that has done nothing but fulfil promises which had lost their races. */
 interface Suspect {
   readonly message: AnyMessage;
-  readonly losers: readonly Entrant[];
+  readonly losers: readonly RaceEntrant[];
 }
 
 /** The lost messages of one execution of the code. */
@@ -35,7 +35,7 @@ export class LostMessages implements EntrantWatcher {
   /** The message of this activation, until the code uses it. */
   #unused: AnyMessage | undefined;
   /** The promises that were fulfilled in this activation, after they had lost a race. */
-  #losers: Entrant[] | undefined;
+  #losers: RaceEntrant[] | undefined;
   #suspects: Suspect[] | undefined;
   #found: string[] | undefined;
 
@@ -45,10 +45,10 @@ export class LostMessages implements EntrantWatcher {
 
   /** A promise enters a race. Returns what the race gets in its place. */
   enter(promise: Promise<unknown>, race: Contest): Thenable {
-    return Entrant.enter(promise, race, this);
+    return RaceEntrant.enter(promise, race, this);
   }
 
-  lost(entrant: Entrant): void {
+  lost(entrant: RaceEntrant): void {
     if (this.#host.isActive) (this.#losers ??= []).push(entrant);
   }
 

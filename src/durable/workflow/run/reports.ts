@@ -11,7 +11,7 @@ import { writeLog } from "../../../log.ts";
 import { optional } from "../../common/optional.ts";
 import { nameSteps, type RunningStep } from "../../host/event_loop.ts";
 import { streamOf } from "../../store/turn.ts";
-import type { LogLine } from "../code/notes.ts";
+import type { LogLine } from "../code/side_outputs.ts";
 import { rejectionFrom, type StoredRejection, textOfRefusal } from "../history/refusal.ts";
 import type { End } from "../journal/turn.ts";
 import type { RunHost } from "./run.ts";

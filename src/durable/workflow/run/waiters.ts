@@ -13,7 +13,7 @@ import { closedError } from "../../host/living_actors.ts";
 type Wake<T> = (found?: T) => void;
 
 /** Callers that wait, by the stream of a workflow and, within that, by a ticket. */
-export class Waiters<T> {
+export class ResultWaiters<T> {
   readonly #clock: Clock;
   readonly #waiting: Map<string, Map<Wake<T>, number | undefined>> = new Map();
   #isClosed = false;

@@ -42,7 +42,7 @@ export type AttemptEnd = "succeeded" | "refused" | "other";
 type IdempotentDelivery = Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
 
 /** The sends of one attempt. */
-export class Sends implements Mailboxes {
+export class AttemptSends implements Mailboxes {
   readonly #routes: Routes;
   readonly #sender: SendingTask;
   readonly #spoil: (error: HeldError) => void;

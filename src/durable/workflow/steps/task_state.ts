@@ -10,7 +10,7 @@
  * ```
  *
  * Before its task begins, a step waits in `pending_steps.ts`. A cancel reaches the task as `giveUp` or `endRetries`, or not at
- * all; `needs.ts` says which. The functions here change nothing: `task.ts` does what each state asks for.
+ * all; `cancel_rules.ts` says which. The functions here change nothing: `task.ts` does what each state asks for.
  * @module
  */
 

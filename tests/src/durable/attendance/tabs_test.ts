@@ -1,11 +1,11 @@
 import { assertEquals } from "@std/assert";
-import { Tabs } from "../../../../src/durable/attendance/tabs.ts";
+import { PresentTabs } from "../../../../src/durable/attendance/tabs.ts";
 import { reportOf } from "./tables.ts";
 
 const [OLD, NEW] = [{ gateway: "old", since: 1 }, { gateway: "new", since: 2 }];
 
 Deno.test("a tab follows its latest connection, whatever an earlier one still reports", { permissions: "none" }, () => {
-  const tabs = new Tabs([], 0);
+  const tabs = new PresentTabs([], 0);
   const steps: [now: number, users: string[], from: typeof OLD, endsAt: number][] = [
     [0, ["ada"], OLD, 15_000],
     [1, ["ada"], NEW, 15_001],
@@ -26,7 +26,7 @@ Deno.test(
   "a late owner gives an unreported tab its time once more, but not a closed one",
   { permissions: "none" },
   () => {
-    const tabs = new Tabs(reportOf(["ada", "bob"]).tabs, 0);
+    const tabs = new PresentTabs(reportOf(["ada", "bob"]).tabs, 0);
     tabs.report(reportOf(["ada"]), 0);
     const leftAt = (now: number) => (tabs.expire(now), tabs.all.map(({ id }) => id));
     assertEquals([20_000, 34_000, 40_000].map(leftAt), [["ada"], ["ada"], []]);

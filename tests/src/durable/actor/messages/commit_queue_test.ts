@@ -1,12 +1,12 @@
 import { assertEquals } from "@std/assert";
-import { CommitPace } from "../../../../../src/durable/actor/commit_pace.ts";
+import { CommitSpeedMeter } from "../../../../../src/durable/actor/commit_speed_meter.ts";
 import { CommitQueue } from "../../../../../src/durable/actor/messages/commit_queue.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { upTo } from "../../workers.ts";
 
 /** How many asks that may take 1.5 s pass after a commit of a second. */
 async function admittedAfter(turns: number): Promise<number> {
-  const [clock, gate] = [new ManualClock(), { waiting: 0, pace: new CommitPace() }];
+  const [clock, gate] = [new ManualClock(), { waiting: 0, pace: new CommitSpeedMeter() }];
   gate.pace.ended(1_000, turns);
   const line = new CommitQueue(gate as never, clock);
   for (const _ of upTo(200)) {

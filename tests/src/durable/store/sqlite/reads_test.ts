@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { Reads } from "../../../../../src/durable/store/sqlite/reads.ts";
+import { ReadBatcher } from "../../../../../src/durable/store/sqlite/reads.ts";
 import type { ThreadQuery } from "../../../../../src/durable/store/sqlite/requests.ts";
 import { SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
 import { needs } from "../../../../support/permissions.ts";
@@ -20,7 +20,7 @@ async function askAll(numbers: readonly number[]): Promise<{ answers: string[]; 
       return Promise.resolve(numbers.slice(0, end === -1 ? 2 : Math.min(2, end)).map((number) => [`row ${number}`]));
     },
   };
-  const reads = new Reads(thread as unknown as SqliteThread);
+  const reads = new ReadBatcher(thread as unknown as SqliteThread);
   const answers = numbers.map((number) => reads.ask([[number, 0]]).then(([text]) => text!, (error) => error.message));
   return { answers: await Promise.all(answers), asked };
 }

@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { AWAKE_RETRIES_MAX } from "../../../../../src/durable/common/limits.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
-import { Matcher } from "../../../../../src/durable/workflow/code/matcher.ts";
+import { HistoryMatcher } from "../../../../../src/durable/workflow/code/matcher.ts";
 import { countBackoffs, earliestBackoff } from "../../../../../src/durable/workflow/history/backoffs.ts";
 import { History } from "../../../../../src/durable/workflow/history/history.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
@@ -132,7 +132,7 @@ test("a history knows its first failure and its back-offs, in whatever order ste
 
 test("a label gets the lowest number that no earlier name has, also if it looks like a numbered name", async () => {
   await forSeeds(50, (random) => {
-    const [matcher, used] = [new Matcher([]), new Set<string>()];
+    const [matcher, used] = [new HistoryMatcher([]), new Set<string>()];
     for (let n = 0; n < 40; n++) {
       const label = random.pick(["a", "a", "a#1", "a#2", "a#3", "a#5", "a#02", "a#2#2", "a#", "#2", ""]);
       let expected = label;

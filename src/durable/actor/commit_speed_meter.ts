@@ -4,7 +4,7 @@
  */
 
 /** The pace of the last two commits. One alone would mislead, because small and large commits often alternate. */
-export class CommitPace {
+export class CommitSpeedMeter {
   /** How long the quickest commit took. It is infinite before the first. */
   quickestMs: number = Number.POSITIVE_INFINITY;
   #last = { turns: 0, ms: 0 };

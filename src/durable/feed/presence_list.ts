@@ -24,7 +24,7 @@ export interface Entries {
 }
 
 /** A list with a version. Beyond `PRESENCE_ENTRIES_MAX`, entries are only counted. */
-export class Roster implements Entries {
+export class PresenceList implements Entries {
   readonly entries: Map<string, string> = new Map();
   count = 0;
   version = 0;

@@ -38,7 +38,7 @@ interface RowData {
 type RowDefaults = readonly (readonly [name: string, defaults: readonly Default[]])[];
 
 /** The code of a kind, as far as its stored states depend on it. */
-export class Release {
+export class CodeVersion {
   readonly id: string;
   /** How many migrations it has. */
   readonly version: number;
@@ -74,15 +74,15 @@ export class Release {
   }
 
   /** The release of code with this initial state, this number of migrations and these initial rows. */
-  static of({ sample, drawn }: InitialState, version: number, initialRows: ReadonlyMap<string, unknown>): Release {
+  static of({ sample, drawn }: InitialState, version: number, initialRows: ReadonlyMap<string, unknown>): CodeVersion {
     const isPartOfDrawn = (path: Path) => drawn.some((parent) => parent.length < path.length && isWithin(path, parent));
     const rows: RowDefaults = [...initialRows].flatMap(([name, row]) => isFields(row) ? [[name, defaultsIn(row)]] : []);
-    return new Release(version, defaultsIn(sample).filter(({ path }) => !isPartOfDrawn(path)), [...drawn], rows);
+    return new CodeVersion(version, defaultsIn(sample).filter(({ path }) => !isPartOfDrawn(path)), [...drawn], rows);
   }
 
-  static fromRow({ id, version, text }: ReleaseRow): Release {
+  static fromRow({ id, version, text }: ReleaseRow): CodeVersion {
     const { defaults, drawn, tagged = [], rows = [] }: RowData = JSON.parse(text);
-    return new Release(version, [...defaultsIn(defaults), ...tagged], drawn, rows, id);
+    return new CodeVersion(version, [...defaultsIn(defaults), ...tagged], drawn, rows, id);
   }
 
   toRow(): ReleaseRow {

@@ -13,19 +13,19 @@ import { queueInRootContext } from "../../../internal/platform/root_context.ts";
 /** A task, as far as its pauses are concerned. */
 export interface Pausing extends Due {
   readonly step: string;
-  /** Only `Pauses` writes these two. `order` is 0 unless the task is in a pause. */
+  /** Only `RetryPauses` writes these two. `order` is 0 unless the task is in a pause. */
   dueAt: number;
   order: number;
   /** Once this is true, its pause must be cancelled. */
   readonly isOver: boolean;
   /** Its pause is over. */
   pauseEnded(): void;
-  /** It has its turn, and keeps it until {@linkcode Pauses.endTurn}. */
+  /** It has its turn, and keeps it until {@linkcode RetryPauses.endTurn}. */
   takeTurn(): void;
 }
 
 /** Times the pauses of tasks, and then gives them their turns in order. */
-export class Pauses {
+export class RetryPauses {
   readonly #clock: Clock;
   readonly #turnsMax: () => number;
   /** A task whose pause was cancelled stays here until it is due. */

@@ -19,7 +19,7 @@ interface ScanningShard extends PromiseWithResolvers<void> {
 }
 
 /** The store lists keys by kind, not by shard, so one pass serves all shards that are waiting when it begins. */
-export class Passes {
+export class BackfillScans {
   readonly #readKeys: ReadKeys;
   #waiting: ScanningShard[] = [];
   #isRunning = false;

@@ -29,7 +29,7 @@ export interface RowSource {
 }
 
 /** The loads for one turn. It must be ended. */
-export class Loading {
+export class RowLoader {
   /** How often the handler has missed something. */
   loads = 0;
   readonly #source: RowSource;

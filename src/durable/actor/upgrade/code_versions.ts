@@ -20,7 +20,7 @@ import {
   undefinedFields,
   undefinedWarning,
 } from "./migration.ts";
-import { defaultsIn, Release } from "./release.ts";
+import { CodeVersion, defaultsIn } from "./code_version.ts";
 import { type RetypedField, retypedFields } from "./retyped_fields.ts";
 import { RowUpgrades } from "./row_upgrades.ts";
 import { decodeFields } from "../state/state_codec.ts";
@@ -48,18 +48,18 @@ export interface Upgraded {
 const TRACER = "\0traced field\0";
 
 /** The releases of one kind. */
-export class Releases {
+export class CodeVersions {
   /** Upgrades rows. It knows the earlier releases once this is `ready`. */
   rows: RowUpgrades;
   readonly #kind: string;
   readonly #migrations: readonly Migration[];
   readonly #sample: Fields;
-  readonly #running: Release;
+  readonly #running: CodeVersion;
   /** The running release as the store has it, with the defaults that it had first. */
-  #own: Release | undefined;
+  #own: CodeVersion | undefined;
   #store: ReleaseStore | undefined;
   /** Oldest first; undefined until the store has answered. */
-  #recorded: readonly Release[] | undefined;
+  #recorded: readonly CodeVersion[] | undefined;
   #recording: Promise<void> | undefined;
   /** The ids that the store was asked for. */
   readonly #sought: Set<string | undefined> = new Set([undefined]);
@@ -73,7 +73,7 @@ export class Releases {
     this.#kind = kind;
     this.#migrations = migrations;
     this.#sample = initial.sample as Fields;
-    this.#running = Release.of(initial, migrations.length, initialRows);
+    this.#running = CodeVersion.of(initial, migrations.length, initialRows);
     this.rows = new RowUpgrades(migrations, [this.#running]);
   }
 
@@ -176,8 +176,8 @@ export class Releases {
 
   async #record(store: ReleaseStore): Promise<void> {
     // The shape decides, and not the id, because earlier versions of Cinema left the types out of that.
-    const isOwn = ({ shape }: Release) => shape === this.#running.shape;
-    const read = async () => (await store.releases(this.#kind)).map(Release.fromRow);
+    const isOwn = ({ shape }: CodeVersion) => shape === this.#running.shape;
+    const read = async () => (await store.releases(this.#kind)).map(CodeVersion.fromRow);
     let recorded = await read();
     if (!recorded.some(isOwn)) {
       await store.addRelease(this.#kind, this.#running.toRow());
@@ -188,16 +188,16 @@ export class Releases {
     this.rows = new RowUpgrades(this.#migrations, this.#after(undefined, 0));
   }
 
-  #find(id: string | undefined): Release | undefined {
+  #find(id: string | undefined): CodeVersion | undefined {
     return this.#recorded?.find((release) => release.id === id);
   }
 
-  #isAfterRunning(release: Release): boolean {
+  #isAfterRunning(release: CodeVersion): boolean {
     return this.#recorded!.indexOf(release) > this.#recorded!.indexOf(this.#own!);
   }
 
   /** The releases that a state has yet to pass, ending with the running one. After a rollback it is the only one. */
-  #after(writer: Release | undefined, version: number): Release[] {
+  #after(writer: CodeVersion | undefined, version: number): CodeVersion[] {
     const recorded = this.#recorded ?? [];
     const running = this.#own;
     if (running === undefined) return [this.#running];
@@ -212,7 +212,7 @@ export class Releases {
  */
 function addDefaults(
   fields: Fields,
-  { defaults, drawn }: Release,
+  { defaults, drawn }: CodeVersion,
   { own, deleted, isLatest }: { readonly own: object; readonly deleted: readonly Path[]; readonly isLatest: boolean },
 ): Path[] {
   const added: Path[] = [];

@@ -22,7 +22,7 @@ interface Overlap {
  * another process has sent one in between. A restart needs no wait for this, and the other process may be of any
  * release.
  */
-export class Duplicates {
+export class DuplicateNodeWatch {
   readonly #node: string;
   readonly #clock: Clock;
   readonly #emit: (event: DurableEvent) => void;

@@ -50,7 +50,7 @@ export function deliveryFailed(stream: string, about: Omit<DeliveryFailed, "kind
   return { kind: "delivery-failed", entity: kindOf(stream), key: keyOf(stream), ...about };
 }
 
-/** What {@linkcode Retries} need. */
+/** What {@linkcode DeliveryRetries} need. */
 export interface RetriesOptions {
   /** A clock that is made for very many timers. */
   readonly timers: Clock;
@@ -59,7 +59,7 @@ export interface RetriesOptions {
 }
 
 /** Reports the failed timers, or tells, of a shard, schedules their retries, and bounds the memory that they take. */
-export class Retries {
+export class DeliveryRetries {
   readonly #source: "timer" | "tell";
   readonly #options: RetriesOptions;
   readonly #pauses: Set<ClockTimer> = new Set();

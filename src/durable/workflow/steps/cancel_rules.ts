@@ -9,7 +9,7 @@
  * @module
  */
 
-import { CANCELLED, type Fate } from "../code/leftovers.ts";
+import { CANCELLED, type LeftoverAction } from "../code/leftovers.ts";
 import type { Step } from "../code/pending.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import type { StoredRejection } from "../history/refusal.ts";
@@ -22,7 +22,7 @@ export interface StepNeeds {
   /** Whether it needs none at all, apart from undos. */
   readonly needsNone: boolean;
   /** What happens to the steps that the code no longer waits for as usual, by name. */
-  readonly fates: ReadonlyMap<string, Fate> | undefined;
+  readonly fates: ReadonlyMap<string, LeftoverAction> | undefined;
   /** Which of the cancelled steps may still be retried. */
   readonly retries: Retries;
 }
@@ -30,7 +30,7 @@ export interface StepNeeds {
 /** The needs of a workflow in which nothing is cancelled. */
 export const NEEDS_ALL: StepNeeds = { isCancelled: false, needsNone: false, fates: undefined, retries: "all" };
 
-function fateOf({ fates, needsNone }: StepNeeds, { command }: Step): Fate | undefined {
+function fateOf({ fates, needsNone }: StepNeeds, { command }: Step): LeftoverAction | undefined {
   const fate = fates?.get(command.name);
   return needsNone && command.undoes === undefined ? CANCELLED[fate?.retries ?? "all"] : fate;
 }

@@ -39,7 +39,7 @@ export interface Outage {
 }
 
 /** Probes the server for all callers, for as long as there is an outage or an abandoned statement. */
-export class Monitor {
+export class OutageMonitor {
   readonly #pool: Pool;
   readonly #clock: Clock;
   readonly #abandoned: Set<Abandoned> = new Set();

@@ -5,7 +5,7 @@
 
 import { sizeIn } from "../store/rows.ts";
 import { KnownRows } from "./known_rows.ts";
-import { Loading, type RowSource } from "./loading.ts";
+import { RowLoader, type RowSource } from "./row_loader.ts";
 import type { RowCaches } from "./row_caches.ts";
 import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
 
@@ -13,10 +13,10 @@ import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
  * The loads of an async turn. It must be ended. The handler may wait for anything between its reads, so permits are
  * held only during a load, and the budget counts what was loaded instead.
  */
-export class AwaitedLoading {
+export class AwaitedRowLoader {
   readonly #source: RowSource;
   readonly #stream: string;
-  readonly #loading: Loading;
+  readonly #loading: RowLoader;
   /** The characters that the budget counts for it. */
   #heldLength = 0;
   #isOver = false;
@@ -24,7 +24,7 @@ export class AwaitedLoading {
   constructor(source: RowSource, stream: string) {
     this.#source = source;
     this.#stream = stream;
-    this.#loading = new Loading(source, stream, () => this.#room());
+    this.#loading = new RowLoader(source, stream, () => this.#room());
   }
 
   /** Loads misses into the caches. Returns an error for their reads if the turn has loaded too much. */

@@ -12,7 +12,7 @@ import { combined, type LabelChanges } from "../history/labels.ts";
 export type LogLine = Pick<LogRecord, "level" | "message" | "fields">;
 
 /** The notes of one execution of the code. */
-export class Notes {
+export class SideOutputs {
   /** The ticket of each received message. */
   #tickets: WeakMap<object, number | undefined> | undefined;
   #replies: TicketReply[] | undefined;

@@ -5,7 +5,7 @@
 
 import type { Claim } from "../store.ts";
 import type { ReadFields } from "./reads.ts";
-import type { Requests } from "./requests.ts";
+import type { RequestBatcher } from "./requests.ts";
 import type { ServerTimelines } from "./timelines.ts";
 
 /** How many past epochs of a shard are kept, because a former owner may still ask where its epoch ended. */
@@ -20,14 +20,14 @@ export function hasReached([epoch, id, position, ended]: ReadFields["shard"], cl
 }
 
 /** Remembers the latest commit of each shard, as its claim at the position after it. */
-export class Confirmations {
-  readonly #requests: Requests;
+export class ConfirmedCommits {
+  readonly #requests: RequestBatcher;
   readonly #timelines: ServerTimelines;
   readonly #latest: Map<string, Claim> = new Map();
   /** The commits that have to be looked for. */
   readonly #doubted: [shard: string, Claim][] = [];
 
-  constructor(requests: Requests, timelines: ServerTimelines) {
+  constructor(requests: RequestBatcher, timelines: ServerTimelines) {
     this.#requests = requests;
     this.#timelines = timelines;
   }

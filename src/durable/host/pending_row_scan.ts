@@ -16,7 +16,7 @@ export interface ScanOptions<Row extends { readonly text: string }> {
   readonly begin: () => Row | undefined;
   /** The next page of the rows, in their order. */
   readonly read: (after: Row | undefined) => Promise<readonly Row[]>;
-  /** Whether another page can be taken. When that becomes true, call {@linkcode Scan.resume}. */
+  /** Whether another page can be taken. When that becomes true, call {@linkcode PendingRowScan.resume}. */
   readonly hasRoom: () => boolean;
   readonly take: (row: Row) => void;
   /** All rows of a page were taken. */
@@ -26,7 +26,7 @@ export interface ScanOptions<Row extends { readonly text: string }> {
 }
 
 /** Passes over the rows page by page, as fast as they are handled. */
-export class Scan<Row extends { readonly text: string }> {
+export class PendingRowScan<Row extends { readonly text: string }> {
   readonly #options: ScanOptions<Row>;
   /** Whether a pass is under way. */
   #isPassing = false;
@@ -41,7 +41,7 @@ export class Scan<Row extends { readonly text: string }> {
   #later: ClockTimer | undefined;
   #isClosed = false;
 
-  /** Creates a scan that begins with {@linkcode Scan.restart}. */
+  /** Creates a scan that begins with {@linkcode PendingRowScan.restart}. */
   constructor(options: ScanOptions<Row>) {
     this.#options = options;
   }

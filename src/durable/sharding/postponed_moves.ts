@@ -17,7 +17,7 @@ const STAGES = [
 type Stage = typeof STAGES[number];
 
 /** Knows which shards wait, and reports those that wait long. */
-export class Departures {
+export class PostponedMoves {
   readonly #clock: Clock;
   readonly #waiting: Set<ShardWorkflows | undefined> = new Set();
   readonly #stuck: Map<ShardWorkflows, Stage> = new Map();

@@ -18,7 +18,7 @@ import { NOTICE_RETRY, PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../common/l
 import { shortId } from "../feed/short_id.ts";
 import type { Turn } from "../store/turn.ts";
 import { RoundResults } from "./round_results.ts";
-import { type Tab, type TabReport, Tabs } from "./tabs.ts";
+import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
 
 /** What the next owner needs in order to go on. It is stored as JSON. */
 export interface RoomRecord {
@@ -29,7 +29,7 @@ export interface RoomRecord {
 }
 
 /** What a room needs of its shard. */
-export interface RoomHost {
+export interface PresenceNotifierHost {
   readonly clock: Clock;
   /** Resolves when the store has said that this node still has the shard. */
   confirm(): Promise<void>;
@@ -43,11 +43,11 @@ export interface RoomHost {
 }
 
 /** Has one notice under way at a time, which always has the latest list. */
-export class Room {
+export class PresenceNotifier {
   /** Tells a gateway whether this is still the room that has taken its report. */
   readonly id: string = shortId();
-  readonly #host: RoomHost;
-  readonly #tabs: Tabs;
+  readonly #host: PresenceNotifierHost;
+  readonly #tabs: PresentTabs;
   #handler: string;
   #hasExisted: boolean;
   /** The texts of the record that the store has, and of the list that the actor has, as far as they are known. */
@@ -62,11 +62,11 @@ export class Room {
   #isAwaited = false;
   #isClosed = false;
 
-  constructor(host: RoomHost, { handler, tabs, hasExisted }: RoomRecord) {
+  constructor(host: PresenceNotifierHost, { handler, tabs, hasExisted }: RoomRecord) {
     this.#host = host;
     this.#handler = handler;
     this.#hasExisted = hasExisted;
-    this.#tabs = new Tabs(tabs, host.clock.now());
+    this.#tabs = new PresentTabs(tabs, host.clock.now());
     this.#idle = this.#untilNextEnd();
   }
 

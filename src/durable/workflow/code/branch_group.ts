@@ -26,19 +26,19 @@ export interface GroupHost {
   /** This many of the admitted branches have ended. */
   release(count: number): void;
   /** Whether the end of a branch counts. If not, the workflow is held. */
-  accepts(group: Group, outcome: GroupOutcome): boolean;
+  accepts(group: BranchGroup, outcome: GroupOutcome): boolean;
   /** Whether this function may win the named race. If the history has another winner, the workflow is held. */
   mayWin(race: string, index: number): boolean;
   /** A loser has thrown this, and no code can catch it. */
   discard(error: unknown): void;
   /** The group has its outcome, or its cancelled branches have nothing left to finish. */
-  wake(group: Group): void;
+  wake(group: BranchGroup): void;
   /** The group has returned or thrown. */
-  forget(group: Group): void;
+  forget(group: BranchGroup): void;
 }
 
 /** A call of `race` or `map` that has not returned. */
-export class Group {
+export class BranchGroup {
   readonly kind: GroupCall["kind"];
   readonly name: string;
   readonly parent: Branch | undefined;

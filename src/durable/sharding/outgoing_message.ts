@@ -47,7 +47,7 @@ export interface ShardRequest<in T> {
 }
 
 /** Keeps a message's promise, time-out and signal across retries. */
-export class Sending<in T> implements Outgoing<T> {
+export class OutgoingMessage<in T> implements Outgoing<T> {
   /** What the sender waits for. */
   readonly result: Promise<unknown>;
   isOver = false;

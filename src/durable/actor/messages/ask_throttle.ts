@@ -15,7 +15,7 @@ import { YIELD_AFTER_MS } from "../../../limits.ts";
 import { COMMITS_AHEAD_MIN, OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
 import { CommitQueue } from "./commit_queue.ts";
-import { Overload } from "./overload.ts";
+import { MailboxOverload } from "./overload.ts";
 
 /** A message whose handler is about to be called. */
 export interface HandlerCall {
@@ -28,10 +28,10 @@ export interface HandlerCall {
 }
 
 /** The lines for the commits of each shard, and the line for the CPU. */
-export class Throttle {
+export class AskThrottle {
   readonly #clock: Clock;
   readonly #refuse: (ask: PendingAsk) => void;
-  readonly #overload: Overload = new Overload();
+  readonly #overload: MailboxOverload = new MailboxOverload();
   readonly #commitQueues: WeakMap<Gate, CommitQueue> = new WeakMap();
   readonly #cpu: Semaphore = new Semaphore(1);
   /** The handlers that have changed something. The others need not wait for the store. */
