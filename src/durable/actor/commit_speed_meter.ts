@@ -3,7 +3,10 @@
  * @module
  */
 
-/** The pace of the last two commits. One alone would mislead, because small and large commits often alternate. */
+/**
+ * Measures the speed of a shard's last two commits. One commit alone would mislead, because small and large commits
+ * often alternate.
+ */
 export class CommitSpeedMeter {
   /** How long the quickest commit took. It is infinite before the first. */
   quickestMs: number = Number.POSITIVE_INFINITY;

@@ -28,23 +28,23 @@ export interface RoomRecord {
   readonly hasExisted: boolean;
 }
 
-/** What a room needs of its shard. */
+/** What a {@linkcode PresenceNotifier} needs of its shard. */
 export interface PresenceNotifierHost {
   readonly clock: Clock;
   /** Resolves when the store has said that this node still has the shard. */
   confirm(): Promise<void>;
-  /** Stores the text of the room's record, or deletes it. */
+  /** Stores the text of the notifier's {@linkcode RoomRecord}, or deletes it. */
   save(text: string | undefined): Promise<void>;
   send(notice: AnyMessage): Promise<unknown>;
   /** A notice has failed, and will be sent again. */
   failed(error: unknown): void;
-  /** The room has ended, and takes no more reports. */
+  /** The notifier has ended, and takes no more reports. */
   emptied(): void;
 }
 
-/** Has one notice under way at a time, which always has the latest list. */
+/** Tells one actor which tabs are present. It sends one notice at a time, with the latest list. */
 export class PresenceNotifier {
-  /** Tells a gateway whether this is still the room that has taken its report. */
+  /** Tells a gateway whether this is still the notifier that has taken its report. */
   readonly id: string = shortId();
   readonly #host: PresenceNotifierHost;
   readonly #tabs: PresentTabs;
@@ -93,7 +93,7 @@ export class PresenceNotifier {
     this.#noteExistence();
   }
 
-  /** Keeps the actor informed, until the room is empty or closed. It never rejects. */
+  /** Keeps the actor informed, until no tab is left or the notifier is closed. It never rejects. */
   async run(): Promise<void> {
     const { clock } = this.#host;
     for (let failures = 0;;) {

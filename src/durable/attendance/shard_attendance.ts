@@ -17,7 +17,7 @@ import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
 import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
 import type { NoticeCheck, TabReport } from "./tabs.ts";
 
-/** See {@linkcode Attendance}. */
+/** Tells the actors of one shard which tabs are present, with a {@linkcode PresenceNotifier} for each that has any. */
 export class ShardAttendance implements Attendance {
   readonly #store: IndexStore;
   readonly #runtime: Runtime;
@@ -45,7 +45,7 @@ export class ShardAttendance implements Attendance {
     });
   }
 
-  /** Takes the report of a gateway, and resolves with the id of the room, if there is one. */
+  /** Takes the report of a gateway, and resolves with the id of the actor's notifier, if there is one. */
   async report(stream: string, report: TabReport): Promise<string | undefined> {
     await this.#restored.get(kindOf(stream));
     if (this.#isClosed) throw closedError(stream, "its shard is closing");

@@ -37,7 +37,7 @@ export function isTabReport(operation: Operation): operation is TabReport {
 /** Asks whether the actor knows of the reports so far. The answer waits for their notice. */
 export interface NoticeCheck {
   readonly name: "attendance.check";
-  /** The reply to a report. If the room has another id by now, the report may be lost. */
+  /** The reply to a report. If the notifier has another id by now, the report may be lost. */
   readonly room: string;
 }
 
@@ -55,7 +55,10 @@ interface Visit {
   endsAt: number;
 }
 
-/** Keeps tabs in the order of their arrival, each until its time to come back is over. */
+/**
+ * The tabs that are present at one actor, in the order of their arrival. Each is kept until its time to come back is
+ * over.
+ */
 export class PresentTabs {
   #visits: Visit[];
 

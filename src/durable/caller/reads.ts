@@ -42,7 +42,7 @@ export interface ReadSource {
   hasStart(stream: string): Promise<boolean>;
 }
 
-/** The reads of a `WorkflowRef`, from what is stored. */
+/** Answers the reads of a `WorkflowRef` from the store, without asking a node. */
 export class StoredWorkflows {
   readonly #source: ReadSource;
   /** Its journals only replay events, and handle no message, so they need no host. */

@@ -10,8 +10,8 @@ import type { RowCaches } from "./row_caches.ts";
 import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
 
 /**
- * The loads of an async turn. It must be ended. The handler may wait for anything between its reads, so permits are
- * held only during a load, and the budget counts what was loaded instead.
+ * Loads the rows that one async turn reads and the cache lacks. It must be ended. The handler may wait for anything
+ * between its reads, so permits are held only during a load, and the budget counts what was loaded instead.
  */
 export class AwaitedRowLoader {
   readonly #source: RowSource;

@@ -5,7 +5,10 @@
 
 import { KnownRows } from "./known_rows.ts";
 
-/** Has a cache for each declared collection. That of an empty one is made on first use, because many never get any. */
+/**
+ * The caches of one actor, one for each declared collection. The cache of an empty collection is made on first use,
+ * because many never get any.
+ */
 export class RowCaches {
   readonly #names: readonly string[];
   #byName: Map<string, KnownRows> | undefined;

@@ -28,7 +28,7 @@ export interface RowSource {
   readonly rowBudget: RowBudget;
 }
 
-/** The loads for one turn. It must be ended. */
+/** Loads the rows that the runs of one turn have missed in the cache. It must be ended. */
 export class RowLoader {
   /** How often the handler has missed something. */
   loads = 0;

@@ -16,7 +16,7 @@ function declarations(): Declarations {
   return (globalThis as { [DECLARATIONS]?: Declarations })[DECLARATIONS] ??= { count: 0, numbers: new WeakMap() };
 }
 
-/** Freezes a new kind, and notes its place in the order. */
+/** Freezes a new kind, and notes its position in the order. */
 export function declared<K extends object>(kind: K): K {
   const all = declarations();
   all.numbers.set(kind, ++all.count);

@@ -6,7 +6,7 @@
  * | 1 work        | running steps and async handlers                    | the deadline                        |
  * | 2 projections | their current batches, which may still call actors  | 5 s; 0.5 s before a handover        |
  * | 3 actors      | their mailboxes; before a move, a pause of handlers | stop and handler timeouts; progress |
- * | 4 shards      | the last commit, the release, backlogs passed on    | progress                            |
+ * | 4 shards      | the last commit, the release, forwarded messages    | progress                            |
  * | 5 lease       | its end in the store                                | progress                            |
  * | 6 messages    | those that are queued for other nodes               | 1 s                                 |
  * | 7 records     | the releases of kinds that were just hosted         | progress                            |

@@ -32,7 +32,7 @@ export interface EntitiesInternals {
   keyBytesMax(): number;
   /** See `Backend.canStoreTimer`. */
   canStoreTimer(stream: string, name: string): Promise<boolean>;
-  /** Reports an event, as `Reporter.emit` does. */
+  /** Reports an event, as `EventReporter.emit` does. */
   emit(event: DurableEvent): void;
   /** Logs a record, or counts it as a repeat. */
   log(record: LogRecord): void;

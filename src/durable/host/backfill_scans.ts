@@ -18,7 +18,10 @@ interface ScanningShard extends PromiseWithResolvers<void> {
   readonly visit: (key: string) => Promise<void>;
 }
 
-/** The store lists keys by kind, not by shard, so one pass serves all shards that are waiting when it begins. */
+/**
+ * Scans the keys of one kind for the shards that fill an index. The store lists keys by kind, not by shard, so one pass
+ * serves all shards that are waiting when it begins.
+ */
 export class BackfillScans {
   readonly #readKeys: ReadKeys;
   #waiting: ScanningShard[] = [];
@@ -46,7 +49,7 @@ export class BackfillScans {
     ).then(() => this.#next());
   }
 
-  /** A member that fails leaves the set. */
+  /** A shard whose visit fails leaves the set. */
   async #pass(members: Set<ScanningShard>): Promise<void> {
     let after: string | undefined;
     do {

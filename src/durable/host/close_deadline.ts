@@ -17,7 +17,10 @@ export interface OutsideWait {
   readonly isBusy?: () => boolean;
 }
 
-/** When the timeout of `close` ends. It bounds nothing before that call, or if the call has no timeout. */
+/**
+ * The deadline of `close`, after which a wait without progress is given up. It bounds nothing before that call, or if
+ * the call has no timeout.
+ */
 export class CloseDeadline {
   /** The end of the timeout, by the clock of the system. */
   at: number | undefined;

@@ -42,6 +42,8 @@ interface PendingTimer extends Pending<DueTimer> {
 }
 
 /**
+ * Finds the due timers of one shard in the store, and delivers them to their actors.
+ *
  * Each scan continues from the time of the one before, so a timer that stays in the store is not read again: one whose
  * kind is not hosted waits for a restart, and one that fails waits in memory for its next attempt. Failing timers for
  * which there is no room in memory are found once a minute by a sweep, which runs beside the scans.

@@ -7,7 +7,10 @@ import type { TellsAhead } from "../actor/entity_host.ts";
 import type { TellId } from "../store/turn.ts";
 import type { Outbox } from "./outbox.ts";
 
-/** The outboxes of a process that has the whole store: one with SQLite, and one for each shard with PostgreSQL. */
+/**
+ * Finds the tells that an overdue timer must wait for, in the outboxes of a process that has the whole store: one with
+ * SQLite, and one for each shard with PostgreSQL.
+ */
 export class EarlierTells implements TellsAhead {
   /** The outboxes that may have tells. */
   readonly busy: Set<Outbox> = new Set();

@@ -39,7 +39,7 @@ export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOpti
 /** Any actor, whatever messages it takes. */
 export type AnyActor = Actor<AnyMessage>;
 
-/** A kind of ordinary actors that this process hosts. */
+/** A kind of in-memory actors that this process hosts: ordinary actors that are addressed by key. */
 export class InMemoryKind {
   readonly name: string;
   /** The keys whose actors always run. */

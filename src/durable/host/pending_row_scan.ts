@@ -25,7 +25,7 @@ export interface ScanOptions<Row extends { readonly text: string }> {
   readonly failed: (error: unknown) => void;
 }
 
-/** Passes over the rows page by page, as fast as they are handled. */
+/** Reads stored tells or due timers page by page, as fast as they are handled. */
 export class PendingRowScan<Row extends { readonly text: string }> {
   readonly #options: ScanOptions<Row>;
   /** Whether a pass is under way. */

@@ -164,7 +164,7 @@ export interface ProjectionOptions extends Omit<ProjectionPlan, "kind"> {
   readonly emit: (event: DurableEvent) => void;
 }
 
-/** Delivers each event at least once, and in order for each actor. */
+/** A projection as it runs in one shard. It delivers each event at least once, and in order for each actor. */
 export class RunningProjection implements Projection {
   readonly #options: ProjectionOptions;
   #toldId = 0;

@@ -13,7 +13,10 @@ import type { ProjectionStore } from "../store/store.ts";
 import { readRow } from "../store/tagged_rows.ts";
 import { streamOf } from "../store/turn.ts";
 
-/** The start of a projection in this process. Its parts in all shards share it, so it reports once. */
+/**
+ * Starts a projection in this process, and reports the events that a new one cannot get. The projection's parts in all
+ * shards share one instance, so it reports once.
+ */
 export class ProjectionStart {
   readonly #isNew: () => Promise<boolean>;
   readonly #reportLoss: () => Promise<void>;

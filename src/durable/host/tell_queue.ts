@@ -11,12 +11,15 @@ import type { Pending } from "./delivery_retries.ts";
 export interface PendingTell extends Pending<TellRow> {
   /** Whether an earlier attempt may have been stored. */
   isInDoubt: boolean;
-  /** Its neighbours in its line. */
+  /** Its neighbours in its queue. */
   before: PendingTell | undefined;
   behind: PendingTell | undefined;
 }
 
-/** Tells in their order. It is a linked list, because most lines have a single tell, and last for one commit. */
+/**
+ * The pending tells to one actor, in their order. It is a linked list, because most queues have a single tell, and last
+ * for one commit.
+ */
 export class TellQueue {
   readonly target: string;
   /** How many tells it has. */

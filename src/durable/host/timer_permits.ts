@@ -6,19 +6,22 @@
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { TIMERS_MAX } from "../common/limits.ts";
 
-/** The timers of one actor that share a place. */
+/** The timers of one actor that share a permit. */
 interface Party {
   readonly queued: Promise<void> | undefined;
   size: number;
 }
 
-/** An actor handles one timer after another, so those that are due together need only one place. */
+/**
+ * Limits how many actors handle due timers at once. An actor handles one timer after another, so those that are due
+ * together share a permit.
+ */
 export class TimerPermits {
   readonly #permits: Semaphore = new Semaphore(TIMERS_MAX);
-  /** A party can be joined until its first timer is handled. Otherwise an actor could keep its place for ever. */
+  /** A party can be joined until its first timer is handled. Otherwise an actor could keep its permit for ever. */
   readonly #open: Map<string, Party> = new Map();
 
-  /** Delivers a timer once its actor has a place. */
+  /** Delivers a timer once its actor has a permit. */
   async run(stream: string, deliver: () => Promise<void>): Promise<void> {
     let party = this.#open.get(stream);
     if (party === undefined) this.#open.set(stream, party = { queued: this.#permits.acquire(), size: 0 });

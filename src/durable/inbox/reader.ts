@@ -46,6 +46,8 @@ interface Waiting {
 }
 
 /**
+ * Polls the inbox, and offers the rows of this node's kinds to their forwarders.
+ *
  * Any number of nodes may read the rows of one kind, because the forwarder accepts only one offer per round. One node
  * reads them at once. The other hosts step in if the rows stay, as when that node runs a release without the inbox.
  */

@@ -8,7 +8,7 @@ import type { Turn } from "../store/turn.ts";
 import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexWrites } from "./layout.ts";
 
-/** An actor's place in one index. */
+/** An actor's entry in one index. */
 interface IndexEntry {
   readonly index: OpenIndex;
   entry: string | undefined;
@@ -18,7 +18,7 @@ interface IndexEntry {
   isExcused: boolean;
 }
 
-/** See {@linkcode Entries}. */
+/** The entries of one loaded actor in the indexes of its kind. See {@linkcode Entries}. */
 export class ActorEntries implements Entries {
   readonly #indexes: KindIndexes;
   readonly #key: string;

@@ -35,7 +35,7 @@ export class IndexBuild {
   readonly indexes: KindIndexes;
   /** How many actors the current pass has seen. */
   #done = 0;
-  /** Why the last try has failed. */
+  /** Why the last attempt has failed. */
   #failure: string | undefined;
   readonly #passes: () => BackfillScans;
   /** The first actors that the last pass could not index, each with a text that says why. */

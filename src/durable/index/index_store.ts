@@ -43,7 +43,7 @@ export class IndexStore {
     );
   }
 
-  /** Whether nobody can have written between the owner that left a stamp and this one. */
+  /** Whether the stamp is from the shard's previous epoch, with no import since, so that no write was missed. */
   follows({ epoch }: Stamp): boolean {
     return this.#imports === 0 && epoch === this.#firstEpoch - 1;
   }

@@ -17,7 +17,7 @@ import { IndexStore } from "./index_store.ts";
 import { KindIndexes } from "./kind_indexes.ts";
 import type { IndexAnswer, IndexRead } from "./protocol.ts";
 
-/** See {@linkcode Indexes}. */
+/** The indexes of all kinds in one shard. See {@linkcode Indexes}. */
 export class ShardIndexes implements Indexes {
   readonly store: IndexStore;
   readonly #isWholeStore: boolean;

@@ -8,7 +8,7 @@ import { isDeclaredAfter } from "../common/declarations.ts";
 import type { Kind } from "../common/kind.ts";
 import type { Generation } from "./generation.ts";
 
-/** Compares the kinds that the owner of a generation calls with those that it has hosted. */
+/** Warns when the owner of a generation calls a kind through another declaration than the one that it has hosted. */
 export class DeclaredTwice {
   readonly #own: Generation;
   /** The code of the workflows that were declared with it, by name. */

@@ -21,7 +21,7 @@ import type { EventSink, Sink } from "../feed/reader.ts";
 import type { ReloadRoutes } from "./reload_routes.ts";
 import type { Generation } from "./generation.ts";
 
-/** The feeds of whichever generation serves a place. */
+/** The feeds of whichever generation serves an open store. */
 export class ForwardedFeeds implements FeedReaders {
   readonly #forwarder: ReloadRoutes;
 
@@ -84,7 +84,10 @@ export class ForwardedFeeds implements FeedReaders {
   }
 }
 
-/** Subscribes as soon as its kind is served, and again whenever its generation is replaced. */
+/**
+ * A subscription that outlasts hot reloads. It subscribes as soon as its kind is served, and again whenever its
+ * generation is replaced.
+ */
 class LastingSubscription<S extends FeedSubscription> implements FeedSubscription {
   current: S | undefined;
   readonly #forwarder: ReloadRoutes;

@@ -13,7 +13,7 @@ import { BUILD_LOCK_MS, BUILD_OPEN_MS } from "../common/limits.ts";
 import type { Generation } from "./generation.ts";
 import type { OpenStore } from "./open_store.ts";
 
-/** Opens the store for calls, and closes it soon after. */
+/** The store during `next build`. It opens when calls need it, and closes soon after. */
 export class BuildStore implements OpenStore {
   latest: Generation;
   isBetween = true;

@@ -14,7 +14,10 @@ import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
 import type { OpenStore, SharedOpenStore } from "./open_store.ts";
 
-/** Routes calls to the running entities. A guest's own generation is in memory, and only checks what it hosts. */
+/**
+ * The store as a later load of a module sees it: calls go to the entities that are already running. A guest's own
+ * generation is in memory, and only checks what it hosts.
+ */
 export class GuestStore implements OpenStore {
   readonly isGuest = true;
   readonly #shared: SharedOpenStore;

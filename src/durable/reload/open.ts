@@ -1,5 +1,5 @@
 /**
- * `Entities.open` with a path, a URL or no argument: it opens a generation, and chooses the place that calls go to.
+ * `Entities.open` with a path, a URL or no argument: it opens a generation, and chooses the open store for its calls.
  * @module
  */
 

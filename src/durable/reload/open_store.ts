@@ -11,7 +11,7 @@ import { RELOAD_HOSTING_MS } from "../common/limits.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
 
-/** Where the calls of entities go. */
+/** A store that this process has open, with the generation that serves its calls. */
 export interface OpenStore {
   readonly latest: Generation;
   /** Whether `latest` has closed or is closing, and a successor will serve the calls. */
@@ -33,7 +33,7 @@ export interface OpenStore {
 /** Next.js loads several copies of this library. Raise the number when copies can no longer work together. */
 const OPEN_STORES = Symbol.for("@cinema/cinema places 2");
 
-/** The place of a name, for all copies of this library; without a name, one that nobody can open again. */
+/** The open store of a name, for all copies of this library; without a name, one that nobody can open again. */
 export function openStoreNamed(name: string | undefined): SharedOpenStore {
   if (name === undefined) return new SharedOpenStore(ignore("No list has it"));
   const places = (globalThis as { [OPEN_STORES]?: Map<string, SharedOpenStore> })[OPEN_STORES] ??= new Map<
@@ -44,7 +44,10 @@ export function openStoreNamed(name: string | undefined): SharedOpenStore {
   return places.get(name)!;
 }
 
-/** Opens one generation at a time, and holds calls back from the end of one until the next hosts their kind. */
+/**
+ * An open store that all loads of a program share. It opens one generation at a time, and holds calls back from the end
+ * of one until the next hosts their kind.
+ */
 export class SharedOpenStore implements OpenStore {
   latest!: Generation;
   isBetween = false;
@@ -133,7 +136,7 @@ export class SharedOpenStore implements OpenStore {
       this.#openings--;
       this.isBetween = false;
       if (this.#isOpen) this.#announce();
-      // The place is kept, so that the replaced entities follow a later attempt that succeeds.
+      // The open store is kept, so that the replaced entities follow a later attempt that succeeds.
       else if (this.latest?.isReplaced) this.#expectNone();
       else this.#ended();
     }

@@ -1,5 +1,5 @@
 /**
- * Takes each call to the generation that serves a place at that moment.
+ * Takes each call to the generation that serves an open store at that moment.
  * @module
  */
 
@@ -32,7 +32,10 @@ import type { OpenStore } from "./open_store.ts";
 /** The operations that only wait for a workflow, perhaps forever. They are repeated in the next generation. */
 const WAITS: readonly string[] = ["wait", "reply"] satisfies WorkflowOperation["name"][];
 
-/** The routes of entities that own their parts. They own one generation, and call the latest. */
+/**
+ * The routes of entities that were opened without a system, which hot reload may replace. They own one generation, and
+ * call the latest.
+ */
 export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   readonly own: EntitiesCore;
   readonly actors: OperationRoutes = this;

@@ -2,7 +2,7 @@
  * Makes asks wait for the store and the CPU before their handlers, where they can still be refused.
  *
  * A process has a throttle only after an ask has timed out between its handler and its commit. Until then nothing tells
- * an overload from a burst that will fit its timeouts. An actor has one place in each line, however many messages it
+ * an overload from a burst that will fit its timeouts. An actor waits only once in each queue, however many messages it
  * has, so a hot key spares its neighbours.
  * @module
  */
@@ -27,7 +27,7 @@ export interface HandlerCall {
   readonly handle: () => unknown;
 }
 
-/** The lines for the commits of each shard, and the line for the CPU. */
+/** Makes asks wait before their handlers: in a queue for the commits of their shard, and in one for the CPU. */
 export class AskThrottle {
   readonly #clock: Clock;
   readonly #refuse: (ask: PendingAsk) => void;
@@ -110,7 +110,7 @@ export class AskThrottle {
     return line;
   }
 
-  /** The scheduler does not see handlers that are called after a wait, so this line yields to the event loop itself. */
+  /** The scheduler does not see handlers that are called after a wait, so this yields to the event loop itself. */
   async #takeCpu(): Promise<void> {
     await this.#cpu.acquire();
     if (this.#clock.now() - this.#yieldedAt < YIELD_AFTER_MS) return;
@@ -118,7 +118,7 @@ export class AskThrottle {
     this.#yieldedAt = this.#clock.now();
   }
 
-  /** Refuses an ask that these lines have delayed, if they are overloaded. */
+  /** Refuses an ask that these queues have delayed, if they are overloaded. */
   #judge(ask: PendingAsk, gate: Gate): void {
     this.#delayedAt = this.#clock.now();
     if (gate.pace.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);

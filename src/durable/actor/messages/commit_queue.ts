@@ -1,5 +1,5 @@
 /**
- * The line of asks in front of a shard whose commits are behind.
+ * The queue of asks in front of a shard whose commits are behind.
  * @module
  */
 
@@ -11,7 +11,10 @@ import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import { OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
 
-/** Lets asks pass one by one, while the turns ahead of them can be stored in time. */
+/**
+ * The asks that wait for the commits of one shard. They pass one by one, while the turns ahead of them can be stored in
+ * time.
+ */
 export class CommitQueue {
   readonly #gate: Gate;
   readonly #clock: Clock;
@@ -58,7 +61,7 @@ export class CommitQueue {
     this.#front.release();
   }
 
-  /** Keeps room for the turn of an async handler, but not for long: the handler may wait for an ask in this line. */
+  /** Keeps room for the turn of an async handler, but not for long: the handler may wait for an ask in this queue. */
   async expect(ask: PendingAsk, handled: Promise<unknown>): Promise<void> {
     this.#expected++;
     await waitAtMost(this.#clock, OVERLOAD.allowedWait * ask.timeoutMs, handled);

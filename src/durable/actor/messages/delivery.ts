@@ -57,8 +57,8 @@ class Existing {
 }
 
 /**
- * Marks messages with a private field, which copies do not inherit. A `WeakSet` would add a tenth to the time of a
- * `doSend`.
+ * The flag of a message whose failures reach no caller. It is a private field, which copies do not inherit. A `WeakSet`
+ * would add a tenth to the time of a `doSend`.
  */
 class Unawaited extends Existing {
   readonly #isUnawaited = true;
@@ -74,12 +74,12 @@ export function markUnawaited(received: AnyMessage | Delivery): AnyMessage {
   return received;
 }
 
-/** Whether a message has that mark. */
+/** Whether a message was marked by `markUnawaited`. */
 export function isUnawaited(received: AnyMessage | Delivery): boolean {
   return Unawaited.has(received);
 }
 
-/** The same sort of mark, for a message whose turn must not write. */
+/** The flag of a message whose turn must not write. It is a private field, as in `Unawaited`. */
 class Query extends Existing {
   readonly #isQuery = true;
 
@@ -94,7 +94,7 @@ export function markQuery(message: AnyMessage): AnyMessage {
   return message;
 }
 
-/** Whether a message has that mark. */
+/** Whether a message was marked by `markQuery`. */
 export function isQuery(message: AnyMessage | Delivery): boolean {
   return Query.has(message);
 }
@@ -102,7 +102,7 @@ export function isQuery(message: AnyMessage | Delivery): boolean {
 /** Decides whether a message is handled, by whether its actor has a stored state at that moment. */
 type Condition = (isStored: boolean) => boolean;
 
-/** The same sort of mark, with a condition. */
+/** Attaches to a message the condition for handling it. That is a private field, as in `Unawaited`. */
 class Conditional extends Existing {
   readonly #condition: Condition;
 
@@ -122,7 +122,7 @@ export function markConditional(message: AnyMessage, condition: Condition): AnyM
   return message;
 }
 
-/** The condition of a message with that mark. */
+/** The condition of a message that was marked by `markConditional`. */
 export function conditionOf(message: AnyMessage | Delivery): Condition | undefined {
   return Conditional.of(message);
 }
@@ -137,7 +137,7 @@ export function markBegun(received: AnyMessage | Delivery): void {
   begun.add(received);
 }
 
-/** Whether a message has that mark. */
+/** Whether the async handler of a message was called. */
 export function hasBegun(received: AnyMessage | Delivery): boolean {
   return begun.has(received);
 }

@@ -34,9 +34,9 @@ export function reject(host: EntityHost, stream: string, { late, received }: Una
 }
 
 /**
- * Keeps the order of messages that cannot be answered in their own turn. One is _rolled back_ if its turn was not
- * stored and must run again. One is _deferred_ while an overdue timer waits for an earlier tell. One is _forwarded_ if
- * another instance of the actor must handle it. Most actors never need a backlog.
+ * Keeps, in their order, the messages of an actor that cannot be answered in their own turn. One is _rolled back_ if
+ * its turn was not stored and must run again. One is _deferred_ while an overdue timer waits for an earlier tell. One
+ * is _forwarded_ if another instance of the actor must handle it. Most actors never need a stash.
  */
 export class MessageStash {
   readonly #host: EntityHost;

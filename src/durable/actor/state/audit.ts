@@ -12,7 +12,7 @@ import { applyEvent, type PersistedEvent } from "../durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
 
-/** An earlier state, and the events since. Replaying the events must give the state in memory. */
+/** Checks that an earlier state of an actor, with the events since then replayed, gives the state in memory. */
 export class EventAudit {
   readonly #from: EncodedState;
   /** The state that earlier events have led to, once they were too large to keep. */

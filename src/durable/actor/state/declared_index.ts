@@ -130,6 +130,7 @@ function valueAt(state: object, path: Path): unknown {
   return value;
 }
 
+/** Stands for the value of an indexed field whose getter has thrown. */
 class GetterError extends Error {}
 
 /** Nothing is known of the fields of an object that begins as `null`. A getter counts only in the class of a value. */

@@ -37,7 +37,10 @@ export class ActorTimers {
     return this.#byName.size;
   }
 
-  /** A mark for {@linkcode ActorTimers.firstDue}: the timers that are set from now on come after it. */
+  /**
+   * The current position in the order of timers, for {@linkcode ActorTimers.firstDue}. The timers that are set from now
+   * on come after it.
+   */
   get mark(): number {
     return this.#order;
   }
@@ -58,7 +61,7 @@ export class ActorTimers {
     return this.#byName.get(name);
   }
 
-  /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` keep that mark. */
+  /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` stay marked. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
     this.#waiting = undefined;

@@ -12,7 +12,7 @@ import { decodeFields, encodeSnapshot } from "../state/state_codec.ts";
 
 /** A migration that has kept all of a state. */
 export interface Addition {
-  /** Its place in the list, which is the last version of the events that it must follow. */
+  /** Its position in the list of migrations, which is the last version of the events that it must follow. */
   readonly index: number;
   readonly migration: Migration;
   /** The fields that it has added outside arrays. */

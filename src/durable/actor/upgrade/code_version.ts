@@ -1,5 +1,6 @@
 /**
- * One release of a kind: what its stored states depend on, and its row in the store.
+ * One version of a kind's code, which the store calls a release: what its stored states depend on, and its row in the
+ * store.
  * @module
  */
 
@@ -37,7 +38,7 @@ interface RowData {
 /** The fields of the initial rows, parents first, by the name of their collection. */
 type RowDefaults = readonly (readonly [name: string, defaults: readonly Default[]])[];
 
-/** The code of a kind, as far as its stored states depend on it. */
+/** One version of a kind's code, as far as its stored states depend on it. */
 export class CodeVersion {
   readonly id: string;
   /** How many migrations it has. */

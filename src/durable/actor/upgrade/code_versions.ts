@@ -47,7 +47,7 @@ export interface Upgraded {
 /** Follows a field through a migration. No stored value equals it. */
 const TRACER = "\0traced field\0";
 
-/** The releases of one kind. */
+/** Records the versions of one kind's code (its releases), and upgrades the states that earlier ones have stored. */
 export class CodeVersions {
   /** Upgrades rows. It knows the earlier releases once this is `ready`. */
   rows: RowUpgrades;
@@ -55,7 +55,10 @@ export class CodeVersions {
   readonly #migrations: readonly Migration[];
   readonly #sample: Fields;
   readonly #running: CodeVersion;
-  /** The running release as the store has it, with the defaults that it had first. */
+  /**
+   * The store's record of the running code. Its defaults are those of the first code with the same shape, so their
+   * values may differ from those of `#running`.
+   */
   #own: CodeVersion | undefined;
   #store: ReleaseStore | undefined;
   /** Oldest first; undefined until the store has answered. */

@@ -29,7 +29,7 @@ async function live(store: Store, act: (entities: Entities, clock: ManualClock) 
   await act(entities, clock);
 }
 
-/** So little time passes that only a retry by hand ends a pause between two tries. */
+/** So little time passes that only a retry by hand ends a pause between two attempts. */
 const alone = (store: Store) =>
   live(store, (entities, clock) => repairStory(store, [entities], () => clock.advance(0.1)));
 

@@ -1,4 +1,4 @@
-// Hot reload finds the entities that it replaces by the name of their place.
+// Hot reload finds the entities that it replaces by the identity of their store.
 
 import { assertEquals } from "@std/assert";
 import { resolve } from "node:path";
@@ -8,7 +8,7 @@ import { needs } from "../../../support/permissions.ts";
 
 needs("read");
 
-Deno.test("all spellings of a path name the same place", () => {
+Deno.test("all spellings of a path name the same store", () => {
   for (const path of ["a.db", "./a.db", "data/../a.db", "data//./a.db", "../a.db", "/../a.db", "/x/..y/%20 #?.db"]) {
     assertEquals(storeIdentityOf(whereOf(path)), resolve(path), path);
   }
