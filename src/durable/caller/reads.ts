@@ -106,8 +106,8 @@ export class StoredWorkflows {
   }
 
   async #checkNotDeleted(stream: string): Promise<void> {
-    const mark = await this.#source.shardOf(stream).answered(stream, DELETED_ID);
-    if (mark !== undefined && mark.until > this.#source.clock.now()) throw deletedError(stream);
+    const tombstone = await this.#source.shardOf(stream).answered(stream, DELETED_ID);
+    if (tombstone !== undefined && tombstone.until > this.#source.clock.now()) throw deletedError(stream);
   }
 
   async #load(stream: string): Promise<HistoryView> {

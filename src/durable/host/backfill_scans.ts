@@ -33,45 +33,45 @@ export class BackfillScans {
 
   /** Resolves when each key of the shard was visited. Rejects if the store or a visit fails. */
   join(shard: Shard, visit: ScanningShard["visit"]): Promise<void> {
-    const member = { ...Promise.withResolvers<void>(), shard, visit };
-    this.#waiting.push(member);
+    const scanning = { ...Promise.withResolvers<void>(), shard, visit };
+    this.#waiting.push(scanning);
     if (!this.#isRunning) this.#next();
-    return member.promise;
+    return scanning.promise;
   }
 
   #next(): void {
-    const members = this.#waiting.splice(0);
-    this.#isRunning = members.length > 0;
+    const shards = this.#waiting.splice(0);
+    this.#isRunning = shards.length > 0;
     if (!this.#isRunning) return;
-    this.#pass(new Set(members)).then(
-      () => members.forEach(({ resolve }) => resolve()),
-      (error) => members.forEach(({ reject }) => reject(error)),
+    this.#pass(new Set(shards)).then(
+      () => shards.forEach(({ resolve }) => resolve()),
+      (error) => shards.forEach(({ reject }) => reject(error)),
     ).then(() => this.#next());
   }
 
   /** A shard whose visit fails leaves the set. */
-  async #pass(members: Set<ScanningShard>): Promise<void> {
+  async #pass(shards: Set<ScanningShard>): Promise<void> {
     let after: string | undefined;
     do {
-      const open = members.values().find(({ shard }) => shard.isOpen);
+      const open = shards.values().find(({ shard }) => shard.isOpen);
       if (open === undefined) throw new Error("The shards are closed");
       const page = await this.#readKeys(open.shard, after);
       const keys = page.keys.values();
       await Promise.all(Array.from({ length: BACKFILLS_MAX }, async () => {
-        for (const key of keys) await this.#visit(key, members);
+        for (const key of keys) await this.#visit(key, shards);
       }));
       after = page.next;
     } while (after !== undefined);
   }
 
-  async #visit(key: string, members: Set<ScanningShard>): Promise<void> {
-    for (const member of members) {
-      if (!member.shard.owns(key)) continue;
+  async #visit(key: string, shards: Set<ScanningShard>): Promise<void> {
+    for (const scanning of shards) {
+      if (!scanning.shard.owns(key)) continue;
       try {
-        await member.visit(key);
+        await scanning.visit(key);
       } catch (error) {
-        members.delete(member);
-        member.reject(error);
+        shards.delete(scanning);
+        scanning.reject(error);
       }
     }
   }

@@ -153,12 +153,12 @@ export class DueTimers {
         if (this.#pending.has(id) || !isHosted(row)) return;
         const pending = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isRenewed: false };
         this.#pending.set(id, pending);
-        let line = this.#queues.get(stream);
-        if (line === undefined) this.#queues.set(stream, line = new Semaphore(QUEUED_DELIVERIES_MAX));
-        const isSurplus = line.size >= DELIVERIES_PER_ACTOR && this.#surplus < SURPLUS_TIMERS_MAX;
+        let queue = this.#queues.get(stream);
+        if (queue === undefined) this.#queues.set(stream, queue = new Semaphore(QUEUED_DELIVERIES_MAX));
+        const isSurplus = queue.size >= DELIVERIES_PER_ACTOR && this.#surplus < SURPLUS_TIMERS_MAX;
         if (isSurplus) this.#surplus++;
         else trying++;
-        (limit ?? line).run(() => this.#attempt(pending)).then(() => {
+        (limit ?? queue).run(() => this.#attempt(pending)).then(() => {
           if (this.#queues.get(stream)?.size === 0) this.#queues.delete(stream);
           if (isSurplus) this.#surplus--;
           else trying--;

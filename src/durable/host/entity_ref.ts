@@ -151,10 +151,10 @@ export class EntityAddress {
 
   /** Like `send` with an idempotency key, for a message that may have been handled before. */
   static async repeat(ref: EntityRef<never>, msg: AnyMessage, options: SendOptions): Promise<unknown> {
-    const keyed = ref as unknown as EntityAddress;
-    const { message, origin } = keyed.#copy(msg) as Delivery;
+    const address = ref as unknown as EntityAddress;
+    const { message, origin } = address.#copy(msg) as Delivery;
     const repeated = new Delivery(message, { ...origin, isRepeat: true } as Origin);
-    return await keyed.#routes.to(keyed.#stream).send(keyed.#stream, repeated, options);
+    return await address.#routes.to(address.#stream).send(address.#stream, repeated, options);
   }
 
   get key(): string {

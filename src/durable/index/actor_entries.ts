@@ -24,43 +24,43 @@ export class ActorEntries implements Entries {
   readonly #key: string;
   readonly #entries: readonly IndexEntry[];
 
-  private constructor(indexes: KindIndexes, key: string, places: readonly IndexEntry[]) {
+  private constructor(indexes: KindIndexes, key: string, entries: readonly IndexEntry[]) {
     this.#indexes = indexes;
     this.#key = key;
-    this.#entries = places;
+    this.#entries = entries;
   }
 
   /** Reads the entries of an actor, after adding those that a build has not reached yet. */
   static async load(indexes: KindIndexes, key: string): Promise<ActorEntries> {
     await indexes.open();
     const misfits = indexes.incomplete.length === 0 ? undefined : await indexes.fill(key);
-    const places = indexes.all.map(async (index): Promise<IndexEntry> => {
+    const entries = indexes.all.map(async (index): Promise<IndexEntry> => {
       const entry = await indexes.store.entryOf(index, key);
       return { index, entry, values: undefined, isExcused: entry === undefined && misfits?.has(index) === true };
     });
-    return new ActorEntries(indexes, key, await Promise.all(places));
+    return new ActorEntries(indexes, key, await Promise.all(entries));
   }
 
   write(turn: Turn, state: object | undefined): Error | undefined {
     let writes: IndexWrites | undefined;
     let refusal: Error | undefined;
-    for (const place of this.#entries) {
-      const { index } = place;
-      if (state && place.values && index.declared.isUnchanged(state, place.values)) continue;
+    for (const current of this.#entries) {
+      const { index } = current;
+      if (state && current.values && index.declared.isUnchanged(state, current.values)) continue;
       const values = state && index.declared.valuesIn(state);
       const entry = values && index.declared.entryOf(this.#key, values);
       if (entry instanceof Error) {
-        if (!place.isExcused) refusal ??= entry;
+        if (!current.isExcused) refusal ??= entry;
         continue;
       }
-      if (entry !== place.entry) {
+      if (entry !== current.entry) {
         this.#indexes.changing(this.#key);
         if (values !== undefined) this.#indexes.noteTypes(index, values);
-        (writes ??= this.#indexes.store.writes()).move(index, this.#key, { from: place.entry, to: entry });
+        (writes ??= this.#indexes.store.writes()).move(index, this.#key, { from: current.entry, to: entry });
       }
-      place.entry = entry;
-      place.values = values;
-      place.isExcused = false;
+      current.entry = entry;
+      current.values = values;
+      current.isExcused = false;
     }
     turn.index = writes;
     return refusal;

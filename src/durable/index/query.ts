@@ -135,7 +135,7 @@ export class IndexQuery {
     const { clock } = this.#source;
     const deadline = clock.now() + this.#timeoutMs;
     const leftMs = (): number => Math.max(0, deadline - clock.now());
-    for (let tries = 1;; tries++) {
+    for (let attempts = 1;; attempts++) {
       this.#signal?.throwIfAborted();
       const read = { name, index: this.#index, span, waitMs: Math.min(leftMs(), INDEX_POLL.maxMs) };
       const answers = await Promise.all(this.#streams.map((stream) => this.#askShard(stream, read, leftMs())));
@@ -154,7 +154,7 @@ export class IndexQuery {
       if (blocked.length > 0 || leftMs() === 0) {
         throw new StoreError("unindexed", `${this.#bounds.action}: ${whyIncomplete([...blocked, ...answers])}`);
       }
-      await new Delay(clock, Math.min(leftMs(), backoffMs(tries, INDEX_POLL))).over;
+      await new Delay(clock, Math.min(leftMs(), backoffMs(attempts, INDEX_POLL))).over;
     }
   }
 

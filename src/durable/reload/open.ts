@@ -25,19 +25,19 @@ export async function openReplaceable(
   refuseUnknown(OPTIONS.open, options);
   if (given.length > 0 && platform().isNextBuild()) {
     const standIn = await Generation.open(MEMORY, {}, openCore);
-    const place = new BuildStore(standIn, () => Generation.open(whereOf(first), options, openCore));
-    return new ReloadRoutes(place, standIn);
+    const openStore = new BuildStore(standIn, () => Generation.open(whereOf(first), options, openCore));
+    return new ReloadRoutes(openStore, standIn);
   }
   const where = given.length === 0 ? MEMORY : whereOf(first);
-  const place = openStoreNamed(storeIdentityOf(where));
-  const own = await place.open(() => Generation.open(where, options, openCore), platform().isNextProduction());
-  if (own !== undefined) return new ReloadRoutes(place, own);
-  const { listen } = place.latest.options;
+  const openStore = openStoreNamed(storeIdentityOf(where));
+  const own = await openStore.open(() => Generation.open(where, options, openCore), platform().isNextProduction());
+  if (own !== undefined) return new ReloadRoutes(openStore, own);
+  const { listen } = openStore.latest.options;
   if (where.is === "postgres" && options.listen !== listen) {
     throw new TypeError(
       `Cannot open the store with listen: ${options.listen}, because this server has it open with listen: ${listen}. ` +
         "Call Entities.open() in only one module",
     );
   }
-  return new ReloadRoutes(new GuestStore(place), await Generation.open(MEMORY, options, openCore));
+  return new ReloadRoutes(new GuestStore(openStore), await Generation.open(MEMORY, options, openCore));
 }

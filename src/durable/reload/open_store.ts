@@ -36,12 +36,12 @@ const OPEN_STORES = Symbol.for("@cinema/cinema places 2");
 /** The open store of a name, for all copies of this library; without a name, one that nobody can open again. */
 export function openStoreNamed(name: string | undefined): SharedOpenStore {
   if (name === undefined) return new SharedOpenStore(ignore("No list has it"));
-  const places = (globalThis as { [OPEN_STORES]?: Map<string, SharedOpenStore> })[OPEN_STORES] ??= new Map<
+  const stores = (globalThis as { [OPEN_STORES]?: Map<string, SharedOpenStore> })[OPEN_STORES] ??= new Map<
     string,
     SharedOpenStore
   >();
-  if (!places.has(name)) places.set(name, new SharedOpenStore(() => places.delete(name)));
-  return places.get(name)!;
+  if (!stores.has(name)) stores.set(name, new SharedOpenStore(() => stores.delete(name)));
+  return stores.get(name)!;
 }
 
 /**

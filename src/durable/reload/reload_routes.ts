@@ -47,8 +47,8 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   /** Set once these entities have closed. They then follow no other generation. */
   #isReleased = false;
 
-  constructor(place: OpenStore, own: Generation) {
-    this.#openStore = place;
+  constructor(openStore: OpenStore, own: Generation) {
+    this.#openStore = openStore;
     this.#own = own;
     this.#declaredTwice = new DeclaredTwice(own);
     this.own = own.core;

@@ -81,18 +81,18 @@ export class AskThrottle {
     const earlierMs = this.#delaysMs.get(ask.to) ?? 0;
     let since = this.#clock.now() - earlierMs;
     if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
-    const line = this.#writers.has(call.handler) ? this.#queueOf(call.gate) : undefined;
-    const isAtFront = await line?.enter(ask, this.#storingMs(ask, call.gate));
-    since = Math.max(since, line?.waitedForOthersUntil(ask.to) ?? since);
+    const queue = this.#writers.has(call.handler) ? this.#queueOf(call.gate) : undefined;
+    const isAtFront = await queue?.enter(ask, this.#storingMs(ask, call.gate));
+    since = Math.max(since, queue?.waitedForOthersUntil(ask.to) ?? since);
     await this.#takeCpu();
     this.#waiting--;
     try {
       if (this.#clock.now() - since > OVERLOAD.allowedWait * ask.timeoutMs) this.#judge(ask, call.gate);
-      return ask.isDone ? undefined : this.#handle(ask, call, line);
+      return ask.isDone ? undefined : this.#handle(ask, call, queue);
     } finally {
       this.#delaysMs.set(ask.to, ask.to.queued > 0 ? this.#clock.now() - since : 0);
       this.#cpu.release();
-      if (isAtFront) line!.leave();
+      if (isAtFront) queue!.leave();
     }
   }
 
@@ -105,9 +105,9 @@ export class AskThrottle {
   }
 
   #queueOf(gate: Gate): CommitQueue {
-    let line = this.#commitQueues.get(gate);
-    if (line === undefined) this.#commitQueues.set(gate, line = new CommitQueue(gate, this.#clock));
-    return line;
+    let queue = this.#commitQueues.get(gate);
+    if (queue === undefined) this.#commitQueues.set(gate, queue = new CommitQueue(gate, this.#clock));
+    return queue;
   }
 
   /** The scheduler does not see handlers that are called after a wait, so this yields to the event loop itself. */
@@ -127,13 +127,13 @@ export class AskThrottle {
   }
 
   /** Calls the handler, and notes whether it writes. */
-  #handle(ask: PendingAsk, { gate, stream, handler, handle }: HandlerCall, line: CommitQueue | undefined): unknown {
+  #handle(ask: PendingAsk, { gate, stream, handler, handle }: HandlerCall, queue: CommitQueue | undefined): unknown {
     const { waiting } = gate;
     const result = handle();
     if (gate.waiting > waiting) this.#writers.add(handler);
     if (!(result instanceof Promise)) return result;
     const handled = Promise.allSettled([result]).then(() => gate.hasTurnsOf(stream) && this.#writers.add(handler));
-    line?.expect(ask, handled);
+    queue?.expect(ask, handled);
     return result;
   }
 }

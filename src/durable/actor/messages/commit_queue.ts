@@ -36,11 +36,11 @@ export class CommitQueue {
    * true, the ask is at the front, and must `leave`.
    */
   async enter(ask: PendingAsk, storingMs: number): Promise<boolean> {
-    const place = this.#front.enter();
+    const waiter = this.#front.enter();
     const failed = new Promise<void>((resolve) => ask.onFailure(resolve));
-    if (place !== undefined) {
-      await Promise.race([place.granted, failed]);
-      if (this.#front.leave(place)) return false;
+    if (waiter !== undefined) {
+      await Promise.race([waiter.granted, failed]);
+      if (this.#front.leave(waiter)) return false;
     }
     while (!ask.isDone && this.#room(storingMs) < 1) {
       const woken = new Promise<void>((resolve) => this.#wake = resolve);

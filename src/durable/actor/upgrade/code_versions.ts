@@ -251,8 +251,8 @@ function pathsAfter({ state }: Migration, fields: Fields, path: Path): Path[] | 
   const traced = copyOf(fields);
   setAt(traced, path, TRACER);
   try {
-    const places = [...fieldsIn(state!(traced))].filter(([, value]) => value === TRACER).map(([place]) => place);
-    return places.length === 0 ? undefined : places;
+    const tracedPaths = [...fieldsIn(state!(traced))].filter(([, value]) => value === TRACER).map(([found]) => found);
+    return tracedPaths.length === 0 ? undefined : tracedPaths;
   } catch {
     // It needs a real value. If it fails for that too, the migration proper reports it.
     return undefined;
