@@ -39,7 +39,7 @@ interface Contact {
 }
 
 /**
- * The addresses to gossip with. Concurrent exchanges are limited in two lanes: one for addresses that answered last
+ * The addresses to gossip with. Concurrent exchanges are limited in two groups: one for addresses that answered last
  * time, and one for the rest. Unresponsive addresses therefore delay only each other.
  */
 export class Contacts {

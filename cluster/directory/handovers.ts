@@ -14,7 +14,10 @@ export interface Handover extends Omit<Location, "actorType"> {
   readonly reason: string;
 }
 
-/** Numbers the handovers, so that each connection can remember up to which one its peer has been told. */
+/**
+ * The recent handovers that a node knows: the last registration of a name on each node, and whether it has ended. They
+ * are numbered, so that each connection can remember up to which one its peer has been told.
+ */
 export class Handovers {
   /** By name, least recently changed first. */
   readonly #names: Map<string, { readonly handover: Handover; readonly number: number }[]> = new Map();

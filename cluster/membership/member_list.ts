@@ -151,7 +151,7 @@ export class MemberList {
     return [...this.#records.values()].filter(({ status }) => status === "down");
   }
 
-  /** SWIM, section 4.3: a new member is put at a random place, so that its first probe comes at a random time. */
+  /** SWIM, section 4.3: a new member is put at a random position, so that its first probe comes at a random time. */
   #enter(id: string): void {
     const at = Math.floor(this.#random.next() * (this.#ring.length + 1));
     this.#ring.splice(at, 0, id);

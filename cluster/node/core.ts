@@ -26,7 +26,10 @@ export interface CoreOptions extends SwimOptions {
   readonly fetchRetryMs?: number | undefined;
 }
 
-/** The driver must call {@linkcode NodeStateMachine.advance} at {@linkcode NodeStateMachine.nextAt}, which any call may change. */
+/**
+ * The membership and the directory of one node. Its driver must call {@linkcode NodeStateMachine.advance} at
+ * {@linkcode NodeStateMachine.nextAt}, which any call may change.
+ */
 export class NodeStateMachine {
   #options: CoreOptions;
   /** The members that may have registered a name lately, including this node. */
@@ -338,7 +341,10 @@ export class NodeStateMachine {
     this.#fetchIfBehind(member, now);
   }
 
-  /** Notes the ends of registrations that came and went between two pages, and are known only from a handover. */
+  /**
+   * Records the end of each registration that was made and removed between two fetches of its node's directory. It was
+   * never in the local copy; this node knows it only from `handovers`, which travel ahead of messages.
+   */
   #endHandovers(node: string, { uid, version, changes }: DirectoryPage): void {
     for (const { name, actorType, reason } of changes) {
       const last = actorType === undefined ? this.handovers.about({ name, node, uid, addedIn: 0 }) : undefined;

@@ -140,7 +140,7 @@ export class Locator implements ClusterAddrHost {
     return chooseAmong(name, key, this.#withoutStopping(hosts)) ?? this.#host.peers()?.lookup(name);
   }
 
-  /** A home for each actor that is registered under `name` now, bound to that actor alone. */
+  /** For each actor that is registered under `name` now, the host of an address that is bound to that actor alone. */
   each(name: string): ClusterAddrHost[] {
     return this.#groups.hosts(name).map((location) => this.#hostAt(location));
   }

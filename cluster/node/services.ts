@@ -193,7 +193,7 @@ class OpenService implements NodeService<AnyMessage>, Receiver {
   readonly #host: ServicesHost;
   readonly #closed: () => void;
   readonly #offers: Set<string> = new Set();
-  // Keyed by client, because a restarted node gets a new client.
+  // By client, because a restarted node gets a new client.
   readonly #addrs: WeakMap<RemoteClient, KeyedAddr[]> = new WeakMap();
 
   constructor(home: ServicesHost, options: ServiceOptions<AnyMessage>, closed: () => void) {

@@ -1,6 +1,6 @@
 /**
- * Marks the actors of groups that are stopping, so that senders choose others. Such an actor keeps its own entry until
- * it has ended, because watchers take the removal for its end. The mark is a second, hidden entry of the directory,
+ * Flags the actors of groups that are stopping, so that senders choose others. Such an actor keeps its own entry until
+ * it has ended, because watchers take the removal for its end. The flag is a second, hidden entry of the directory,
  * which nodes of earlier versions pass on and ignore.
  * @module
  */
@@ -10,7 +10,7 @@ import type { Location } from "../directory/entry.ts";
 import type { CoreEffect, NodeStateMachine } from "./core.ts";
 import { offerName } from "./services.ts";
 
-/** Marks an actor of this node. */
+/** Flags an actor of this node. */
 export function markStopping(core: NodeStateMachine, actor: Location, now: number): CoreEffect[] {
   try {
     return core.register(flagNameOf(actor), "stopping", true, now);
@@ -21,7 +21,7 @@ export function markStopping(core: NodeStateMachine, actor: Location, now: numbe
   }
 }
 
-/** Removes the mark of an actor of this node, if it has one. */
+/** Removes the flag of an actor of this node, if it has one. */
 export function unmarkStopping(core: NodeStateMachine, actor: Location, now: number): CoreEffect[] {
   return core.unregister(flagNameOf(actor), "stopped", now);
 }

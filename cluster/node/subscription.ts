@@ -47,7 +47,10 @@ const REASONS: Readonly<Record<StopReason, true>> = {
   "node-down": true,
 };
 
-/** Finds the target of each watch, and drops those that repeat a watch whose notice the watcher had not taken yet. */
+/**
+ * The watches of one watcher on one address. It finds the target of each, and drops those that repeat a watch whose
+ * notice the watcher had not taken yet.
+ */
 export class WatchSubscription implements RemoteWatch {
   readonly #host: SubscriptionHost;
   /** The watches whose target is not found yet, by their number. */

@@ -68,7 +68,7 @@ export const RECONNECT_MS = 2_000;
 
 /**
  * A stream that is not read for this long is closed. At the stream limit, a stream of this age may also be evicted.
- * Live clients reconnect, and dead ones free their slot.
+ * Live clients reconnect, and dead ones make room for others.
  */
 export const STUCK_MS = 30_000;
 

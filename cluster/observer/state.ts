@@ -286,7 +286,7 @@ export interface DurableState {
   readonly refusedCalls?: number;
   /** Shards that should move, and have waited a minute or more for running steps. */
   readonly stuckShards?: number;
-  /** Workflows that only wait for a slot of `maxSteps` or for a retry. */
+  /** Workflows that only wait for a permit of `maxSteps` or for a retry. */
   readonly backlog?: number;
   /** Waiting, held and paused workflows that have left memory because they are many. */
   readonly parked?: number;

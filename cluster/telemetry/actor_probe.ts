@@ -28,7 +28,7 @@ export interface Recorders {
   readonly meters: Meters | undefined;
 }
 
-/** When a message was sent, and in which context. */
+/** The trace of a sent message: when it was sent, and in which context. */
 class SentMessageTrace implements AskTrace {
   readonly sentAtMs: number;
   readonly context: Context;

@@ -2,8 +2,8 @@
  * A client's outgoing messages. The outbox outlives individual connections.
  *
  * A tell is sent immediately if there is credit for its actor ({@linkcode SendWindow}). Otherwise it is queued in its
- * {@linkcode RemoteTarget} as a {@linkcode PendingTell}, until a grant calls {@linkcode Outbox.roomFor}, a new connection
- * calls {@linkcode Outbox.attach}, or it times out. Asks queue the same way, and then wait for their reply.
+ * {@linkcode RemoteTarget} as a {@linkcode PendingTell}, until a grant calls {@linkcode Outbox.roomFor}, a new
+ * connection calls {@linkcode Outbox.attach}, or it times out. Asks queue the same way, and then wait for their reply.
  * @module
  */
 

@@ -96,7 +96,7 @@ export class Acceptor {
   readonly #protocol: PeerProtocol;
   readonly #handshakes: Set<IncomingConnection> = new Set();
   readonly #links: Set<ServerLink> = new Set();
-  // The connections, keyed by the client's uid.
+  // The connections, by the client's uid.
   readonly #clients: Map<string, IncomingConnection> = new Map();
   readonly #serving: Set<Promise<void>> = new Set();
   #isClosing = false;

@@ -6,7 +6,7 @@
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "./transport.ts";
 
-/** Connections that may wait for `accept()`. `node:net` accepts eagerly, so the system's backlog sets no limit. */
+/** Connections that may wait for `accept()`. `node:net` accepts eagerly, so the system's own limit has no effect. */
 const UNACCEPTED_MAX = 4_096;
 
 /** As on Deno, a connection can still be written to after the peer has ended its side. */

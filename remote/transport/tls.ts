@@ -161,7 +161,7 @@ class TlsListener implements Listener {
 
   async #run(): Promise<void> {
     for (let next = await this.#listener.accept(); next !== undefined; next = await this.#listener.accept()) {
-      // If the backlog is full, close immediately so that the client fails fast.
+      // If too many connections are unaccepted, close immediately so that the client fails fast.
       if (this.#ready.length < HANDSHAKES_MAX) this.#secure(next);
       else next.close();
     }

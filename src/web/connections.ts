@@ -1,5 +1,5 @@
 /**
- * What sockets and HTTP requests have in common: a slot within the connection limit, a user, and a way to end.
+ * What sockets and HTTP requests have in common: a share of the connection limit, a user, and a way to end.
  * @module
  */
 
@@ -82,7 +82,7 @@ export class Connections {
   }
 }
 
-/** A socket or an HTTP request. */
+/** A client's connection to the gateway: a socket or an HTTP request. */
 export abstract class GatewayConnection {
   protected readonly connections: Connections;
   protected user: GatewayUser | undefined;
@@ -142,7 +142,7 @@ export abstract class GatewayConnection {
     if (--this.calls === 0) this.#drained?.();
   }
 
-  /** Frees its slot. */
+  /** Stops counting against the connection limit. */
   protected release(): void {
     this.#isOver = true;
     this.#expiry?.cancel();

@@ -267,7 +267,7 @@ export class Door {
     return (options) => workflow.start(input, { ...options, [CHECKS_INPUT]: true } as typeof options);
   }
 
-  /** Gives up waiting for the user's functions, or for a client, so that neither can occupy a slot for ever. */
+  /** Gives up waiting for the user's functions, or for a client, so that neither can count against a limit for ever. */
   within<T>(timeoutMs: number, promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.clock.schedule(timeoutMs, () => reject(unavailable("The request has taken too long")));

@@ -66,7 +66,7 @@ export class HttpExchange extends GatewayConnection {
   dismiss(): void {
     this.#isDismissed = true;
     this.#source?.close();
-    // It keeps its slot for as long as it has bytes that the client has not read.
+    // It counts against the connection limit for as long as it has bytes that the client has not read.
     if (this.#out?.desiredSize !== UNSENT_BYTES_MAX) return;
     this.#out.close();
     this.#stop();

@@ -12,7 +12,7 @@ export interface Books extends Drivers, Pick<Trial, "store" | "schema"> {
   /** The statement that adds a row to the ledger. */
   insert(what: string): string;
   rows(): Promise<string[]>;
-  /** The ids of the store's marks and outcomes, without their UUIDs. */
+  /** The ids of the store's commit records and outcomes, without their UUIDs. */
   marks(): Promise<string[]>;
 }
 

@@ -70,7 +70,7 @@ for (const end of ["stop", "restart", "drain"]) {
       const make = () => new Parent(() => new Child(ask, ended), (spawned) => child = spawned);
       const parent: Addr<Asked> = system.spawn(make, { strategy });
       await system.clock.advance(1);
-      // It is busy for 100 ms, so what it is asked waits in line.
+      // It is busy for 100 ms, so what it is asked has to wait.
       if (!way.includes("LateReply")) parent.trySend({ type: "get" });
       if (end === "restart" && !way.includes("LateReply")) parent.trySend({ type: "fail" });
       child!.trySend({ type: "get" });

@@ -167,7 +167,7 @@ Deno.test("What is taken over the bound to end a deadlock is bounded, also where
   }));
   a.trySend(go(async () => (await b.doSend(go()), await b.doSend(go()), await b.doSend(go()))));
   await clock.advance(99);
-  // One in its mailbox, 50 over its bound, and 50 in line.
+  // One in its mailbox, 50 over its bound, and 50 among the waiting senders.
   assertLessOrEqual(-a.desiredSize!, 100);
   await clock.advance(1_000);
   assertEquals([...results.values()].reduce((sum, count) => sum + count), 1_000);

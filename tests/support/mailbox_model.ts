@@ -71,12 +71,12 @@ export class MailboxModel {
     }
   }
 
-  /** A sender gave up: its message leaves the line, if it still stands in it. */
+  /** A sender gave up: its message leaves the queue, if it still stands in it. */
   leave(item: Item): void {
     this.#waiting = this.#waiting.filter((other) => other !== item);
   }
 
-  /** An asker gave up: its message leaves the line, or is skipped when its turn comes. */
+  /** An asker gave up: its message leaves the queue, or is skipped when its turn comes. */
   cancel(item: Item): void {
     this.leave(item);
     item.isCancelled = true;

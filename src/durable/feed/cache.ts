@@ -31,7 +31,10 @@ export interface Taken {
   readonly to: Position;
 }
 
-/** Limits the characters of all segments of a node, by emptying those that were filled first. */
+/**
+ * The events that a node keeps in memory. It limits the characters of all segments together, by emptying those that
+ * were filled first.
+ */
 export class EventCache {
   readonly #segments: Set<CachedSegment> = new Set();
   #length = 0;
@@ -55,7 +58,7 @@ export class EventCache {
   }
 }
 
-/** Events of one actor without a gap, and the position before them. */
+/** Cached events of one actor without a gap, and the position before them. */
 export class CachedSegment {
   /** Whether a reader has taken rows since its feed last cleared this flag. */
   isUsed = true;

@@ -40,7 +40,10 @@ interface Streak {
   since: number;
 }
 
-/** Has one request for leases under way at a time, and retries it for as long as it has feeds. */
+/**
+ * Takes and renews the leases with which this node follows the actors of one shard. It has one request under way at a
+ * time, and retries it for as long as it has feeds.
+ */
 export class FollowLeases implements FeedOwner {
   /** By stream. */
   readonly feeds: Map<string, Feed> = new Map();

@@ -22,7 +22,9 @@ export interface PresenceSink extends Sink {
   presence(change: PresenceChange): void;
 }
 
-/** Tells the owner the entries of this node, and the sinks those of all nodes. */
+/**
+ * Who is present at one followed actor. It tells the owner the entries of this node, and the sinks those of all nodes.
+ */
 export class Presence {
   /** For each sink, whether it has been given the whole list. */
   readonly sinks: Map<PresenceSink, boolean> = new Map();

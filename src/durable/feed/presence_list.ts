@@ -23,7 +23,7 @@ export interface Entries {
   readonly count: number;
 }
 
-/** A list with a version. Beyond `PRESENCE_ENTRIES_MAX`, entries are only counted. */
+/** Who is present at an actor, as a list with a version. Beyond `PRESENCE_ENTRIES_MAX`, entries are only counted. */
 export class PresenceList implements Entries {
   readonly entries: Map<string, string> = new Map();
   count = 0;

@@ -59,7 +59,10 @@ export interface ReaderStart extends Pick<ReadEvents, "last" | "counted"> {
   readonly needsMark: boolean;
 }
 
-/** Gives a sink the events after its cursor: from the cache if that has the cursor's own event, or from the store. */
+/**
+ * One subscription to the events of an actor. It gives a sink the events after its cursor: from the cache if that has
+ * the cursor's own event, or from the store.
+ */
 export class EventReader {
   readonly #sink: EventSink;
   readonly #feed: ReaderFeed;
@@ -92,7 +95,7 @@ export class EventReader {
     this.#closed = closed;
   }
 
-  /** Takes the reply to its request for a mark. */
+  /** Takes the reply to its request for a start offset. */
   marked(mark: OffsetResult): void {
     this.#startOffset = mark;
   }
@@ -169,7 +172,7 @@ export class EventReader {
 
   #open({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
     const had = this.#cursor?.parts;
-    // Without its mark, the reader cannot tell whether it skips events that came after it had subscribed.
+    // Without its start offset, the reader cannot tell whether it skips events that came after it had subscribed.
     const mayHaveMissed = this.#startOffset === "lost" && (this.#cursor === undefined || isReset) &&
       anchor.at !== NO_EVENT;
     this.#moveTo(anchor);

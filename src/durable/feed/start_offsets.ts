@@ -8,12 +8,12 @@ import type { SendOptions } from "../../addr.ts";
 import type { OffsetRequest, StartOffset } from "./protocol.ts";
 
 /**
- * The owner's mark; `"lost"` if it cannot be known any more, as when the owner has died; `"unsupported"` if the owner
- * runs a release without marks.
+ * The start offset that the owner gave; `"lost"` if it cannot be known any more, as when the owner has died;
+ * `"unsupported"` if the owner runs a release without start offsets.
  */
 export type OffsetResult = StartOffset | "lost" | "unsupported";
 
-/** One reader's share in a request for a mark. */
+/** One reader's share in a request for a start offset. */
 export interface PendingOffset {
   /** Never rejects. */
   readonly result: Promise<OffsetResult>;
@@ -31,8 +31,9 @@ interface Request {
 }
 
 /**
- * Asks for marks. A request is sent synchronously and takes the path of the actor's messages, so whatever this node
- * sends afterwards arrives behind it. That is why it is neither batched with others nor sent a second time.
+ * Asks the owners of actors for the start offsets of new readers. A request is sent synchronously and takes the path of
+ * the actor's messages, so whatever this node sends afterwards arrives behind it. That is why it is neither batched
+ * with others nor sent a second time.
  */
 export class StartOffsets {
   readonly #operate: Operate;

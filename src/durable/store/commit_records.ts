@@ -1,9 +1,9 @@
 /**
  * How a store makes the outcome of a `transaction` step commit with the step's writes.
  *
- * A step has two rows in the table of answers. Whoever commits its *mark* first decides the step: an attempt, together
- * with its writes, or the runner, when it gives the step up. The same commit adds the *outcome*, which is deleted as
- * soon as the history has it. The mark holds no data, and stays if another attempt may still wake up.
+ * A step has two rows in the table of answers. Whoever commits its *commit record* first decides the step: an attempt,
+ * together with its writes, or the runner, when it gives the step up. The same commit adds the *outcome*, which is
+ * deleted as soon as the history has it. The record holds no data, and stays if another attempt may still wake up.
  * @module
  */
 
@@ -21,22 +21,25 @@ export function commitRecordRowsOf(stream: string, id: string): CommitRecordRows
   return { mark: { stream, id: `transaction ${id}` }, outcome: { stream, id: `transaction outcome ${id}` } };
 }
 
-/** The `content` of a mark without an outcome. Others see it only if a step has committed its transaction itself. */
+/**
+ * The `content` of a commit record without an outcome. Others see it only if a step has committed its transaction
+ * itself.
+ */
 export const UNDECIDED = "undecided";
 
-/** The `content` of any other mark. */
+/** The `content` of any other commit record. */
 export const DECIDED = "decided";
 
-/** The marks of the workflows in one shard. */
+/** The commit records of the workflows in one shard. */
 export interface CommitRecords {
   /**
-   * Adds the mark within the transaction of an attempt, after any other attempt has ended. Returns nothing if the mark
-   * exists already.
+   * Adds the record within the transaction of an attempt, after any other attempt has ended. Returns nothing if the
+   * record exists already.
    *
    * @throws {ForeignDatabaseError} If the transaction certainly is not in the database of the store.
    */
   open(rows: CommitRecordRows, attempt: MarkedAttempt): Promise<OpenCommitRecord | undefined>;
-  /** Commits the mark with this outcome, unless the step is decided. Returns `false` while an attempt has it open. */
+  /** Commits the record with this outcome, unless the step is decided. Returns `false` while an attempt has it open. */
   close(rows: CommitRecordRows, outcome: string): Promise<boolean>;
 }
 
@@ -48,7 +51,7 @@ export interface MarkedAttempt {
   readonly signal: AbortSignal;
 }
 
-/** A mark that has not committed yet. */
+/** A commit record whose transaction has not committed yet. */
 export interface OpenCommitRecord {
   /** Adds the outcome. Returns `false` if the code of the step has ended the transaction. */
   write(outcome: string): Promise<boolean>;
@@ -58,7 +61,7 @@ export interface OpenCommitRecord {
   ended?(hasCommitted: boolean): void;
 }
 
-/** A transaction is in another database than the store. */
+/** The error for a transaction that is in another database than the store. */
 export class ForeignDatabaseError extends Error {
   /** The name of the class. */
   override name = "ForeignDatabaseError";

@@ -20,7 +20,7 @@ export const TYPE_NAMES: Readonly<Record<string, string>> = {
   d: "a Date",
 };
 
-/** The tag of a value's type; undefined if it has no place in an order. */
+/** The tag of a value's type; undefined if it cannot be ordered. */
 export function tagOf(value: unknown): string | undefined {
   if (value === null) return NULL;
   if (typeof value === "string") return "s";

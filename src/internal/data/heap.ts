@@ -70,7 +70,7 @@ export class Heap<T> {
     for (const item of kept) this.push(item);
   }
 
-  /** Puts an item at the root and lets it sink to its place. */
+  /** Puts an item at the root and lets it sink to its position. */
   #sink(item: T): void {
     const items = this.#items;
     let i = 0;

@@ -3,7 +3,7 @@
  * @module
  */
 
-/** The most slots that an empty queue keeps, so that one burst does not hold memory forever. */
+/** The most array elements that an empty queue keeps, so that one burst does not hold memory forever. */
 const KEPT = 1_024;
 
 /** First in, first out. */

@@ -50,7 +50,7 @@ function noFactory(): never {
 /** Called when an actor has ended. Most actors have at most one, so a single callback is stored without a set. */
 type OnClosed = (notice: Terminated) => void;
 
-/** One actor's place in the tree, mailbox and other data. Its {@linkcode RunLoop} runs it. */
+/** One actor's position in the tree, mailbox and other data. Its {@linkcode RunLoop} runs it. */
 export class Cell {
   /** The state that all cells of the system share. */
   readonly runtime: Runtime;

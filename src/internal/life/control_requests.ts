@@ -1,6 +1,6 @@
 /**
- * The control lane: what an actor must do before its next message. It has no bound and refuses nothing, because it can
- * hold only one stop, one suspension and the failures of its own children.
+ * Control requests: what an actor must do before its next message. They have no bound and none is refused, because an
+ * actor can have only one stop, one suspension and the failures of its own children.
  * @module
  */
 

@@ -123,7 +123,7 @@ export class GlobalsExchange {
     this.#slots = globals.map((global) => new Slot(global));
   }
 
-  /** The name of the first global that the latest {@linkcode GlobalsExchange.enter} could not replace, if there was one. */
+  /** The name of the first global that the latest {@linkcode GlobalsExchange.enter} could not replace, if any. */
   get readOnly(): string | undefined {
     return this.#readOnly;
   }

@@ -20,7 +20,7 @@ export interface UnheardHost {
   tell(error: unknown): void;
 }
 
-/** Keyed by an ask's promise, or by its error to cover derived promises. `null` suppresses the report. */
+/** By an ask's promise, or by its error to cover derived promises. `null` suppresses the report. */
 const hosts = new WeakMap<object, UnheardHost | null>();
 
 /**
@@ -77,7 +77,7 @@ class Unheard extends Deadline {
   }
 }
 
-/** Keyed by the error, because many asks may fail with the same one. */
+/** By the error, because many asks may fail with the same one. */
 const unheard = new Map<unknown, Unheard>();
 
 /** Takes an unhandled rejection if it belongs to an ask. */

@@ -10,7 +10,7 @@ import type { Children } from "../life/children.ts";
 /** Actors that a snapshot examines for the first time, in all families together. It takes about a millisecond. */
 const STRIDE = 2_500;
 
-/** Snapshots for which an actor keeps its place after it was last active, so that rows do not flicker. */
+/** Snapshots for which an actor stays listed after it was last active, so that rows do not flicker. */
 const LINGER = 10;
 
 /** The sweep's state for one set of siblings. It does not keep ended actors in memory. */

@@ -25,7 +25,7 @@ export interface ReplyProbe {
   failed(error: unknown): void;
 }
 
-/** The ticket of an ask: its answer ends it. */
+/** The trace of an ask: its answer ends it. */
 export interface AskTrace extends MessageTrace, ReplyProbe {}
 
 /** Observes one call of a handler. */
@@ -44,7 +44,7 @@ export interface ActorProbe {
   posted(): MessageTrace;
   /** The actor is asked. */
   asked(messageType: string): AskTrace;
-  /** A handler is about to be called. A timer's message has no ticket. */
+  /** A handler is about to be called. A timer's message has no trace. */
   handle(messageType: string, ticket: MessageTrace | undefined, isAsk: boolean): Handling;
   /** The actor has failed. */
   failed(): void;

@@ -1,5 +1,5 @@
 /**
- * Describes failures for the log, and finds the place where they were thrown, by which repeats are grouped.
+ * Describes failures for the log, and finds their origin in the source, by which repeats are grouped.
  * @module
  */
 
@@ -34,7 +34,7 @@ export interface FailureNotes {
   readonly remedy?: string;
 }
 
-/** A record whose message is complete. Without an error or a place, all records of its code form one group. */
+/** A record whose message is complete. Without an error or an origin, all records of its code form one group. */
 export function occurrenceOf(record: LogRecord, place: string = originOf(chainOf(record.error))): Occurrence {
   return { record, place, variant: record.message };
 }

@@ -8,13 +8,13 @@ import { LOGGED_GROUPS_MAX, LOGGED_REPEATS_MS } from "../../limits.ts";
 import { writeLog } from "../../log.ts";
 import type { LogRecord } from "../../log_record.ts";
 
-/** Different texts from one place that get a line each. Further ones probably differ only by a key or a number. */
+/** Different texts from one origin that get a line each. Further ones probably differ only by a key or a number. */
 const VARIANTS_MAX = 3;
 
 /** A record, and what makes another one its repeat. */
 export interface Occurrence {
   readonly record: LogRecord;
-  /** Where it comes from. Records with the same code and place form a group. */
+  /** Its origin. Records with the same code and origin form a group. */
   readonly place: string;
   /** Tells it from others of its group. */
   readonly variant: string;

@@ -65,7 +65,7 @@ export class Reports {
     this.#onFailure = onFailure;
   }
 
-  /** Logs a record, or counts it as a repeat from its `place`. It does not go to `onFailure`. */
+  /** Logs a record, or counts it as a repeat from its `origin`. It does not go to `onFailure`. */
   log(record: LogRecord, place?: string): void {
     if (!this.isQuiet) this.#openLog().add(occurrenceOf(record, place));
   }

@@ -72,7 +72,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
   incarnation: Incarnation | undefined;
   /** Pending stops, failures and suspensions; undefined until there is one. */
   control: ControlRequests | undefined;
-  /** Whether the actor's start or the control lane needs attention before the next message. */
+  /** Whether the actor's start or a control request needs attention before the next message. */
   isInterrupted = true;
   /** Implements `idleTimeout`; undefined without that option. */
   idle: IdleTimer | undefined;
@@ -190,7 +190,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     this.incarnation = this.idle = undefined;
   }
 
-  /** The control lane, which is created if there is none yet. */
+  /** The control requests, which are created at their first use. */
   get lane(): ControlRequests {
     return this.control ??= new ControlRequests();
   }

@@ -70,14 +70,14 @@ export class TracedEnvelope extends LocalEnvelope {
   /** The message's send time and trace. */
   readonly ticket: MessageTrace;
 
-  /** Puts a message and its ticket into an envelope. */
+  /** Puts a message and its trace into an envelope. */
   constructor(message: AnyMessage, size: number, ask: PendingAsk | undefined, ticket: MessageTrace) {
     super(message, size, ask, undefined);
     this.ticket = ticket;
   }
 }
 
-/** The ticket of a mailbox entry, if it has one. */
+/** The trace of a mailbox entry, if it has one. */
 export function traceIn(envelope: Wrapper): MessageTrace | undefined {
   return envelope instanceof TracedEnvelope ? envelope.ticket : undefined;
 }

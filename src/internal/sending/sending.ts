@@ -135,7 +135,10 @@ export function offer(cell: Cell, message: AnyMessage, settled: (result: SendRes
   waiter.onLeave = settled;
 }
 
-/** Implements `addr.send`: creates the `PendingAsk` and its promise, and queues it with `submit`. The run loop settles it. */
+/**
+ * Implements `addr.send`: creates the `PendingAsk` and its promise, and queues it with `submit`. The run loop settles
+ * it.
+ */
 export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Promise<unknown> {
   let timeout = cell.runtime.askTimeoutMs;
   let signal: AbortSignal | undefined;
@@ -163,7 +166,10 @@ export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Pro
   return promise;
 }
 
-/** Puts an ask into the mailbox or in line for it, or fails it; `admitted` is called when the mailbox has taken it. */
+/**
+ * Puts an ask into the mailbox or among its waiting senders, or fails it; `admitted` is called when the mailbox has
+ * taken it.
+ */
 export function submit(
   cell: Cell,
   message: AnyMessage,
@@ -226,7 +232,7 @@ function acceptWrapped(mailbox: Mailbox, queued: Queued, size: number): void {
   if (queued instanceof TracedEnvelope) queued.ticket.admitted();
 }
 
-/** The mailbox entry for a tell, with a ticket if the actor is traced. */
+/** The mailbox entry for a tell, with a trace if the actor is traced. */
 function entryFor(cell: Cell, message: AnyMessage, size: number): Queued {
   if (cell.runtime.instrument === undefined) return size === 1 ? message : new LocalEnvelope(message, size);
   const ticket = probeOf(cell)?.posted();

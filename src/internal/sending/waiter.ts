@@ -79,7 +79,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     return !isWrapped(this.queued) || this.queued.ask === undefined;
   }
 
-  /** Leaves the line with `result`; does nothing if it has already left. */
+  /** Leaves the queue with `result`; does nothing if it has already left. */
   leave(result: WaitResult, reason?: unknown): void {
     if (this.isDone) return;
     this.isDone = true;

@@ -1,5 +1,5 @@
 /**
- * Back-pressure: the line in front of a full mailbox.
+ * Back-pressure: the senders that wait in front of a full mailbox.
  * @module
  */
 
@@ -29,7 +29,7 @@ export class WaitingSenders implements Resumable {
   /** How many entries the actor had taken when the bound was last lifted. */
   #openedAt = -1;
 
-  /** Creates an empty line; `waitingMax` is the option `maxWaiting`. */
+  /** Creates an empty queue; `waitingMax` is the option `maxWaiting`. */
   constructor(mailbox: Mailbox, waitingMax: number | undefined) {
     this.#mailbox = mailbox;
     this.#waitingMax = waitingMax;
@@ -118,7 +118,7 @@ export class WaitingSenders implements Resumable {
     else next.previous = previous;
     waiter.line = waiter.previous = waiter.next = undefined;
     if (!waiter.isTurn) this.senders--;
-    // The sizes may be fractions: an empty line must not keep their rounding errors.
+    // The sizes may be fractions: an empty queue must not keep their rounding errors.
     this.size = this.first === undefined ? 0 : this.size - waiter.size;
   }
 

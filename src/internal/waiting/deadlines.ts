@@ -43,7 +43,7 @@ export abstract class Deadline {
  */
 export class Deadlines {
   readonly #clock: Clock;
-  /** The deadlines added since the last tick. Removed ones leave an undefined slot. */
+  /** The deadlines added since the last tick. Removed ones leave an undefined element. */
   readonly #fresh: (Deadline | undefined)[] = [];
   #freshCount = 0;
   readonly #dated: Heap<Deadline> = new Heap<Deadline>((a, b) => a.expiresAt < b.expiresAt);

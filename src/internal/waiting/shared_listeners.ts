@@ -7,8 +7,8 @@
 export type ListenerSignals = WeakMap<object, AbortSignal>;
 
 /**
- * Among the signals that share `hosts`, a listener is registered only on the one that it was added to last, and can be
- * removed through any of them.
+ * Among the signals that share `signals`, a listener is registered only on the one that it was added to last, and can
+ * be removed through any of them.
  */
 export function shareListeners(signal: AbortSignal, homes: ListenerSignals): void {
   const { addEventListener: add, removeEventListener: remove } = EventTarget.prototype;

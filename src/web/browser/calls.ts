@@ -59,7 +59,7 @@ export function callerOf(link: Link, openings: Openings): CallFunction {
           "The gateway has given no answer";
         fail({ outcome: "not-delivered", message: `The call has timed out after ${timeout} ms. ${why}` });
         isOver = true;
-        // An attempt keeps its place in the queue until the gateway has abandoned it too, so that no other call runs
+        // An attempt stays in the queue until the gateway has abandoned it too, so that no other call runs
         // concurrently.
         if (!isUnderWay) finish();
       };

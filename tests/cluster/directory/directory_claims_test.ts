@@ -119,7 +119,7 @@ Deno.test({
     catchUp(directory, "first", 5, first);
     catchUp(directory, "second", 5, second);
     assertEquals([directory.size, knownLocations(directory, "second").length], [16, 6]);
-    // One place free is too little to fetch everything for it.
+    // Room for one entry is too little to fetch everything for it.
     first.delete("f0", "stopped");
     catchUp(directory, "first", 5, first);
     assertEquals(directory.versionOf("second", 5), second.version);

@@ -105,7 +105,7 @@ pure("MemberList remembers a bounded number of those who are gone, and forgets w
   assertEquals([list.size, list.alive], [4, 2]);
   assertEquals(list.get("n1"), undefined);
   assertEquals(ids(list.down()), ["n2", "n3"]);
-  // Whoever comes back takes no such place.
+  // Whoever comes back does not count among them.
   list.set(memberOf("n2", { incarnation: 1 }));
   list.set(memberOf("n4", { status: "left" }));
   assertEquals(ids([...list.values()]), ["n0", "n2", "n3", "n4"]);

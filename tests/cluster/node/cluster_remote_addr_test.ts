@@ -12,7 +12,7 @@ import { CodecTable } from "../../../remote/spi.ts";
 import { watchableOf } from "../../../src/internal/life/watchable.ts";
 import { Desk, type DeskMessage, DeskProtocol, Gates, untyped } from "../../support/desk.ts";
 
-/** A home whose names lead where the test says. */
+/** A host whose names lead where the test says. */
 class House implements ClusterAddrHost {
   readonly clusterName = "test";
   readonly hasLeft: boolean = false;

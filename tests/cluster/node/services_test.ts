@@ -75,7 +75,7 @@ Deno.test("a key that is behind holds up its own messages, and hardly any others
   const [a, b] = await cluster.start("a", "b");
   const here = open(a!);
   open(b!, { receive: ({ type }, { key }) => key === "slow" ? new Promise(() => {}) : type });
-  // Each of them waits for a place there. What has none waits here.
+  // Each of them waits for room there. What has none waits here.
   const slow = Array.from({ length: 100 }, () => here.ask("b", { type: "get", text: "" }, { key: "slow" }));
   const slowOnes = Promise.allSettled(slow);
   const keys = Array.from({ length: 50 }, (_, n) => `${n}`);

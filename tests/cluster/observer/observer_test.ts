@@ -263,7 +263,7 @@ Deno.test("observer is a handler for Deno.serve, with streams that end with thei
   assertEquals([more.status, await more.text()], [503, "Too many viewers: try again later\n"]);
   gone.abort();
   for (const { body } of streams) await assertRejects(() => body!.getReader().closed);
-  // Their places are free as soon as the server has seen that they are gone.
+  // There is room again as soon as the server has seen that they are gone.
   let next = await fetch(`${base}/events`);
   for (; next.status === 503; next = await fetch(`${base}/events`)) await next.body?.cancel();
   const events = eventsOf(next);

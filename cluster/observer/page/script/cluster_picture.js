@@ -68,7 +68,7 @@ export class ClusterPicture {
   }
 }
 
-/** Keeps a member at its place: the order is that of the ids. @param {MemberState[]} members */
+/** Keeps a member at its position: the order is that of the ids. @param {MemberState[]} members */
 function drawn(members) {
   const chosen = members.length <= DRAWN_MAX ? members : members.toSorted(byUrgency).slice(0, DRAWN_MAX);
   return chosen.toSorted((a, b) => a.id.localeCompare(b.id, "en", { numeric: true }));

@@ -132,7 +132,7 @@ function numbersOf(shards) {
 }
 
 /**
- * Draws a strip with a place for each shard of the kind, and fills the places of those that the node has.
+ * Draws a strip with a cell for each shard of the kind, and fills the cells of those that the node has.
  * @param {HTMLElement} cell
  * @param {Share} share
  */

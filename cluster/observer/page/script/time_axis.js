@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The time axis of a timeline, and the bars that are drawn against it.
+ * The time axis of a workflow's history, and the bars that are drawn against it.
  * @module
  */
 

@@ -44,7 +44,7 @@ export class RowView {
   }
 
   /**
-   * Puts it at its place in the tree. A new one is drawn at once; otherwise that waits for {@link draw}.
+   * Puts it at its position in the tree. A new one is drawn at once; otherwise that waits for {@link draw}.
    * @param {Row} row
    */
   update(row) {
@@ -126,7 +126,7 @@ function belowText({ below, troubledBelow }) {
 }
 
 /**
- * Whether two rows are at the same place, and look the same there.
+ * Whether two rows are at the same position, and look the same there.
  * @param {Row} a
  * @param {Row} b
  */

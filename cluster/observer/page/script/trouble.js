@@ -57,7 +57,7 @@ export function isRecent(id, failure, now) {
 }
 
 /**
- * How full a mailbox is, from 0 to 1; `null` where it has no mark.
+ * How full a mailbox is, from 0 to 1; `null` where it has no high-water mark.
  * @param {ActorState} actor
  */
 export function fullness({ used, capacity, waiting }) {

@@ -27,7 +27,7 @@ const LITERALS = new Set(["undefined", "number", "bigint"]);
  * @param {Excerpt | undefined} excerpt
  * @param {{ data: boolean }} known
  * @param {readonly string[]} [path] Where the excerpt is in its whole value.
- * @param {number} [from] The place of its first item.
+ * @param {number} [from] The position of its first item.
  */
 export function valueTree(excerpt, { data }, path = [], from = 0) {
   if (!data) {

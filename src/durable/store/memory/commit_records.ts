@@ -1,5 +1,6 @@
 /**
- * The marks of `transaction` steps in a `MemoryStore`. They need no table, so a test can use any database, or a fake.
+ * The commit records of `transaction` steps in a `MemoryStore`. They need no table, so a test can use any database, or
+ * a fake.
  * @module
  */
 
@@ -20,14 +21,17 @@ const SAVEPOINT = "savepoint cinema_step";
 /** The SQLSTATEs for a statement outside of a transaction, and for a savepoint that does not exist. */
 const ENDED: readonly unknown[] = ["25P01", "3B001"];
 
-/** The attempt that has a mark open. */
+/** The attempt that has a commit record open. */
 interface Holder {
-  /** Whether its commit is under way. Until then the mark can be taken from it, and it rolls back. */
+  /** Whether its commit is under way. Until then the record can be taken from it, and it rolls back. */
   isCommitting: boolean;
   readonly released: PromiseWithResolvers<void>;
 }
 
-/** Adds a mark when the database reports the commit. A simulated kill never happens between the two. */
+/**
+ * The commit records of one shard in memory. It adds one when the database reports the commit. A simulated kill never
+ * happens between the two.
+ */
 export class MemoryCommitRecords implements CommitRecords {
   readonly #answersOf: (stream: string) => Map<string, AnsweredRow>;
   readonly #holders: Map<string, Holder> = new Map();
@@ -84,7 +88,7 @@ export class MemoryCommitRecords implements CommitRecords {
       .set(outcome.id, { ...row, id: outcome.id, answer });
   }
 
-  /** Takes the mark from its holder if that is possible, and returns whether it is free. */
+  /** Takes the record from its holder if that is possible, and returns whether it is free. */
   #evict(key: string): boolean {
     const holder = this.#holders.get(key);
     if (holder?.isCommitting === false) this.#release(key, holder);

@@ -5,7 +5,7 @@
 
 import type { ReleaseRow } from "../store.ts";
 
-/** Keeps releases by kind, in the order of `ReleaseStore.releases`. */
+/** The releases that a `MemoryStore` has recorded, by kind and in the order of `ReleaseStore.releases`. */
 export class MemoryReleases {
   readonly #byKind: Map<string, readonly ReleaseRow[]> = new Map();
 

@@ -145,6 +145,7 @@ interface ShardSetting {
   readonly lives: (node: string) => boolean;
 }
 
+/** A shard in memory that the nodes of a cluster can take and release. */
 class OwnedMemoryShard extends MemoryShard implements SharedShard {
   readonly id: string;
   readonly #setting: ShardSetting;

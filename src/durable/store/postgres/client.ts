@@ -48,7 +48,7 @@ export interface ReservedConnection {
   destroy(): void;
 }
 
-/** A client of either kind. */
+/** A client of `npm:postgres` or of `npm:pg`, as the store uses it. */
 export interface AnyPostgresClient {
   /** How many connections its pool can have. */
   readonly size: number;

@@ -90,7 +90,7 @@ function addCollection(rows: Rows, stream: string, name: string, changes: RowWri
   rows.add("changed", stream, name, items, rows.items, removed, rows.removed);
 }
 
-/** Collects rows column by column, in the layout of `LISTS`. */
+/** Collects the rows of a commit column by column, in the layout of `LISTS`. */
 class Rows {
   readonly #columns: Partial<Record<ListName, string[]>> = {};
 

@@ -1,6 +1,6 @@
 /**
- * The marks of `transaction` steps in PostgreSQL. An attempt holds an advisory lock until its transaction ends, so that
- * the store can tell without waiting whether one is open.
+ * The commit records of `transaction` steps in PostgreSQL. An attempt holds an advisory lock until its transaction
+ * ends, so that the store can tell without waiting whether one is open.
  *
  * A transaction is refused unless it is on the server on which the shard was taken. A failover therefore loses the
  * writes of a step only together with its result.
@@ -45,12 +45,12 @@ const FAIL = "do $$ begin raise exception 'The workflow has aborted this transac
 /** The SQLSTATE for a missing privilege. */
 const DENIED = "42501";
 
-/** Writes the marks of one shard. */
+/** Writes the commit records of one shard. */
 export class PostgresCommitRecords implements CommitRecords {
   readonly #engine: PostgresEngine;
   readonly #timeline: () => string | undefined;
 
-  /** `timeline` returns that of the server on which the shard was taken. */
+  /** `timeline` returns the timeline of the server on which the shard was taken. */
   constructor(engine: PostgresEngine, timeline: () => string | undefined) {
     this.#engine = engine;
     this.#timeline = timeline;

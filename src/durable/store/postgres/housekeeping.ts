@@ -66,7 +66,8 @@ async function deleteObsolete(
 }
 
 /**
- * Removes the collections that were cleared or deleted. It keeps its place, because the index keeps deleted entries.
+ * Removes the collections that were cleared or deleted. Each statement continues where the last one ended, because the
+ * index keeps deleted entries.
  */
 async function deleteDetached(engine: PostgresEngine, signal: AbortSignal | undefined): Promise<void> {
   for (;;) {

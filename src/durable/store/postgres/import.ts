@@ -75,8 +75,8 @@ export async function importLines(
 }
 
 /**
- * The name of a row that is staged before an import's lines, and outlives them. A crash or failover of the server
- * empties the staging table, so a missing mark shows that lines were lost.
+ * The name of an import's witness: a row that is staged before its lines, and outlives them. A crash or failover of the
+ * server empties the staging table, so a missing witness shows that lines were lost.
  */
 function witnessOf(id: string): string {
   return `${id} mark`;

@@ -38,7 +38,10 @@ export interface Outage {
   readonly over: Promise<void>;
 }
 
-/** Probes the server for all callers, for as long as there is an outage or an abandoned statement. */
+/**
+ * Finds out when an outage of the server has ended. It probes the server for all callers, for as long as there is an
+ * outage or an abandoned statement.
+ */
 export class OutageMonitor {
   readonly #pool: Pool;
   readonly #clock: Clock;
@@ -62,7 +65,7 @@ export class OutageMonitor {
     return this.#outage;
   }
 
-  /** Why statements cannot be sent, if abandoned ones take their places. */
+  /** Why statements cannot be sent, if abandoned ones hold the permits. */
   get congestion(): Fault | undefined {
     if (this.#abandoned.size === 0) return undefined;
     const cause = new Error(`earlier statements ${this.#activity}`);

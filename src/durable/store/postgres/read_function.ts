@@ -154,7 +154,7 @@ function itemsIn(direction: "asc" | "desc"): Read {
 
 const RUN_REQUEST = "kind text, tag text, since bigint, started_at bigint, stream text, count int";
 
-/** The places of the workflows with a status in the range `r`, newest first. */
+/** The positions of the workflows with a status in the range `r`, newest first. */
 function newestRuns(index: "run" | "tag", status: string): string {
   const among = index === "run" ? "kind = r.kind" : `tag = ${tagHash("r.kind", "r.tag")}`;
   return `select started_at, stream from cinema.${index} where ${among} and status = ${status}

@@ -41,7 +41,7 @@ export interface ShardChanges {
 
 /**
  * The function that changes shards. A take or a settlement always locks the row. That waits for a commit in progress,
- * and makes the transaction wait for the standby even if it only finds what an earlier, unconfirmed try has done.
+ * and makes the transaction wait for the standby even if it only finds what an earlier, unconfirmed attempt has done.
  */
 export const SHARD_FUNCTION =
   `-- Changes shards, in the order of the requests. An answer is a list of rows, as for a read.

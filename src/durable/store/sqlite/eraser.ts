@@ -38,7 +38,7 @@ export function eraseStep(file: HeldFile, page: number): number | "done" | "impo
   return next > eraser.lastPage ? "done" : next;
 }
 
-/** The pages of a file, during one step. */
+/** Overwrites the unused bytes of a file's pages, during one step of erasing. */
 class Eraser {
   /** The number of the last page. The first is 1. */
   readonly lastPage: number;

@@ -21,7 +21,9 @@ export function stampOf(files: Files, path: string): string {
   }
 }
 
-/** Watches the stamp that this process has made. */
+/**
+ * Notices that another process has opened the store, by watching the stamp that this process has put on the lock file.
+ */
 export class StampWatch {
   readonly #files: Files = platformFiles();
   readonly #path: string;

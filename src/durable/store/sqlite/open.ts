@@ -65,7 +65,7 @@ function unreadyError(name: string, format: number): StoreError {
   return new StoreError("version", `Cannot open ${name}: ${why}. ${remedy}`);
 }
 
-/** The error for a file without Cinema's mark. Tools that copy a store row by row leave that mark out. */
+/** The error for a file without Cinema's application id. Tools that copy a store row by row leave that id out. */
 async function unmarkedError(thread: SqliteThread, name: string): Promise<StoreError> {
   const found = new Set((await thread.ask("query", "select name from sqlite_schema")).split("\0"));
   const isFound = (object: string): boolean => found.has(object);

@@ -21,7 +21,10 @@ interface Waiting {
  */
 const REQUESTS_MAX = 8;
 
-/** Reads of the same tick form one request, and so do those that arrive while too many are in flight. */
+/**
+ * Batches the reads that go to the store's thread. Reads of the same tick form one request, and so do those that arrive
+ * while too many are in flight.
+ */
 export class ReadBatcher {
   readonly #thread: SqliteThread;
   #waiting: Waiting[] = [];

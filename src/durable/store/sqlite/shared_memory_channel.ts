@@ -10,10 +10,10 @@
 /** The largest request that fits: some hundred turns. For larger ones the time of a message does not matter. */
 const SLOT_BYTES = 131_072;
 
-/** The most characters of a result. The slot takes it as JSON, which for larger ones costs more than a message. */
+/** The most characters of a result. The channel takes it as JSON, which for larger ones costs more than a message. */
 const RESULT_LENGTH_MAX = 8_192;
 
-/** The requests that can take the slot. The argument of each is a text. */
+/** The requests that can take the channel. The argument of each is a text. */
 export const CHANNEL_REQUESTS: readonly string[] = ["write", "read"];
 
 /** The memory that both threads share. Each `Int32Array` is one word. Ids of requests wrap around at 32 bits. */
@@ -33,14 +33,14 @@ export interface ChannelMemory {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The store's side of the slot. */
+/** The store's side of the channel through which requests reach its thread in shared memory. */
 export class SharedMemoryChannel {
   readonly memory: ChannelMemory;
   readonly #onResult: (id: number, result: unknown) => void;
   #pendingId: number | undefined;
   #isClosed = false;
 
-  /** Creates the memory. `onResult` gets the results that arrive through the slot. */
+  /** Creates the memory. `onResult` gets the results that arrive through the channel. */
   constructor(onResult: (id: number, result: unknown) => void) {
     const word = () => new Int32Array(new SharedArrayBuffer(4));
     const bytes = new Uint8Array(new SharedArrayBuffer(SLOT_BYTES));
@@ -95,7 +95,7 @@ export class SharedMemoryChannel {
   }
 }
 
-/** What the thread does with a request from the slot. */
+/** What the thread does with a request from the channel. */
 export interface ChannelServer {
   /** Returns the result of a request, or throws. */
   perform(name: string, argument: string): unknown;
@@ -105,8 +105,8 @@ export interface ChannelServer {
 }
 
 /**
- * The side of the thread, after it has answered the message `lastId`: runs requests from the slot until none comes in
- * time, or a message comes or goes.
+ * The side of the thread, after it has answered the message `lastId`: runs requests from the channel until none comes
+ * in time, or a message comes or goes.
  */
 export function serveChannel(memory: ChannelMemory, lastId: number, { perform, reply, fail }: ChannelServer): void {
   /** The thread sleeps meanwhile, and a message ends the wait at once. */

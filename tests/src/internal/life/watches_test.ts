@@ -188,7 +188,7 @@ Deno.test("a worker that sends its result and stops at once is heard in this ord
     const results = (n: number) => act(() => stage.log.push(`result ${n}`));
     boss.doSend(act((ctx) => {
       const work = act((worker) => {
-        // Nobody waits for them: with room for one message, two must wait in line.
+        // Nobody waits for them: with room for one message, two must wait.
         for (const n of [1, 2, 3]) boss.doSend(results(n));
         worker.stop();
       });

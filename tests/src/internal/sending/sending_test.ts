@@ -147,7 +147,7 @@ Deno.test("Addr.trySend() says full as long as anybody waits, so it never overta
   ledger.release();
   ledger.hold();
   await clock.settle();
-  // 12 is in its handler and 20 was admitted: over the mark, and 30 still waits.
+  // 12 is in its handler and 20 was admitted: over the high-water mark, and 30 still waits.
   assertEquals([waiting.map(({ ended }) => ended), addr.trySend(take(0))], [["sent", "pending"], "full"]);
   ledger.release();
   await clock.settle();

@@ -23,8 +23,8 @@ function noInbox(stream: string, verb: string): string {
 }
 
 /**
- * Stages lines in a table, and moves them into the store once all have arrived and are valid. Errors are named
- * "Invalid", or "Exists" if the store already has one of the actors.
+ * One import into the file. It stages the lines in a table, and moves them into the store once all have arrived and are
+ * valid. Errors are named "Invalid", or "Exists" if the store already has one of the actors.
  */
 export class Import {
   readonly #connection: FileConnection;

@@ -36,7 +36,10 @@ export class FileWatch {
     this.#log = unlessMissing(() => files.open(`${path}-wal`, "read"));
   }
 
-  /** The first of the connection's files that its name no longer leads to; undefined if all are in place. */
+  /**
+   * The suffix of the first of the connection's files that was deleted, renamed or replaced. Undefined if there is
+   * none, or if the whole folder was moved.
+   */
   findLost(): Suffix | undefined {
     const lost = SUFFIXES.find((suffix) => !this.#isAtPath(suffix));
     return lost === undefined || this.hasMoved() ? undefined : lost;
