@@ -78,11 +78,11 @@ export class StreamPump<T> implements Disposable {
   #reportsLoss = false;
 
   /** Starts to read; throws a `TypeError` when the stream is locked. */
-  constructor(home: StreamHost, items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<T>) {
+  constructor(host: StreamHost, items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<T>) {
     if (typeof handler === "function" && !("item" in handler)) {
       throw new TypeError("Cannot attach a stream to a function: write addStream(stream, { item: (item) => ... })");
     }
-    this.#host = home;
+    this.#host = host;
     this.#reader = sourceOf(items);
     this.#handler = handler;
     this.#pull();

@@ -73,13 +73,13 @@ export class Timer implements TimerHandle, Turn {
   #isOver = false;
 
   /** Starts a timer that fires after `ms`, and then every `everyMs` where that is given. */
-  constructor(home: TimerHost, message: AnyMessage, ms: number, everyMs?: number) {
-    this.#host = home;
+  constructor(host: TimerHost, message: AnyMessage, ms: number, everyMs?: number) {
+    this.#host = host;
     this.#message = message;
     this.#everyMs = everyMs;
     this.#envelope = new LocalEnvelope(message, 0, undefined, this);
-    this.#dueAt = home.clock.now() + ms;
-    this.#timer = home.clock.schedule(ms, () => this.#fire());
+    this.#dueAt = host.clock.now() + ms;
+    this.#timer = host.clock.schedule(ms, () => this.#fire());
   }
 
   /** See {@linkcode Turn}. */

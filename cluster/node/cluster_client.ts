@@ -118,8 +118,8 @@ export class ClusterClient {
    * ```
    */
   remoteAddrs<M extends AnyMessage>(name: string, protocol: Protocol<M>): ClusterRemoteAddr<M>[] {
-    const homes = engineOf(this.#node).locator.each(checkName("an actor", name));
-    return homes.map((home) => this.#addrAt(home, name, protocol));
+    const hosts = engineOf(this.#node).locator.each(checkName("an actor", name));
+    return hosts.map((host) => this.#addrAt(host, name, protocol));
   }
 
   /**
@@ -130,8 +130,8 @@ export class ClusterClient {
    */
   pool<M extends AnyMessage>(name: string, protocol: Protocol<M>, options?: PoolOptions<NoInfer<M>>): ActorRef<M> {
     const { locator } = engineOf(this.#node);
-    const refAt = (home: ClusterAddrHost, choice?: Partial<Choice>) =>
-      this.#addrAt(home, name, protocol, choice) as ActorRef<never> as ActorRef<AnyMessage>;
+    const refAt = (host: ClusterAddrHost, choice?: Partial<Choice>) =>
+      this.#addrAt(host, name, protocol, choice) as ActorRef<never> as ActorRef<AnyMessage>;
     const fallback = refAt(locator, { pool: () => pool });
     let workers: readonly PoolWorker[] = [];
     let changes: number | undefined;
@@ -149,14 +149,14 @@ export class ClusterClient {
   }
 
   #addrAt<M extends AnyMessage>(
-    home: ClusterAddrHost,
+    host: ClusterAddrHost,
     name: string,
     protocol: Protocol<M>,
     given?: Partial<Choice>,
   ): ClusterRemoteAddr<M> {
     const choice = { key: undefined, chooser: this.#node.id, ...given };
     const known = protocol as unknown as Protocol<AnyMessage>;
-    return new FollowingAddr(home, checkName("an actor", name), choice, known) as unknown as ClusterRemoteAddr<M>;
+    return new FollowingAddr(host, checkName("an actor", name), choice, known) as unknown as ClusterRemoteAddr<M>;
   }
 }
 

@@ -129,17 +129,17 @@ export class FollowingAddr implements Loaded {
   #nameThere: string | undefined;
   #there: ActorRef<AnyMessage> | undefined;
 
-  constructor(home: ClusterAddrHost, name: string, { key, chooser, pool }: Choice, protocol: Protocol<AnyMessage>) {
+  constructor(host: ClusterAddrHost, name: string, { key, chooser, pool }: Choice, protocol: Protocol<AnyMessage>) {
     this.#pool = pool;
-    this.#host = home;
+    this.#host = host;
     // A key that is too long to send still selects the actor.
     this.#sentKey = (key?.length ?? 0) > SENT_KEY_MAX ? undefined : key;
     this.#key = key ?? chooser;
     this.#protocol = protocol;
     this.#table = CodecTable.of(protocol);
     this.name = name;
-    this.id = `${name}@${home.clusterName}`;
-    setWatchable(this as unknown as ActorRef<never>, home.watchable(name, this.#key));
+    this.id = `${name}@${host.clusterName}`;
+    setWatchable(this as unknown as ActorRef<never>, host.watchable(name, this.#key));
   }
 
   get node(): string | undefined {
@@ -296,12 +296,12 @@ export class FollowingAddr implements Loaded {
 
 /** Records a tell that has not left this node: as an event, or else as a default report. */
 export function dropTell(
-  home: ClusterAddrHost,
+  host: ClusterAddrHost,
   to: { readonly id: string },
   { message, error }: { readonly message: AnyMessage; readonly error: unknown },
 ): void {
-  home.emit({ kind: "dead-letter", target: to.id, message, outcome: "not-delivered", error });
-  home.losses?.dropped(to, typeOf(message), error);
+  host.emit({ kind: "dead-letter", target: to.id, message, outcome: "not-delivered", error });
+  host.losses?.dropped(to, typeOf(message), error);
 }
 
 function resultOf(error: Unsent): "refused" | "closed" {

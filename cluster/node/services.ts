@@ -106,8 +106,8 @@ export class Services {
   readonly #services: Map<string, OpenService> = new Map();
   readonly #lanes: Map<string, Receiver> = new Map();
 
-  constructor(home: ServicesHost) {
-    this.#host = home;
+  constructor(host: ServicesHost) {
+    this.#host = host;
   }
 
   /**
@@ -196,8 +196,8 @@ class OpenService implements NodeService<AnyMessage>, Receiver {
   // By client, because a restarted node gets a new client.
   readonly #addrs: WeakMap<RemoteClient, KeyedAddr[]> = new WeakMap();
 
-  constructor(home: ServicesHost, options: ServiceOptions<AnyMessage>, closed: () => void) {
-    this.#host = home;
+  constructor(host: ServicesHost, options: ServiceOptions<AnyMessage>, closed: () => void) {
+    this.#host = host;
     this.options = options;
     this.receive = options.receive;
     this.#closed = closed;

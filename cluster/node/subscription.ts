@@ -61,8 +61,8 @@ export class WatchSubscription implements RemoteWatch {
   #begun = 0;
   #isCancelled = false;
 
-  constructor(home: SubscriptionHost) {
-    this.#host = home;
+  constructor(host: SubscriptionHost) {
+    this.#host = host;
   }
 
   again(ended: (reason: StopReason) => void): void {

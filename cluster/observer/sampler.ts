@@ -120,8 +120,8 @@ export class Sampler {
 
   /** The messages that an actor has taken since the previous snapshot, or 0 if it was not in that snapshot. */
   #newlyTaken({ addr, taken }: ActorView): number {
-    const mark = this.#samples.get(addr);
+    const sample = this.#samples.get(addr);
     this.#samples.set(addr, { look: this.#look, taken });
-    return mark?.look === this.#look - 1 ? taken - mark.taken : 0;
+    return sample?.look === this.#look - 1 ? taken - sample.taken : 0;
   }
 }

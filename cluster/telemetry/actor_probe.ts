@@ -128,9 +128,9 @@ export class OpenProbe implements ActorProbe {
     return new SentMessageTrace(this.#recorders, { counts: this.#counts, nowMs: this.#clock.now(), span });
   }
 
-  handle(messageType: string, ticket: MessageTrace | undefined, isAsk: boolean): Handling {
+  handle(messageType: string, messageTrace: MessageTrace | undefined, isAsk: boolean): Handling {
     const { spans, meters } = this.#recorders;
-    const sent = ticket instanceof SentMessageTrace ? ticket : undefined;
+    const sent = messageTrace instanceof SentMessageTrace ? messageTrace : undefined;
     const startedMs = this.#clock.now();
     const waitedMs = sent === undefined ? 0 : startedMs - sent.sentAtMs;
     if (sent !== undefined) this.#record((counts) => meters!.wait.record(waitedMs / 1_000, counts.attributes));

@@ -74,16 +74,16 @@ export class Process {
   state: ProcessState = "running";
   #waiting: (() => void)[] = [];
 
-  constructor(host: string, timeline: SimulatedTime, random: SeededRandom) {
+  constructor(host: string, time: SimulatedTime, random: SeededRandom) {
     this.host = host;
     this.random = random;
     this.clock = {
       tickMs: 0,
-      now: () => timeline.now,
+      now: () => time.now,
       schedule: (delayMs, callback) => {
         let isCancelled = false;
         // A timer that became due during a pause can still be cancelled when the process resumes.
-        const timer = timeline.after(delayMs, () => this.do(() => isCancelled || callback()));
+        const timer = time.after(delayMs, () => this.do(() => isCancelled || callback()));
         return {
           cancel: () => {
             isCancelled = true;
@@ -91,7 +91,7 @@ export class Process {
           },
         };
       },
-      yield: () => this.state === "running" ? timeline.yield() : new Promise((resolve) => this.do(resolve)),
+      yield: () => this.state === "running" ? time.yield() : new Promise((resolve) => this.do(resolve)),
     };
   }
 

@@ -27,8 +27,8 @@ export class Wires {
   readonly #open: Set<Wire> = new Set();
   #nextPort = 49_152;
 
-  constructor(timeline: SimulatedTime, network: SimulatedNetwork, processes: () => ReadonlyMap<string, Process>) {
-    this.#time = timeline;
+  constructor(time: SimulatedTime, network: SimulatedNetwork, processes: () => ReadonlyMap<string, Process>) {
+    this.#time = time;
     this.#network = network;
     this.#processes = processes;
   }

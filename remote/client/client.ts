@@ -164,8 +164,8 @@ export class RemoteClient implements AsyncDisposable {
     this.#options = options;
     this.#clock = clock;
     this.#node = node;
-    const place = `${options.hostname}:${options.port}`;
-    this.#serverLabel = first === undefined ? `${node} (${place})` : place;
+    const hostAndPort = `${options.hostname}:${options.port}`;
+    this.#serverLabel = first === undefined ? `${node} (${hostAndPort})` : hostAndPort;
     this.#frameBytesMax = first?.peer.frameBytesMax ?? FRAME_BYTES_MAX;
     this.#outbox = new Outbox({
       clock,

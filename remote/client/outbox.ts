@@ -211,10 +211,10 @@ export class Outbox {
     error: unknown,
     { asker, message }: { readonly asker: Asker; readonly message: AnyMessage },
   ): void {
-    const home = asker === undefined
+    const host = asker === undefined
       ? { deadlines: this.#deadlines, tell: (error: unknown) => this.#reportUnhandled(message, error) }
       : { deadlines: asker.runtime.deadlines, tell: (error: unknown) => asker.survive({ error, isKnown: false }) };
-    failUnheard(promise, error, home, asker !== undefined);
+    failUnheard(promise, error, host, asker !== undefined);
   }
 
   #reportUnhandled(message: AnyMessage, error: unknown): void {

@@ -52,8 +52,8 @@ export class ItemPage {
   #asFields(): string {
     if (this.#fields !== undefined) return this.#fields;
     const after = this.after === undefined ? "" : `,"after":${JSON.stringify(this.after)}`;
-    const mark = this.items[0]?.text[0] === TAGGED ? TAGGED : "";
-    return this.#fields = `${mark}"items":[${this.items.map(({ text }) => text.slice(mark.length)).join()}]${after}`;
+    const flag = this.items[0]?.text[0] === TAGGED ? TAGGED : "";
+    return this.#fields = `${flag}"items":[${this.items.map(({ text }) => text.slice(flag.length)).join()}]${after}`;
   }
 
   /** As server-sent events. */

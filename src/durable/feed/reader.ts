@@ -96,8 +96,8 @@ export class EventReader {
   }
 
   /** Takes the reply to its request for a start offset. */
-  marked(mark: OffsetResult): void {
-    this.#startOffset = mark;
+  marked(offset: OffsetResult): void {
+    this.#startOffset = offset;
   }
 
   /** Gives the sink what it has room for. */

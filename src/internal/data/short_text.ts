@@ -19,8 +19,8 @@ export function keepEnd(text: string, charsMax: number): string {
  */
 export function keepDistinct(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text;
-  const mark = `…[${checksum(text)}]`;
-  return copyOf(mark + text.slice(mark.length - charsMax));
+  const omission = `…[${checksum(text)}]`;
+  return copyOf(omission + text.slice(omission.length - charsMax));
 }
 
 /** A 64-bit checksum: two hashes in the style of FNV-1a, with different seeds. */

@@ -79,9 +79,9 @@ export class RestartGroup {
 
   #membersWith(failed: Cell): Cell[] {
     const all = this.#children.list();
-    const place = all.indexOf(failed);
+    const index = all.indexOf(failed);
     // It may have been stopped meanwhile.
-    if (place < 0) return [];
-    return this.#policy === "rest-for-one" ? all.slice(place) : all;
+    if (index < 0) return [];
+    return this.#policy === "rest-for-one" ? all.slice(index) : all;
   }
 }

@@ -24,14 +24,14 @@ const MINIFIED_LENGTH_MAX = 2;
  * `onTest` gets each value that `instanceof` tests against the class itself.
  */
 export function brand(type: { readonly prototype: object }, name: string, onTest?: (value: unknown) => void): void {
-  const mark = Symbol.for(`@cinema/cinema ${name}`);
-  Object.defineProperty(type.prototype, mark, { value: true });
+  const flag = Symbol.for(`@cinema/cinema ${name}`);
+  Object.defineProperty(type.prototype, flag, { value: true });
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
       // Subclasses inherit this method, but need the ordinary check.
       if (this !== type) return isInstance.call(this as () => void, value) || adopt(this as () => void, value);
       onTest?.(value);
-      return typeof value === "object" && value !== null && mark in value;
+      return typeof value === "object" && value !== null && flag in value;
     },
   });
 }

@@ -29,16 +29,16 @@ const hosts = new WeakMap<object, UnheardHost | null>();
  * If an actor has asked (`isOfActor`), derived promises are covered too: a `Promise.all`, a `then`, an async function
  * that awaits the ask. Otherwise they are left to the platform, because a program whose `await` fails must end.
  */
-export function failUnheard(promise: Promise<unknown>, error: unknown, home: UnheardHost, isOfActor: boolean): void {
-  hosts.set(promise, home);
+export function failUnheard(promise: Promise<unknown>, error: unknown, host: UnheardHost, isOfActor: boolean): void {
+  hosts.set(promise, host);
   if (!isObject(error) || hosts.get(error) === null) return;
-  if (isOfActor) hosts.set(error, home);
+  if (isOfActor) hosts.set(error, host);
   else hosts.delete(error); // It may have come through an actor that had asked another one.
 }
 
 /** Covers every promise that rejects with `error`, as {@linkcode failUnheard} does for an actor. */
-export function coverUnheard(error: unknown, home: UnheardHost): void {
-  if (isObject(error) && hosts.get(error) !== null) hosts.set(error, home);
+export function coverUnheard(error: unknown, host: UnheardHost): void {
+  if (isObject(error) && hosts.get(error) !== null) hosts.set(error, host);
 }
 
 /** Marks `reason` as an abort reason, so that unhandled rejections with it are ignored. */
@@ -52,11 +52,11 @@ class Unheard extends Deadline {
   readonly #error: unknown;
   readonly #host: UnheardHost;
 
-  constructor(error: unknown, home: UnheardHost) {
+  constructor(error: unknown, host: UnheardHost) {
     // A handler that first awaits another reply may take this long to get to this one.
     super(ASK_TIMEOUT_MS);
     this.#error = error;
-    this.#host = home;
+    this.#host = host;
   }
 
   /** The rejection was handled after all. */
@@ -83,12 +83,12 @@ const unheard = new Map<unknown, Unheard>();
 /** Takes an unhandled rejection if it belongs to an ask. */
 function claim(promise: Promise<unknown>, reason: unknown): boolean {
   const ofError = isObject(reason) ? hosts.get(reason) : undefined;
-  const home = ofError === undefined ? hosts.get(promise) : ofError;
-  if (home === undefined) return false;
-  if (home === null || unheard.has(reason)) return true;
-  const waiting = new Unheard(reason, home);
+  const host = ofError === undefined ? hosts.get(promise) : ofError;
+  if (host === undefined) return false;
+  if (host === null || unheard.has(reason)) return true;
+  const waiting = new Unheard(reason, host);
   unheard.set(reason, waiting);
-  home.deadlines.add(waiting);
+  host.deadlines.add(waiting);
   return true;
 }
 

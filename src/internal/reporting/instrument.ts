@@ -45,7 +45,7 @@ export interface ActorProbe {
   /** The actor is asked. */
   asked(messageType: string): AskTrace;
   /** A handler is about to be called. A timer's message has no trace. */
-  handle(messageType: string, ticket: MessageTrace | undefined, isAsk: boolean): Handling;
+  handle(messageType: string, trace: MessageTrace | undefined, isAsk: boolean): Handling;
   /** The actor has failed. */
   failed(): void;
   /** It has started again. */

@@ -66,8 +66,8 @@ export class Reports {
   }
 
   /** Logs a record, or counts it as a repeat from its `origin`. It does not go to `onFailure`. */
-  log(record: LogRecord, place?: string): void {
-    if (!this.isQuiet) this.#openLog().add(occurrenceOf(record, place));
+  log(record: LogRecord, origin?: string): void {
+    if (!this.isQuiet) this.#openLog().add(occurrenceOf(record, origin));
   }
 
   /** The same for the failure of an actor. */

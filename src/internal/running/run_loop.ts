@@ -153,14 +153,14 @@ export class RunLoop implements Consumer, Resumable, Waiting {
 
   /** Ends the incarnation and waits for `revive()`. Resolves when the actor is suspended or has ended. */
   suspend(): Promise<void> {
-    const lane = this.lane;
-    if (lane.suspension === undefined) {
-      lane.suspension = new Suspension();
+    const control = this.lane;
+    if (control.suspension === undefined) {
+      control.suspension = new Suspension();
       this.incarnation?.abort();
       this.#cell.handlerWait.limit(this.#cell.stopTimeoutMs);
       this.#interrupt();
     }
-    return lane.suspension.ended.promise;
+    return control.suspension.ended.promise;
   }
 
   /** Continues after `suspend()`; resolves with whether it started again. */
@@ -375,15 +375,15 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     const cell = this.#cell;
     const envelope = enveloped(queued);
     const { ask, message, turn } = envelope;
-    const ticket = traceIn(envelope);
-    ticket?.taken();
+    const trace = traceIn(envelope);
+    trace?.taken();
     const probe = probeOf(cell);
     if (probe === undefined || message === undefined || turn?.isVoid) {
       return this.#runTurn(incarnation, envelope);
     }
     const isWanted = ask === undefined || ask.begin();
     if (!isWanted) return false;
-    const handling = probe.handle(typeOf(message), ticket, ask !== undefined);
+    const handling = probe.handle(typeOf(message), trace, ask !== undefined);
     const work: Work = { message, ask, turn, handling };
     let result: unknown;
     let isOpen = false;

@@ -155,11 +155,11 @@ class Detector implements Resumable {
   /** Depth-first search that visits each actor once. A wait for an actor on the current path closes a cycle. */
   #search(start: Cell, seen: Set<Cell>): void {
     const path: Step[] = [];
-    const places = new Map<Cell, number>();
+    const positions = new Map<Cell, number>();
     const enter = (cell: Cell) => {
       seen.add(cell);
       if (!cell.isBusy) return;
-      places.set(cell, path.length);
+      positions.set(cell, path.length);
       path.push({ cell, waits: waitsOf(cell), followed: 0 });
     };
     enter(start);
@@ -167,11 +167,11 @@ class Detector implements Resumable {
       const wait = last.waits[last.followed++];
       if (wait === undefined) {
         path.pop();
-        places.delete(last.cell);
+        positions.delete(last.cell);
       } else if (!wait.isDone) {
-        const place = places.get(wait.to);
+        const position = positions.get(wait.to);
         // The same wait may close other cycles, of which this search sees only one.
-        if (place !== undefined && resolve(path.slice(place))) this.follow(last.cell);
+        if (position !== undefined && resolve(path.slice(position))) this.follow(last.cell);
         else if (!seen.has(wait.to)) enter(wait.to);
       }
     }

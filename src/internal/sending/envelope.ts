@@ -71,9 +71,9 @@ export class TracedEnvelope extends LocalEnvelope {
   readonly ticket: MessageTrace;
 
   /** Puts a message and its trace into an envelope. */
-  constructor(message: AnyMessage, size: number, ask: PendingAsk | undefined, ticket: MessageTrace) {
+  constructor(message: AnyMessage, size: number, ask: PendingAsk | undefined, trace: MessageTrace) {
     super(message, size, ask, undefined);
-    this.ticket = ticket;
+    this.ticket = trace;
   }
 }
 

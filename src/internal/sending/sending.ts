@@ -156,10 +156,10 @@ export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Pro
     asked.fail(signal.reason);
     return promise;
   }
-  const ticket = probeOf(cell)?.asked(typeOf(message));
+  const trace = probeOf(cell)?.asked(typeOf(message));
   const sender = currentSender(signal);
-  const promise = asked.promiseTo(sender, ticket);
-  submit(cell, message, asked, sender, ticket);
+  const promise = asked.promiseTo(sender, trace);
+  submit(cell, message, asked, sender, trace);
   if (sender !== undefined && !asked.isDone) noteWait(sender, asked);
   // A signal from a `RequestInit` may be null. That must not throw, because the message is already on its way.
   if (signal && !asked.isDone) asked.cancelOn(signal);
@@ -175,7 +175,7 @@ export function submit(
   message: AnyMessage,
   asked: PendingAsk,
   sender?: Cell,
-  ticket?: MessageTrace,
+  trace?: MessageTrace,
   admitted?: () => void,
 ): void {
   if (!cell.isAlive || isDead(cell, asked)) return void asked.fail(closedErrorOf(cell, typeOf(message)));
@@ -183,10 +183,10 @@ export function submit(
   const size = sizeOf(cell, mailbox, message);
   if (typeof size !== "number") return void asked.fail(size);
   asked.size = size;
-  const envelope = ticket === undefined ? asked : new TracedEnvelope(message, size, asked, ticket);
+  const envelope = trace === undefined ? asked : new TracedEnvelope(message, size, asked, trace);
   if (mailbox.hasRoom) {
     mailbox.accept(envelope, size);
-    ticket?.admitted();
+    trace?.admitted();
     admitted?.();
   } else {
     const waiter = new Waiter(envelope, cell);
@@ -235,8 +235,8 @@ function acceptWrapped(mailbox: Mailbox, queued: Queued, size: number): void {
 /** The mailbox entry for a tell, with a trace if the actor is traced. */
 function entryFor(cell: Cell, message: AnyMessage, size: number): Queued {
   if (cell.runtime.instrument === undefined) return size === 1 ? message : new LocalEnvelope(message, size);
-  const ticket = probeOf(cell)?.posted();
-  return ticket === undefined ? new LocalEnvelope(message, size) : new TracedEnvelope(message, size, undefined, ticket);
+  const trace = probeOf(cell)?.posted();
+  return trace === undefined ? new LocalEnvelope(message, size) : new TracedEnvelope(message, size, undefined, trace);
 }
 
 // A shared promise executor, to avoid a closure per promise.

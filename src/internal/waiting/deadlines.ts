@@ -64,22 +64,22 @@ export class Deadlines {
   add(deadline: Deadline): void {
     if (this.#isClosed) return deadline.closed();
     const fresh = this.#fresh;
-    const place = this.#freshCount++;
+    const index = this.#freshCount++;
     deadline.freshIn = this;
-    deadline.freshAt = place;
-    if (place === fresh.length) fresh.push(deadline);
-    else fresh[place] = deadline;
+    deadline.freshAt = index;
+    if (index === fresh.length) fresh.push(deadline);
+    else fresh[index] = deadline;
     if (this.#timer === undefined || this.#isAsleep || this.#setWith !== currentTimers()) this.#wake();
   }
 
   /** Takes a fresh deadline out of the list. */
   remove(deadline: Deadline): void {
-    const place = deadline.freshAt;
+    const index = deadline.freshAt;
     const fresh = this.#fresh;
     deadline.freshIn = undefined;
-    fresh[place] = undefined;
+    fresh[index] = undefined;
     let count = this.#freshCount;
-    if (place + 1 < count) return;
+    if (index + 1 < count) return;
     while (count > 0 && fresh[count - 1] === undefined) count--;
     this.#freshCount = count;
   }

@@ -10,15 +10,15 @@ export type ListenerSignals = WeakMap<object, AbortSignal>;
  * Among the signals that share `signals`, a listener is registered only on the one that it was added to last, and can
  * be removed through any of them.
  */
-export function shareListeners(signal: AbortSignal, homes: ListenerSignals): void {
+export function shareListeners(signal: AbortSignal, signals: ListenerSignals): void {
   const { addEventListener: add, removeEventListener: remove } = EventTarget.prototype;
   signal.removeEventListener = (...[type, listener, options]: Parameters<typeof remove>): void => {
-    remove.call((listener && homes.get(listener)) ?? signal, type, listener, options);
+    remove.call((listener && signals.get(listener)) ?? signal, type, listener, options);
   };
   signal.addEventListener = (...[type, listener, options]: Parameters<typeof add>): void => {
-    const home = listener && homes.get(listener);
-    if (home && home !== signal) remove.call(home, type, listener, options);
-    if (listener) homes.set(listener, signal);
+    const current = listener && signals.get(listener);
+    if (current && current !== signal) remove.call(current, type, listener, options);
+    if (listener) signals.set(listener, signal);
     add.call(signal, type, listener, options);
   };
 }

@@ -22,7 +22,7 @@ export function callerOf(link: Link, openings: Openings): CallFunction {
   /**
    * For each key, the functions that start its calls. Only the first call is in flight, so that none overtakes a retry.
    */
-  const lines = new Map<string, Set<() => void>>();
+  const queues = new Map<string, Set<() => void>>();
   let count = 0;
 
   return (call, { timeout = CALL_TIMEOUT_MS, signal, ordered = true } = {}) =>
@@ -45,9 +45,9 @@ export function callerOf(link: Link, openings: Openings): CallFunction {
         link.remove(n);
         cancelTimer();
         signal?.removeEventListener("abort", abort);
-        const [first, second] = line;
-        line.delete(takeTurn);
-        if (!second) lines.delete(name);
+        const [first, second] = queue;
+        queue.delete(takeTurn);
+        if (!second) queues.delete(name);
         else if (first === takeTurn) second();
       };
       const fail = ({ outcome, message, detail, isAnswer }: FailureFrame) => {
@@ -89,11 +89,11 @@ export function callerOf(link: Link, openings: Openings): CallFunction {
         });
       };
       const name = ordered ? nameOf(call) : id;
-      const line = lines.get(name) ?? new Set();
-      let waitedFor = line.size ? BEHIND_OTHERS : undefined;
+      const queue = queues.get(name) ?? new Set();
+      let waitedFor = queue.size ? BEHIND_OTHERS : undefined;
       // A presence causes no event that a follower could miss.
       const takeTurn = call.op === "setPresence" ? start : behind(openings, call, start);
-      lines.set(name, line.add(takeTurn));
+      queues.set(name, queue.add(takeTurn));
       if (!waitedFor) takeTurn();
     });
 }

@@ -34,28 +34,28 @@ export interface Presences {
 
 /** Makes the presences of a client. */
 export function presencesOf(link: Link, call: CallFunction): Presences {
-  const places = new Map<string, ShownEntry>();
+  const shownEntries = new Map<string, ShownEntry>();
   let tab: string | undefined;
   return {
     join(target, ending, put) {
       tab ??= link.platform.unique();
       const name = nameOf(target);
-      const place = places.get(name) ?? { size: 0, left: new AbortController() };
-      places.set(name, place);
-      place.size++;
+      const shown = shownEntries.get(name) ?? { size: 0, left: new AbortController() };
+      shownEntries.set(name, shown);
+      shown.size++;
       const entries = new Map<string, unknown>();
       let hasLeft = false;
       const leave = () => {
         if (hasLeft) return;
         hasLeft = true;
         subscription.cancel();
-        if (--place.size) return;
-        places.delete(name);
-        place.left.abort();
+        if (--shown.size) return;
+        shownEntries.delete(name);
+        shown.left.abort();
       };
       const leaving: Ending = { close: () => (leave(), ending.close()), error: (why) => (leave(), ending.error(why)) };
       const subscription = subscribe(link, leaving, {
-        begin: () => ({ ...target, op: "presence", value: place.accepted, tab }),
+        begin: () => ({ ...target, op: "presence", value: shown.accepted, tab }),
         receive({ present }) {
           const { isWhole, joined, left, total } = present!;
           if (isWhole) entries.clear();
@@ -71,27 +71,27 @@ export function presencesOf(link: Link, call: CallFunction): Presences {
       return leave;
     },
     async set(target, value) {
-      const place = places.get(nameOf(target));
-      if (!place) {
+      const shown = shownEntries.get(nameOf(target));
+      if (!shown) {
         throw new CallError(
           "refused",
           "Cannot set a presence here: call presence(), or follow() with onPresence, first",
         );
       }
-      place.wanted = copyOf(value);
+      shown.wanted = copyOf(value);
       const send = async () => {
-        const { wanted, left: { signal } } = place;
-        place.current = place.next!;
-        place.next = undefined;
+        const { wanted, left: { signal } } = shown;
+        shown.current = shown.next!;
+        shown.next = undefined;
         try {
           await call({ ...target, op: "setPresence", value: wanted }, { ordered: false, signal });
-          place.accepted = wanted;
+          shown.accepted = wanted;
         } catch (error) {
           // A client that has left has nothing to show, so this is not a failure.
           if (!signal.aborted) throw error;
         }
       };
-      await (place.next ??= Promise.resolve(place.current).then(send, send));
+      await (shown.next ??= Promise.resolve(shown.current).then(send, send));
     },
   };
 }

@@ -152,10 +152,10 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   #node: string | undefined;
   #version = 0;
 
-  constructor(commons: MemoryCommons, id: string, place: ShardSetting) {
+  constructor(commons: MemoryCommons, id: string, setting: ShardSetting) {
     super(commons, id);
     this.id = id;
-    this.#setting = place;
+    this.#setting = setting;
   }
 
   get owned(): OwnedShard {

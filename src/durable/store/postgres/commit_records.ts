@@ -64,8 +64,8 @@ export class PostgresCommitRecords implements CommitRecords {
         `"${schema}", and select, insert and update on its table "answered"`;
       throw withAdvice(error, DENIED, advice);
     };
-    const mark = await this.#open(rows, attempt).catch(explain);
-    return mark && { ...mark, write: (outcome) => mark.write(outcome).catch(explain) };
+    const record = await this.#open(rows, attempt).catch(explain);
+    return record && { ...record, write: (outcome) => record.write(outcome).catch(explain) };
   }
 
   async #open(

@@ -8,7 +8,7 @@
  */
 
 /** The largest request that fits: some hundred turns. For larger ones the time of a message does not matter. */
-const SLOT_BYTES = 131_072;
+const CHANNEL_BYTES = 131_072;
 
 /** The most characters of a result. The channel takes it as JSON, which for larger ones costs more than a message. */
 const RESULT_LENGTH_MAX = 8_192;
@@ -43,7 +43,7 @@ export class SharedMemoryChannel {
   /** Creates the memory. `onResult` gets the results that arrive through the channel. */
   constructor(onResult: (id: number, result: unknown) => void) {
     const word = () => new Int32Array(new SharedArrayBuffer(4));
-    const bytes = new Uint8Array(new SharedArrayBuffer(SLOT_BYTES));
+    const bytes = new Uint8Array(new SharedArrayBuffer(CHANNEL_BYTES));
     this.memory = { state: word(), request: word(), posted: word(), answered: word(), resultLength: word(), bytes };
     this.#onResult = onResult;
     this.#watch();
@@ -54,7 +54,7 @@ export class SharedMemoryChannel {
     const { state, request, bytes } = this.memory;
     const index = CHANNEL_REQUESTS.indexOf(name);
     const text = typeof argument === "string" ? argument : "";
-    if (index === -1 || text === "" || text.length > SLOT_BYTES || Atomics.load(state, 0) !== -1) return false;
+    if (index === -1 || text === "" || text.length > CHANNEL_BYTES || Atomics.load(state, 0) !== -1) return false;
     request[0] = index;
     const { read, written } = encoder.encodeInto(text, bytes);
     if (read < text.length || Atomics.compareExchange(state, 0, -1, written) !== -1) return false;

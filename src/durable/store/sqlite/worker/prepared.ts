@@ -48,10 +48,10 @@ export class PreparedStatements {
         const count = Number(parts[at + 1]);
         const statement = this.#statementOf(parseInt(name));
         const parameters = parts.slice(at + 2, at + 2 + count);
-        const mark = name[name.length - 1];
-        if (mark === "=") selected = statement.all(...parameters)[0]?.[0] ?? "";
-        else if (mark === "+") statement.run(selected, ...parameters);
-        else if (statement.run(...parameters).changes === 0 && mark === "!") {
+        const suffix = name[name.length - 1];
+        if (suffix === "=") selected = statement.all(...parameters)[0]?.[0] ?? "";
+        else if (suffix === "+") statement.run(selected, ...parameters);
+        else if (statement.run(...parameters).changes === 0 && suffix === "!") {
           this.#rollback.run();
           return { stoppedAt: step };
         }
