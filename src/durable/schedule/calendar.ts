@@ -14,6 +14,8 @@ const calendars = new Map<string, Calendar>();
 const zones = new Map<string, TimeZone>();
 
 /**
+ * Finds the scheduled times of one cron expression in one time zone.
+ *
  * An expression that names every hour follows real time: it has scheduled times in both passes of a repeated hour, and
  * none in a skipped one. Any other expression has one scheduled time for each of its wall times. That is the first pass
  * of a repeated time, and the end of the gap for a skipped time.

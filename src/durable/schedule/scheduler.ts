@@ -83,7 +83,7 @@ interface State {
 
 type Skip = Extract<DurableEvent, { kind: "schedule-skipped" }>;
 
-/** Turns the scheduled times of its plan into runs, and reports each one that it does not run. */
+/** The durable actor of one schedule. It turns scheduled times into runs, and reports each time that it skips. */
 class Scheduler extends DurableActor<SchedulerMessage, State> {
   /** The class name shown by the observer. */
   static override readonly name: string = "Schedule";

@@ -22,7 +22,10 @@ export function hasAsyncContext(): boolean {
   return (variable ??= newAsyncVariable()).isMissing !== true;
 }
 
-/** One branch. What happens in it also counts for the enclosing branches. */
+/**
+ * A part of a workflow's code that `race`, `map` or `shield` runs. What happens in it also counts for the enclosing
+ * branches.
+ */
 export class Branch {
   /** The execution of the code that it belongs to. */
   readonly owner: object;

@@ -53,7 +53,10 @@ function foreignLoserWarning(race: string): Warning {
   return { text, topic: "foreign loser" };
 }
 
-/** Created by the first call of `race`, `map` or `shield`. */
+/**
+ * The calls of `race`, `map` and `shield` in one execution of a workflow's code. It cancels and undoes the losers, and
+ * is created by the first of those calls.
+ */
 export class Branches implements GroupHost {
   readonly #host: BranchesHost;
   /** The groups that have not returned, outer ones first. */

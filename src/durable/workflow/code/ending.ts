@@ -39,7 +39,10 @@ const STUCK_CODE: Warning = {
   topic: "stuck code",
 };
 
-/** Created when the code ends, leaves an error unhandled, or first calls `race`, `map` or `shield`. */
+/**
+ * Decides how one execution of a workflow's code ends, and what becomes of its late calls and pending commands. It is
+ * created when the code ends, leaves an error unhandled, or first calls `race`, `map` or `shield`.
+ */
 export class CodeEnding {
   /** Whether the main function has returned or thrown. */
   hasMainEnded = false;

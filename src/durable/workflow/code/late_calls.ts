@@ -17,7 +17,7 @@ function afterAgainWarning({ name }: LateCall): Warning {
   return { text, topic: "call after again" };
 }
 
-/** Created by the first such call. */
+/** Refuses and reports the calls that a workflow's code makes after a cancel or a return. The first one creates it. */
 export class LateCalls {
   readonly #warn: (warning: Warning) => void;
   /** How many calls have thrown in each cancelled branch, and in the rest of the code. */

@@ -13,7 +13,7 @@ import { CopiedTargets } from "./fork_names.ts";
 /** Describes what the code wants now, given the name of the command. */
 export type MakeCommand = (name: string) => Command;
 
-/** The position of one execution of the code in its history. */
+/** Matches the commands of one execution of a workflow's code against its history, and keeps its position there. */
 export class HistoryMatcher {
   /** The commands in the history. `#at` is the index of the next one expected. */
   readonly #known: Command[];

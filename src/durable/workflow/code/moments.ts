@@ -35,7 +35,10 @@ interface Moment {
   nextRandom?: () => number;
 }
 
-/** The moments of one execution of the code. Code that reads nothing costs nothing but `begin`. */
+/**
+ * Gives one execution of a workflow's code its time and its random values, the same in every replay. Code that reads
+ * neither costs nothing but `begin`.
+ */
 export class Moments {
   readonly #storeTime: () => number;
   readonly #original: Moments | undefined;

@@ -11,7 +11,7 @@ import { combined, type LabelChanges } from "../history/labels.ts";
 /** A call of the context's `log`. */
 export type LogLine = Pick<LogRecord, "level" | "message" | "fields">;
 
-/** The notes of one execution of the code. */
+/** Collects the replies, labels and warnings of one execution of a workflow's code until the next commit. */
 export class SideOutputs {
   /** The ticket of each received message. */
   #tickets: WeakMap<object, number | undefined> | undefined;

@@ -24,7 +24,7 @@ export interface UnhandledHost {
 
 const BUG = "a part of its code that nothing awaits has failed";
 
-/** Created when the code may have left an error unhandled. */
+/** Decides what follows from the errors that a workflow's code has not caught. It is created when there may be one. */
 export class UnhandledErrors {
   readonly #host: UnhandledHost;
   #hasRefusals = false;

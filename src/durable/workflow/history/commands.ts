@@ -156,9 +156,9 @@ export type Stimulus = { readonly settled: Settlement } | Cancellation;
 /** An entry of the history. `at` is when it was stored, in ms since 1970; format 1 does not record that. */
 export type Entry = ({ readonly asked: Command } | Stimulus) & {
   readonly at?: number | undefined;
-  /** What the code has read in its reaction to this stimulus. */
+  /** The time and the random values that the code got while it reacted to this outcome or cancel. */
   readonly seen?: Seen | undefined;
-  /** On the first entry: what the code has read before any stimulus. */
+  /** On the first entry: the time and the random values that the code got before any outcome or cancel. */
   readonly seenAtStart?: Seen | undefined;
 };
 

@@ -84,7 +84,7 @@ interface Stretch {
   readonly next: RunPosition | undefined;
 }
 
-/** Reads the workflows of one kind. */
+/** Lists the stored workflows of one kind. */
 export class WorkflowList {
   readonly #kind: string;
   readonly #clock: Clock;

@@ -20,8 +20,10 @@ interface Stored {
 }
 
 /**
- * Reads the counts and the held workflows when the shard opens, and then follows its commits. Only the owner of a shard
- * writes, so the figures stay exact without further reads. Rows that are behind are filled in the background.
+ * Keeps the counts and the held workflows of one kind in one shard, as the `run` table has them.
+ *
+ * It reads them when the shard opens, and then follows its commits. Only the owner of a shard writes, so the figures
+ * stay exact without further reads. Rows that are behind are filled in the background.
  */
 export class RunIndex {
   /** Why workflows are held, by key. */

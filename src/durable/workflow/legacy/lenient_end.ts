@@ -43,7 +43,7 @@ export interface LenientHost<C extends Command> {
   activate(act: () => void): Promise<void>;
   /** An error that the code may be given. */
   newError(reason: string): Error;
-  /** The errors that the code has left unhandled, apart from those of cancelled branches. */
+  /** The errors that the code has left unhandled, apart from those of functions that `race` or `map` cancelled. */
   unhandled(): Promise<unknown[]>;
   /** The `LenientEnd` of a second execution that has reached the same point as this one, and runs no step. */
   copy(): Promise<LenientEnd<C> | undefined>;
@@ -55,7 +55,10 @@ function lateStepWarning(name: string): Warning {
   return { text, topic: "late step", isAdvice: true };
 }
 
-/** Created at the first cancel or return. It takes over the late commands outside of `race` and `map`. */
+/**
+ * Ends one execution of a workflow's code in a kind that is not strict. It is created at the first cancel or return,
+ * and takes over the late commands outside of `race` and `map`.
+ */
 export class LenientEnd<C extends Command> {
   readonly #host: LenientHost<C>;
   /** The waits whose outcome the code will not get, by name. */

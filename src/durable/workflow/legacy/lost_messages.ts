@@ -29,7 +29,7 @@ interface Suspect {
   readonly losers: readonly RaceEntrant[];
 }
 
-/** The lost messages of one execution of the code. */
+/** Finds the messages that the losers of a plain race have received in one execution of a workflow's code. */
 export class LostMessages implements EntrantWatcher {
   readonly #host: LostMessagesHost;
   /** The message of this activation, until the code uses it. */

@@ -44,7 +44,10 @@ export interface Expire extends Message {
   readonly id: string;
 }
 
-/** What the next write must know. Its methods are its events; field and method names are stored. */
+/**
+ * The state of a workflow's output, which is what the next write must know. Its methods are its events; field and
+ * method names are stored.
+ */
 export class OutputState {
   id: string | null = null;
   /** The latest attempt of each step that has written, by `keyOfStep`. */
@@ -65,6 +68,7 @@ export class OutputState {
   }
 }
 
+/** The durable actor that stores the chunks which the steps of one workflow write. */
 class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, OutputState> {
   constructor() {
     // The writer has checked that the chunks can be stored.

@@ -76,8 +76,10 @@ export function outputStream(
 }
 
 /**
- * Asks the journal until the workflow has an output or has ended, and then follows the output. So workflows that write
- * nothing store nothing for it, and the output of an earlier workflow with the same key is never shown.
+ * Reads the output of one workflow for a `ReadableStream`.
+ *
+ * It asks the journal until the workflow has an output or has ended, and then follows the output. So workflows that
+ * write nothing store nothing for it, and the output of an earlier workflow with the same key is never shown.
  */
 class OutputReader {
   readonly #host: OutputsHost;

@@ -38,7 +38,10 @@ export interface WritingAttempt {
 
 type EncodedItem = string | { readonly error: unknown };
 
-/** Stores the first chunk at once, and then those of each `OUTPUT_FLUSH_MS` as one event. */
+/**
+ * Writes the chunks of one attempt to the output of its workflow. It stores the first chunk at once, and then those of
+ * each `OUTPUT_FLUSH_MS` as one event.
+ */
 export class OutputWriter {
   readonly stream: WritableStream<unknown>;
   readonly #host: OutputWriterHost;

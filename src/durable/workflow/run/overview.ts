@@ -40,7 +40,10 @@ export interface OverviewSources {
   look(key: string): Promise<Summary>;
 }
 
-/** Combines what the runs of this process know with what the store does. */
+/**
+ * Shows operators the workflows of one kind in one shard. It combines what the runs of this process know with what is
+ * stored.
+ */
 export class Overview {
   readonly #sources: OverviewSources;
   readonly #runs: ReadonlyMap<string, Run>;

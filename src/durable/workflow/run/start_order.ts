@@ -23,7 +23,7 @@ interface Chain {
   isBroken: boolean;
 }
 
-/** Paces the starts that the outbox of a shard delivers. */
+/** Paces the starts of workflows that the outbox of a shard delivers. */
 export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #shard: Shard;
   readonly #routes: OperationRoutes | undefined;

@@ -15,7 +15,10 @@ const TERMINATED: StepOutcome = { refusal: { text: "The workflow was terminated"
 
 type SendToJournal = (key: string, message: JournalMessage) => Promise<unknown>;
 
-/** Works for the workflows of one kind in one shard. A timer of their journals calls it until it has succeeded. */
+/**
+ * Closes the `transaction` steps of the terminated workflows of one kind in one shard. A timer of their journals calls
+ * it until it has succeeded.
+ */
 export class TransactionCloser {
   readonly #host: TransactionsHost;
   readonly #kind: string;

@@ -12,7 +12,7 @@ import { closedError } from "../../host/living_actors.ts";
 /** Wakes a caller: with what it waits for, or so that it looks again. */
 type Wake<T> = (found?: T) => void;
 
-/** Callers that wait, by the stream of a workflow and, within that, by a ticket. */
+/** The callers that wait for the end or a reply of a workflow, by its stream and, within that, by their ticket. */
 export class ResultWaiters<T> {
   readonly #clock: Clock;
   readonly #waiting: Map<string, Map<Wake<T>, number | undefined>> = new Map();

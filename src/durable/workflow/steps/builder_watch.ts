@@ -20,7 +20,7 @@ export function isQueryBuilder(tx: unknown): tx is object {
   return isDrizzle || (isTransaction === true && typeof getExecutor === "function");
 }
 
-/** The query builders of one attempt. */
+/** Watches the query builders of one attempt of a `transaction` step, to see which queries are only built. */
 export class BuilderWatch {
   readonly #send: (call: () => unknown) => unknown;
   /** The queries on which no method was called since they were built, each with the calls that built it. */

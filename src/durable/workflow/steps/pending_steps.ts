@@ -14,7 +14,7 @@ interface Recorder {
   record(message: JournalMessage): Promise<unknown>;
 }
 
-/** The steps that are in the history, and may have to begin. */
+/** The queue of a workflow's steps that are in its history, but have no task yet. */
 export class PendingSteps {
   readonly names: Queue<string> = new Queue();
   /** See `History.admitted`. */

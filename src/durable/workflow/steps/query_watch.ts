@@ -32,7 +32,7 @@ const NESTING: readonly string[] = ["savepoint", "begin"];
 /** How much of a query a warning quotes. */
 const QUOTED_LENGTH = 100;
 
-/** The queries of one attempt. */
+/** Watches the queries of one attempt of a `transaction` step, to find those that it has not awaited. */
 export class QueryWatch {
   readonly #step: string;
   /** What has not ended, and is no part of another query. */

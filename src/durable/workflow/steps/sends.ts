@@ -41,7 +41,7 @@ export type AttemptEnd = "succeeded" | "refused" | "other";
 
 type IdempotentDelivery = Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
 
-/** The sends of one attempt. */
+/** Sends the messages of one attempt of a step to durable actors, with idempotency keys that every attempt repeats. */
 export class AttemptSends implements Mailboxes {
   readonly #routes: Routes;
   readonly #sender: SendingTask;
