@@ -268,7 +268,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
     return this.#enqueue([run], ctx);
   }
 
-  /** Puts runs in line, and skips those for which there is no room. Returns whether there was room for all. */
+  /** Makes runs wait, and skips those for which there is no room. Returns whether there was room for all. */
   #enqueue(runs: readonly Run[], ctx: TurnContext): boolean {
     const room = SCHEDULED_RUNS_MAX - this.state.waiting.length;
     this.state.waiting.push(...runs.slice(0, room));

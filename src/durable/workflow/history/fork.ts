@@ -85,7 +85,7 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
 
 const NOTHING: Copied = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
 
-/** A transaction always gets a new id, because an earlier fork to the same key may have left its mark. */
+/** A transaction always gets a new id, because an earlier fork to the same key may have left its commit record. */
 function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
   if (!("asked" in entry) || entry.asked.kind !== "step") return entry;
   if (!repeated.has(entry.asked.name) && !entry.asked.isTransaction) return entry;

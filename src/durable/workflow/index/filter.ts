@@ -120,13 +120,13 @@ function refusal(why: string): TypeError {
   return new TypeError(`Cannot list workflows: ${why}`);
 }
 
-/** The cursor for a place: its time, a dot, and its key in base64url. */
+/** The cursor for a position in the list: its time, a dot, and its key in base64url. */
 export function cursorOf({ startedAt, stream }: RunPosition): string {
   return `${startedAt}.${toBase64Url(keyOf(stream))}`;
 }
 
 /**
- * The place of a cursor.
+ * The position in the list that a cursor stands for.
  *
  * @throws {TypeError} If it is not a cursor.
  */

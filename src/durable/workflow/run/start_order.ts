@@ -31,7 +31,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   /** The kinds whose last reply has asked for no order. Another node may host them, so only a reply can tell. */
   readonly #unordered: Set<string> = new Set();
 
-  /** `home` reaches the other shards, if the store is shared. */
+  /** `routes` reach the other shards, if the store is shared. */
   constructor(shard: Shard, home: OperationRoutes | undefined) {
     this.#shard = shard;
     this.#routes = home;

@@ -24,20 +24,20 @@ export class PendingSteps {
   readonly #run: Recorder;
   /** Whether the last change waits for an earlier one. It will then store the latest count. */
   #isChangeQueued = false;
-  /** How many steps have left the line; undefined means all. */
+  /** How many steps have left this queue; undefined means all. */
   #released: number | undefined;
 
   constructor(run: Recorder) {
     this.#run = run;
   }
 
-  /** So many steps have left the line. A count that is stored stays until one of them is about to begin. */
+  /** So many steps have left this queue. A count that is stored stays until one of them is about to begin. */
   release(count: number | undefined): void {
     this.#released = count;
     if (this.admitted === undefined) this.admit(count);
   }
 
-  /** Stores that the steps which have left the line may have begun. */
+  /** Stores that the steps which have left this queue may have begun. */
   admitReleased(): void {
     this.admit(this.#released);
   }

@@ -4,13 +4,13 @@
  * ```text
  * queued ─▶ running ─▶ flushing ─┬─ has an outcome ──────────────────▶ ending ─▶ ended
  *   ▲                            ├─ has broken a rule ─▶ held            ▲
- *   │                            └─ has thrown ─▶ failed ─┬─ last try ───┘
+ *   │                            └─ has thrown ─▶ failed ─┬─ was last ───┘
  *   └───── due ◀─┬─ pausing ◀─────────────────────────────┤
  *                └─ asleep ◀─ dozing ◀────────────────────┘
  * ```
  *
- * Before its task begins, a step waits in `pending_steps.ts`. A cancel reaches the task as `giveUp` or `endRetries`, or not at
- * all; `cancel_rules.ts` says which. The functions here change nothing: `task.ts` does what each state asks for.
+ * Before its task begins, a step waits in `pending_steps.ts`. A cancel reaches the task as `giveUp` or `endRetries`, or
+ * not at all; `cancel_rules.ts` says which. The functions here change nothing: `task.ts` does what each state asks for.
  * @module
  */
 

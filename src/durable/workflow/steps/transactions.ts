@@ -1,6 +1,6 @@
 /**
  * Runs the attempts of `transaction` steps, and finds out whether one has committed. The outcome of such a step is
- * always what the store has beside its mark; see `store/commit_records.ts`.
+ * always what the store has beside its commit record; see `store/commit_records.ts`.
  *
  * The outcome is read back after the commit, because the reply to that may be lost, or the transaction may have been
  * rolled back silently.
@@ -108,7 +108,10 @@ export class Transactions {
     );
   }
 
-  /** Ends a step that had only one attempt. No frozen process can have another, so its mark is added to `spent` too. */
+  /**
+   * Ends a step that had only one attempt. No frozen process can have another, so its commit record is added to `spent`
+   * too.
+   */
   forget(id: string, spent: AnsweredId[]): void {
     const { mark, outcome } = commitRecordRowsOf(this.#stream, id);
     this.#found.delete(id);

@@ -38,7 +38,7 @@ export interface Scene {
   readonly effects: string;
 }
 
-/** The context, with steps that record their effects. A repeated try has the same key, and so has no second effect. */
+/** The context, with steps that record their effects. A repeated attempt has the same key, so no second effect. */
 function recording<C extends Pick<WorkflowContext<never>, "step" | "call">>(ctx: C, world: World): C & Effects {
   const effect = (text: string) => ({ idempotencyKey }: StepContext) => void world.set(idempotencyKey, text);
   const undo = (text: string) => (_: unknown, step: StepContext) => effect(`-${text}`)(step);

@@ -1,4 +1,4 @@
-// The undo of a step whose try was aborted, or had saved its progress.
+// The undo of a step whose attempt was aborted, or had saved its progress.
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";

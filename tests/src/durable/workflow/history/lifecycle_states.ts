@@ -24,7 +24,7 @@ const MOMENT_MS = 1_000;
 /** Later than any state is reached, and earlier than any step times out. */
 const TIMEOUT_MS = 20_000;
 
-/** What is wrong with a step, an undo or a place in the code, until the scene is repaired. */
+/** What is wrong with a step, an undo or a part of the code, until the scene is repaired. */
 type Trouble = "hangs" | "fails" | "holds" | "rejects" | "throws";
 type Place = "group" | "book" | "unbook" | "pay" | "refund" | "mail" | "after pay" | "tidy" | "next";
 

@@ -1,4 +1,4 @@
-// What is heard of jobs: their ends, the lines that they log, and a single try that a crash repeats.
+// What is heard of jobs: their ends, the lines that they log, and a single attempt that a crash repeats.
 
 import { assert, assertEquals } from "@std/assert";
 import { type LogRecord, Rejection, setLogger, type UnobservedFailure } from "../../../../../mod.ts";

@@ -1,4 +1,4 @@
-// The input of a step is copied at the call, and again for each try.
+// The input of a step is copied at the call, and again for each attempt.
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
