@@ -1,5 +1,5 @@
 /**
- * The sliding windows of the option `groupRate`. They outlast the members of a group, and all share one timer.
+ * The sliding windows of the option `groupRate`. They outlast the jobs of a group, and all share one timer.
  * @module
  */
 
@@ -8,7 +8,7 @@ import { Collection } from "../collection/collection.ts";
 import { QUEUE_SWEEP_ROWS } from "../common/limits.ts";
 import type { Limits } from "./options.ts";
 
-/** The admissions that still count for their groups. */
+/** Applies the `groupRate` of one queue. It keeps the admissions that still count for their groups. */
 export class GroupRate {
   readonly #rate: () => Limits["groupRate"];
   /** The group of each. Keys have the time of the admission and not of its expiry, so a new `per` applies at once. */

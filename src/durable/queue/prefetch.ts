@@ -8,7 +8,7 @@ import type { MissingActor, RowPrefetcher } from "../collection/prefetcher.ts";
 import { QUEUE_READ_AHEAD } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
 import { keyOf } from "../store/turn.ts";
-import { idOf, type QueuedJob } from "./queued_job.ts";
+import { idOf, ORDERS, type QueuedJob } from "./queued_job.ts";
 import type { QueueMessage } from "./messages.ts";
 import type { QueueTally } from "./queued_jobs.ts";
 import { desksIn } from "./shard_desks.ts";
@@ -26,24 +26,24 @@ export async function prefetchQueue(rows: RowPrefetcher, actor: MissingActor): P
   const joining = messages.flatMap((message) => "ticket" in message ? message.ticket.group : []);
   const changing = [...new Set(members.map(({ group }) => group))];
   const groups = [...fresh, ...returning, ...joining, ...changing];
-  // A group that is at its limit has no turn until one of its members leaves.
+  // A group that is at its limit has no turn until one of its jobs leaves.
   const reopening = tally.limits.groupLimit === undefined || tally.waiting === 0 ? [] : changing;
   await Promise.all([
     rows.load("groups", groups),
     tally.limits.groupRate && rows.load("groupCounts", groups),
-    loadFirstJobs(rows, "group", [...new Set([...fresh, ...reopening])]),
-    loadFirstJobs(rows, "returning", returning),
+    loadFirstJobs(rows, ORDERS.lackingSlot, [...new Set([...fresh, ...reopening])]),
+    loadFirstJobs(rows, ORDERS.returning, returning),
   ]);
 }
 
-/** The id of the member that the handler of a message looks up, if it does. */
+/** The id of the job that the handler of a message looks up, if it does. */
 function jobIdIn(message: QueueMessage): string | [] {
   if ("ticket" in message) return message.mayRerun ? idOf(message.ticket.key) : [];
   return "key" in message ? idOf(message.key) : [];
 }
 
 /** Groups take turns, so each gets the same share. The row behind it has the rank of the group afterwards. */
-async function loadFirstJobs(rows: RowPrefetcher, line: "group" | "returning", groups: string[]): Promise<void> {
+async function loadFirstJobs(rows: RowPrefetcher, line: string, groups: string[]): Promise<void> {
   const share = Math.ceil(QUEUE_READ_AHEAD / groups.length);
   const ids = await Promise.all(groups.map((group) => rows.firstValues<string>("lines", [line, group], share + 1)));
   await rows.load("members", ids.flatMap((ofGroup) => ofGroup.slice(0, share)));

@@ -1,5 +1,5 @@
 /**
- * A workflow as its queue stores it, and the lines in which it stands.
+ * A job, which is a workflow in a queue: what is stored of it, and the orders in which it stands.
  * @module
  */
 
@@ -9,23 +9,23 @@ import type { JobRequest } from "./messages.ts";
 import type { ReadyWork, Work } from "./work.ts";
 
 /**
- * A workflow needs two slots: one of the queue and one of its group. It may borrow each from a caller. It borrows them
+ * A job needs two slots: one of the queue and one of its group. It may borrow each from a caller. It borrows them
  * in this order, so that two siblings cannot each hold what the other needs.
  */
 export const SLOTS = ["slot", "groupSlot"] as const;
 export type SlotName = typeof SLOTS[number];
 
-/** The state of one of the two slots of a member. Other members are named by their ids. */
+/** The state of one of the two slots of a job. Other jobs are named by their ids. */
 export interface JobSlot {
   readonly isHeld?: boolean;
-  /** The member that may lend it. */
+  /** The job that may lend it. */
   readonly lender?: string | undefined;
-  /** The members from which it is borrowed, and to which it is lent. */
+  /** The jobs from which it is borrowed, and to which it is lent. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
 }
 
-/** A workflow that runs or waits. Field names are stored. */
+/** A job that runs or waits, as its queue stores it. Field names are stored. */
 export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot>> {
   readonly id: string;
   /** Orders those that started within one ms. */
@@ -38,15 +38,39 @@ export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot
   readonly work?: Work | undefined;
 }
 
-/** A member that has begun, and waits to work again. */
+/** A job that has begun, and waits to work again. */
 export interface ReturningJob extends QueuedJob {
   readonly work: ReadyWork;
 }
 
-/** What is admitted first: a member that has borrowed a slot (0) before those that need one (1), then by priority. */
+/** What is admitted first: a job that has borrowed a slot (0) before those that need one (1), then by priority. */
 export type Rank = [needsSlot: number, priority: number];
 
-/** The name of a line, and then what orders its members. */
+/**
+ * The orders in which a queue keeps its jobs. Their names are stored, and some are spelled like a `WorkState` that
+ * means something else: a job whose work is `"ready"` stands in `"returning"`, and `"ready"` holds jobs that have not
+ * begun. Two more orders have the names in {@linkcode SLOTS}, and hold the jobs that wait to borrow such a slot.
+ */
+export const ORDERS = {
+  /** The admitted jobs that are at work, by group; see {@linkcode isAtWork}. */
+  atWork: "running",
+  /** The other admitted jobs, by group. */
+  resting: "resting",
+  /** The resting jobs that wait to work again, by group and priority. */
+  returning: "returning",
+  /** The returning jobs, by how long they have waited. */
+  returningByAge: "returningSince",
+  /** All jobs that wait to be admitted, the oldest first. Each is also in one of the next three. */
+  waitingByAge: "waiting",
+  /** The waiting jobs that lack a slot, by group and rank. */
+  lackingSlot: "group",
+  /** The waiting jobs that have borrowed both slots, by priority. */
+  withBothSlots: "ready",
+  /** The waiting jobs that have both slots, but have stepped aside for the rate of their group. */
+  throttled: "throttled",
+} as const;
+
+/** The name of an order, and then what sorts its jobs. */
 export type OrderKey = (string | number)[];
 
 /** A key or the name of a group, short enough for the key of a row. */
@@ -54,12 +78,12 @@ export function idOf(text: string): string {
   return keepDistinct(text, QUEUE_ID_LENGTH_MAX);
 }
 
-/** Whether a member counts for `busy`. One that was called from its own group counts as a part of its caller. */
+/** Whether a job counts for `busy`. One that was called from its own group counts as a part of its caller. */
 export function isActive({ isReplaced, groupSlot }: QueuedJob): boolean {
   return !isReplaced && groupSlot.lender === undefined;
 }
 
-/** Whether a member was admitted, and has not told a `concurrency` that it waits. */
+/** Whether a job was admitted, and has not told a `concurrency` that it waits. */
 export function isAtWork({ isRunning = false, work }: QueuedJob): boolean {
   return isRunning && (work === undefined || work.is === "working");
 }
@@ -69,24 +93,34 @@ export function isOwn({ isHeld = false, from }: JobSlot): boolean {
   return isHeld && from === undefined;
 }
 
-/** The rank of a member that waits. */
+/** The rank of a job that waits. */
 export function rankOf({ slot, priority }: QueuedJob): Rank {
   return [slot.isHeld ? 0 : 1, priority];
 }
 
-/** The keys of a member in `lines`. One that waits is in the line of its group, and in that of its next lender. */
+/** The keys of a job in the orders. One that lacks a slot stands in its group's order, and in its next lender's. */
 export function orderKeysOf(member: QueuedJob | undefined): OrderKey[] {
   if (member === undefined) return [];
   const { group, priority, startedAt, serial, slot, groupSlot, work } = member;
   if (member.isRunning) {
-    const admitted = [isAtWork(member) ? "running" : "resting", group, isActive(member) ? 0 : 1, startedAt, serial];
+    const admitted = [
+      isAtWork(member) ? ORDERS.atWork : ORDERS.resting,
+      group,
+      isActive(member) ? 0 : 1,
+      startedAt,
+      serial,
+    ];
     if (work?.is !== "ready") return [admitted];
-    return [admitted, ["returning", group, priority, work.placeAt, serial], ["returningSince", work.since, serial]];
+    return [admitted, [ORDERS.returning, group, priority, work.placeAt, serial], [
+      ORDERS.returningByAge,
+      work.since,
+      serial,
+    ]];
   }
-  const byAge = ["waiting", startedAt, serial];
-  if (member.isThrottled) return [byAge, ["throttled", group, priority, startedAt, serial]];
-  if (groupSlot.isHeld) return [byAge, ["ready", priority, startedAt, serial]];
-  const lines = [byAge, ["group", group, ...rankOf(member), startedAt, serial]];
+  const byAge = [ORDERS.waitingByAge, startedAt, serial];
+  if (member.isThrottled) return [byAge, [ORDERS.throttled, group, priority, startedAt, serial]];
+  if (groupSlot.isHeld) return [byAge, [ORDERS.withBothSlots, priority, startedAt, serial]];
+  const lines = [byAge, [ORDERS.lackingSlot, group, ...rankOf(member), startedAt, serial]];
   const needed = slot.isHeld ? "groupSlot" : "slot";
   const { lender } = member[needed];
   return lender === undefined ? lines : [...lines, [needed, lender, priority, startedAt, serial]];

@@ -16,6 +16,7 @@ import {
   type JobSlot,
   type OrderKey,
   orderKeysOf,
+  ORDERS,
   type QueuedJob,
   type Rank,
   rankOf,
@@ -27,28 +28,29 @@ import type { JobId, JobRequest } from "./messages.ts";
 import type { Limits, QueueStatus } from "./options.ts";
 import { FIRST_WORK, NO_WORK, recount, type Work, type WorkCounts } from "./work.ts";
 
-/** A group that has members. Field names are stored. */
+/** A group that has jobs. Field names are stored. */
 export interface JobGroup {
+  /** How many jobs it has. */
   readonly members: number;
   /** How many of its slots are taken. */
   readonly running: number;
   readonly waiting: number;
-  /** How many members make it busy; see {@linkcode isActive}. */
+  /** How many jobs make it busy; see {@linkcode isActive}. */
   readonly active: number;
-  /** When the newest of those members started. */
+  /** When the newest of those jobs started. */
   readonly newestAt: number;
   /** Lower numbers have their turn first. */
   readonly turn: number;
-  /** The rank of the first member in its line. */
+  /** The rank of its first waiting job. */
   readonly rank?: Rank | undefined;
-  /** Its key in `turns`, while it has waiting members and room for one. */
+  /** Its key in `turns`, while it has waiting jobs and room for one. */
   readonly place?: number[] | undefined;
-  /** Its key in `returns`, while it has members that are ready to work again. */
+  /** Its key in `returns`, while it has jobs that are ready to work again. */
   readonly returnPlace?: number[] | undefined;
   readonly work?: WorkCounts | undefined;
 }
 
-/** The part of a queue's state that the roster uses. Field names are stored. */
+/** The part of a queue's state that {@linkcode QueuedJobs} keeps. Field names are stored. */
 export interface QueueTally {
   limits: Limits;
   /** Whether it has a pause without an end. */
@@ -61,12 +63,12 @@ export interface QueueTally {
   /** How many slots are taken. */
   running: number;
   waiting: number;
-  /** How many waiting members hold a slot already. */
+  /** How many waiting jobs hold a slot already. */
   holding: number;
   work?: WorkCounts | undefined;
-  /** How far a new `concurrency` has got in counting the members that were admitted before it. */
+  /** How far a new `concurrency` has got in counting the jobs that were admitted before it. */
   census?: OrderKey | "done" | undefined;
-  /** The last number that a member or a turn was given. */
+  /** The last number that a job or a turn was given. */
   serial: number;
   /**
    * After the limits of groups have changed: the last that was updated, and whether earlier ones need another pass.
@@ -74,19 +76,22 @@ export interface QueueTally {
   sweep?: { after?: string | undefined; isStale?: boolean | undefined } | undefined;
 }
 
-/** The members of a queue. Everything else here is derived from them, in {@linkcode QueuedJobs.#update}. */
+/**
+ * Stores the jobs of one queue, and finds the one that is next. All counts and orders are derived from the jobs, in
+ * {@linkcode QueuedJobs.#update}.
+ */
 export class QueuedJobs {
-  /** The keys of the members that have stopped being `working`. The queue takes them at the end of each turn. */
+  /** The keys of the jobs that have stopped being `working`. The queue takes them at the end of each turn. */
   readonly stopped: string[] = [];
   readonly #tally: () => QueueTally;
   readonly #groupRate: GroupRate;
   readonly #jobs: Collection<string, QueuedJob>;
   readonly #groups: Collection<string, JobGroup>;
-  /** The ids of members, in the orders of {@linkcode orderKeysOf}. */
+  /** The ids of jobs, in the orders of {@linkcode orderKeysOf}. */
   readonly #orders: Collection<OrderKey, string>;
-  /** The names of the groups that could have a member admitted, by rank and turn. */
+  /** The names of the groups that could have a job admitted, by rank and turn. */
   readonly #turns: Collection<number[], string>;
-  /** The same for members that return, which no limit or rate of their group holds back. */
+  /** The groups with jobs that return, which no limit or rate of their group holds back. */
   readonly #returns: Collection<number[], string>;
 
   /** `tally` returns the state of `actor`. */
@@ -106,39 +111,39 @@ export class QueuedJobs {
     return isPaused === true || pausedUntil !== undefined;
   }
 
-  /** The member that is this workflow. */
+  /** The job of this run of a workflow. */
   find({ key, startedAt }: JobId): QueuedJob | undefined {
     const member = this.withKey(key);
     return member?.startedAt === startedAt ? member : undefined;
   }
 
-  /** The member that has this key, whichever run it is. */
+  /** The job that has this key, whichever run it is. */
   withKey(key: string): QueuedJob | undefined {
     return this.#jobs.get(idOf(key));
   }
 
-  /** The group of a name, if it has members. */
+  /** The group of a name, if it has jobs. */
   group(name: string): JobGroup | undefined {
     return this.#groups.get(name);
   }
 
-  /** Makes a member of a ticket, without adding it. */
+  /** Makes the job for a request, without adding it. */
   memberOf(ticket: JobRequest, lender: string | undefined): QueuedJob {
     return { ...ticket, id: idOf(ticket.key), serial: ++this.#tally().serial, ...this.#loans(ticket, lender) };
   }
 
-  /** Whether the queue and a group each have room for another member to run. */
+  /** Whether the queue and a group each have room for another job to run. */
   hasRoom(group: string): boolean {
     return this.#mayBegin(0) && this.#hasFreeSlot && this.#isOpen(group, this.#groups.get(group));
   }
 
-  /** Adds a member that waits. */
+  /** Adds a job that waits. */
   add(member: QueuedJob): void {
     this.#update(undefined, member);
     this.#lend("slot", member.slot.lender);
   }
 
-  /** Lets a waiting member that has no lender borrow from this one. */
+  /** Lets a waiting job that has no lender borrow from this one. */
   link(member: QueuedJob, lender: string): void {
     if (member.slot.isHeld || member.slot.lender !== undefined) return;
     const linked = { ...member, ...this.#loans(member, lender) };
@@ -146,19 +151,19 @@ export class QueuedJobs {
     this.#lend("slot", linked.slot.lender);
   }
 
-  /** Gives a member the slots that it lacks. One that `isNew` has not been added. */
+  /** Gives a job the slots that it lacks. One that `isNew` has not been added. */
   admit(member: QueuedJob, isNew: boolean): void {
     const [slot, groupSlot] = [{ ...member.slot, isHeld: true }, { ...member.groupSlot, isHeld: true }];
     const work = this.#tally().limits.concurrency === undefined ? undefined : FIRST_WORK;
     this.#update(isNew ? undefined : member, { ...member, isRunning: true, slot, groupSlot, work });
   }
 
-  /** Changes the state of a member that was admitted. */
+  /** Changes the state of a job that was admitted. */
   setWork(member: QueuedJob, work: Work): void {
     this.#update(member, { ...member, work });
   }
 
-  /** Takes the slots of a member that has not begun, and returns it to its place in the line. */
+  /** Takes the slots of a job that has not begun, and returns it to its place in the queue. */
   putBack(member: QueuedJob): void {
     const [slot, groupSlot] = [{ lender: member.slot.lender }, { lender: member.groupSlot.lender }];
     this.remove(member);
@@ -173,17 +178,17 @@ export class QueuedJobs {
       const { holding } = this.#tally();
       if (holding === 0) continue;
       // After the last expiry, no later one would release the others.
-      const released = this.#jobsIn(["throttled", name], this.#groupRate.countOf(name) === 0 ? holding : 1);
+      const released = this.#jobsIn([ORDERS.throttled, name], this.#groupRate.countOf(name) === 0 ? holding : 1);
       for (const member of released) this.#update(member, { ...member, isThrottled: undefined });
     }
   }
 
-  /** Notes that a member has been told to end. */
+  /** Notes that a job has been told to end. */
   markReplaced(member: QueuedJob): void {
     this.#update(member, { ...member, isReplaced: true });
   }
 
-  /** Removes a member. Each of its slots goes to its borrower, back to its lender, or becomes free. */
+  /** Removes a job. Each of its slots goes to its borrower, back to its lender, or becomes free. */
   remove(member: QueuedJob): void {
     this.#update(member, undefined);
     for (const name of SLOTS) {
@@ -194,7 +199,7 @@ export class QueuedJobs {
     for (const name of SLOTS) this.#lend(name, member[name].from);
   }
 
-  /** The member that should be admitted next, if there is room for any. A larger `window` replaces the concurrency. */
+  /** The job that should be admitted next, if there is room for any. A larger `window` replaces the concurrency. */
   next(window = 0): QueuedJob | undefined {
     const { waiting, holding } = this.#tally();
     if (waiting === 0 || !this.#mayBegin(window) || (!this.#hasFreeSlot && holding === 0)) return undefined;
@@ -206,18 +211,18 @@ export class QueuedJobs {
     if (!this.#hasFreeSlot && needsSlot === 1) return undefined;
     // A group may exceed a limit that was just lowered. The sweep will remove it from `turns`.
     if (!this.#isOpen(name, this.#groups.get(name))) return undefined;
-    return this.#first(["group", name]);
+    return this.#first([ORDERS.lackingSlot, name]);
   }
 
-  /** The member that should work again next, if there is room. The `limit` stands in for a removed `concurrency`. */
+  /** The job that should work again next, if there is room. The `limit` stands in for a removed `concurrency`. */
   nextReturning(window: number): ReturningJob | undefined {
     const { work, limits: { limit = Infinity, concurrency = limit } } = this.#tally();
     if (!work?.ready || !this.#allowsWork(Math.max(concurrency, window))) return undefined;
     const [, name] = this.#returns.range({ limit: 1 })[0]!;
-    return this.#first(["returning", name]) as ReturningJob;
+    return this.#first([ORDERS.returning, name]) as ReturningJob;
   }
 
-  /** Whether a member that returns comes before one that has not begun, by the order that applies among the latter. */
+  /** Whether a job that returns comes before one that has not begun, by the order that applies among the latter. */
   precedes(returning: ReturningJob, fresh: QueuedJob): boolean {
     if (fresh.slot.isHeld) return false;
     if (returning.priority !== fresh.priority) return returning.priority < fresh.priority;
@@ -225,12 +230,12 @@ export class QueuedJobs {
     return this.#groups.get(returning.group)!.turn < this.#groups.get(fresh.group)!.turn;
   }
 
-  /** The member that a new one of its group replaces: the oldest that runs, or else the first that waits. */
+  /** The job that a new one of its group replaces: the oldest that runs, or else the first that waits. */
   victimIn(group: string): QueuedJob | undefined {
-    const running = this.#first(["running", group, 0]);
-    const resting = this.#tally().work && this.#first(["resting", group, 0]);
+    const running = this.#first([ORDERS.atWork, group, 0]);
+    const resting = this.#tally().work && this.#first([ORDERS.resting, group, 0]);
     if (resting !== undefined && resting.startedAt <= (running?.startedAt ?? Infinity)) return resting;
-    return running ?? this.#jobsIn(["group", group], QUEUE_LOOK_AHEAD).find(isActive);
+    return running ?? this.#jobsIn([ORDERS.lackingSlot, group], QUEUE_LOOK_AHEAD).find(isActive);
   }
 
   /** Changes the limits. */
@@ -257,23 +262,23 @@ export class QueuedJobs {
     return tally.sweep !== undefined;
   }
 
-  /** Whether a new `concurrency` has yet to count members that were admitted before it. */
+  /** Whether a new `concurrency` has yet to count jobs that were admitted before it. */
   get isInCensus(): boolean {
     const { limits, census } = this.#tally();
     return limits.concurrency !== undefined && census !== "done";
   }
 
-  /** The next of those members, as many as fit into a turn. */
+  /** The next of those jobs, as many as fit into a turn. */
   takeCensus(): QueuedJob[] {
     if (!this.isInCensus) return [];
     const tally = this.#tally();
     const after = tally.census as OrderKey | undefined;
-    const rows = this.#orders.range({ prefix: ["running"], limit: ADMISSIONS_PER_TURN_MAX, ...after && { after } });
+    const rows = this.#orders.range({ prefix: [ORDERS.atWork], limit: ADMISSIONS_PER_TURN_MAX, ...after && { after } });
     tally.census = rows.length < ADMISSIONS_PER_TURN_MAX ? "done" : [...rows.at(-1)![0]];
     return (this.#jobs.getMany(rows.map(([, id]) => id)) as QueuedJob[]).filter(({ work }) => work === undefined);
   }
 
-  /** Those of some jobs whose members are stored as `working`. */
+  /** Those of some jobs that are stored as `working`. */
   workingAmong<J extends { readonly ticket: JobId }>(jobs: readonly J[]): J[] {
     const members = this.#jobs.getMany(jobs.map(({ ticket }) => idOf(ticket.key)));
     return jobs.filter((_, at) => members[at]?.work?.is === "working");
@@ -282,11 +287,11 @@ export class QueuedJobs {
   /** The figures at the time `now`. The keys `hidden` are left out of `runningKeys`. */
   status(now: number, hidden: ReadonlySet<string>): Omit<QueueStatus, keyof Limits> {
     const { waiting, work, isPaused, pausedUntil = now } = this.#tally();
-    const fresh = waiting === 0 ? undefined : this.#first(["waiting"]);
-    const returning = work?.ready ? this.#first(["returningSince"]) as ReturningJob : undefined;
+    const fresh = waiting === 0 ? undefined : this.#first([ORDERS.waitingByAge]);
+    const returning = work?.ready ? this.#first([ORDERS.returningByAge]) as ReturningJob : undefined;
     const since = Math.min(fresh?.startedAt ?? Infinity, returning?.work.since ?? Infinity);
     const groups = this.#groups.range({ limit: QUEUE_SHOWN_MAX });
-    const running = this.#jobsIn(["running"], QUEUE_SHOWN_MAX + hidden.size).filter(({ key }) => !hidden.has(key));
+    const running = this.#jobsIn([ORDERS.atWork], QUEUE_SHOWN_MAX + hidden.size).filter(({ key }) => !hidden.has(key));
     return {
       ...isPaused ? { isPaused } : pausedUntil > now && { isPaused: true, pausedUntil },
       ...this.#figuresOf(this.#tally()),
@@ -303,7 +308,7 @@ export class QueuedJobs {
     return { running: work.working, idle: work.idle, waiting: waiting + work.ready };
   }
 
-  /** Whether the `concurrency` lets a member begin. It also applies to one that has borrowed its slots. */
+  /** Whether the `concurrency` lets a job begin. It also applies to one that has borrowed its slots. */
   #mayBegin(window: number): boolean {
     const { concurrency } = this.#tally().limits;
     return concurrency === undefined || this.#allowsWork(Math.max(concurrency, window));
@@ -314,7 +319,7 @@ export class QueuedJobs {
     return !this.isPaused && !this.isInCensus && work.working < concurrency;
   }
 
-  /** A pause leaves none. Members can still borrow one, so that their callers can end. */
+  /** A pause leaves none. Jobs can still borrow one, so that their callers can end. */
   get #hasFreeSlot(): boolean {
     const { running, limits: { limit = Infinity } } = this.#tally();
     return !this.isPaused && running < limit;
@@ -325,16 +330,16 @@ export class QueuedJobs {
     return (group?.running ?? 0) < (this.#tally().limits.groupLimit ?? Infinity) && this.#groupRate.allows(name);
   }
 
-  /** The first member that has borrowed both slots. Those that their group's rate holds back step aside. */
+  /** The first job that has borrowed both slots. Those that their group's rate holds back step aside. */
   #firstReady(): QueuedJob | undefined {
     for (;;) {
-      const member = this.#first(["ready"]);
+      const member = this.#first([ORDERS.withBothSlots]);
       if (member === undefined || this.#groupRate.allows(member.group)) return member;
       this.#update(member, { ...member, isThrottled: true });
     }
   }
 
-  /** Who may lend to a workflow: its nearest caller in the queue, and the nearest one in its group. */
+  /** Who may lend to a job: its nearest caller in the queue, and the nearest one in its group. */
   #loans({ group }: JobRequest, lender: string | undefined): Record<SlotName, JobSlot> {
     const nearest = lender === undefined ? undefined : this.#jobs.get(idOf(lender));
     const slot = { lender: nearest?.id };
@@ -346,7 +351,7 @@ export class QueuedJobs {
     return { slot, groupSlot: {} };
   }
 
-  /** Lends a member's slot to the first that waits for it, unless it is lent already. */
+  /** Lends a job's slot to the first that waits for it, unless it is lent already. */
   #lend(name: SlotName, id: string | undefined): void {
     const lender = id === undefined ? undefined : this.#jobs.get(id);
     if (!lender?.isRunning || lender[name].to !== undefined) return;
@@ -362,7 +367,7 @@ export class QueuedJobs {
     this.#update(member, { ...member, [name]: { ...member[name], ...change } });
   }
 
-  /** Adds, changes or removes a member, and brings all counts and lines up to date. */
+  /** Adds, changes or removes a job, and brings all counts and orders up to date. */
   #update(before: QueuedJob | undefined, after: QueuedJob | undefined): void {
     const { id, group: name } = (after ?? before)!;
     const change = (counts: (member: QueuedJob) => unknown): number =>
@@ -380,7 +385,7 @@ export class QueuedJobs {
     tally.holding += change(({ isRunning, slot }) => !isRunning && slot.isHeld);
     tally.work = recount(tally.work, before?.work, after?.work);
     if (before?.work?.is === "working" && after?.work?.is !== "working") this.stopped.push(before.key);
-    // A group also moves to the back when one of its members stops, so that other groups get the slots of a large one.
+    // A group also moves to the back when one of its jobs stops, so that other groups get the slots of a large one.
     const goesBack = group.members === 0 || change(isAtWork) !== 0;
     const turn = goesBack ? ++tally.serial : group.turn;
     const work = recount(group.work, before?.work, after?.work);
@@ -398,7 +403,7 @@ export class QueuedJobs {
     });
   }
 
-  /** The rank of the first in a group's line after a change. It reads the line only if a member may have left it. */
+  /** The rank of a group's first waiting job after a change. It reads the order only if a job may have left it. */
   #firstRank(
     name: string,
     { rank }: JobGroup,
@@ -406,13 +411,15 @@ export class QueuedJobs {
     after: QueuedJob | undefined,
   ): Rank | undefined {
     if (before !== undefined && !before.isRunning) {
-      return this.#orders.range({ prefix: ["group", name], limit: 1 })[0]?.[0].slice(2, 4) as Rank | undefined;
+      return this.#orders.range({ prefix: [ORDERS.lackingSlot, name], limit: 1 })[0]?.[0].slice(2, 4) as
+        | Rank
+        | undefined;
     }
     if (after === undefined || after.isRunning) return rank;
     return rank !== undefined && (rank[0] === 0 || rank[1] <= after.priority) ? rank : rankOf(after);
   }
 
-  /** Stores a group, and gives it a place in `turns` if one of its members could be admitted. */
+  /** Stores a group, and gives it a key in `turns` if one of its jobs could be admitted. */
   #place(name: string, group: JobGroup): void {
     const { rank, turn, place: old } = group;
     const place = rank !== undefined && this.#isOpen(name, group) ? [...rank, turn] : undefined;
@@ -424,11 +431,11 @@ export class QueuedJobs {
     else this.#groups.set(name, { ...group, place });
   }
 
-  /** Gives a group a place in `returns` if one of its members is ready, and returns that place. */
+  /** Gives a group a key in `returns` if one of its jobs is ready, and returns that key. */
   #placeReturning(name: string, group: Pick<JobGroup, "returnPlace" | "work" | "turn">): number[] | undefined {
     if (group.returnPlace !== undefined) this.#returns.delete(group.returnPlace);
     if (!group.work?.ready) return undefined;
-    const [[, , priority]] = this.#orders.range({ prefix: ["returning", name], limit: 1 })[0]!;
+    const [[, , priority]] = this.#orders.range({ prefix: [ORDERS.returning, name], limit: 1 })[0]!;
     const place = [priority as number, group.turn];
     this.#returns.set(place, name);
     return place;

@@ -29,7 +29,7 @@ export function desksIn(shard: Shard): ShardDesks {
   return shard.pacer as ShardDesks;
 }
 
-/** The desks of one shard. They hold back the tells to the jobs that were admitted ahead. */
+/** The slot desks of the queues in one shard. They hold back the tells to the jobs that were admitted ahead. */
 export class ShardDesks implements TellPacer {
   readonly #shard: Shard;
   readonly #routes: Pick<OperationRoutes, "operate">;

@@ -23,7 +23,7 @@ export interface ReadyWork {
   readonly is: "ready";
   readonly report: number;
   readonly since: number;
-  /** It stands in the line as if it had started at this time. */
+  /** It has its place in the queue as if it had started at this time. */
   readonly placeAt: number;
   /** Whether it waits to make a retry that will count for the rate. */
   readonly isRated?: true | undefined;
