@@ -18,13 +18,13 @@ export async function prefetchQueue(rows: RowPrefetcher, actor: MissingActor): P
   const tally = actor.state as QueueTally;
   const { hurried } = desksIn(actor.host as Shard).of(keyOf(actor.stream));
   const messages = [...actor.messages as readonly QueueMessage[], ...hurried.list()];
-  const [fresh, returning, members] = await Promise.all([
+  const [fresh, returning, jobs] = await Promise.all([
     tally.waiting > 0 ? rows.firstValues<string>("turns", [], QUEUE_READ_AHEAD) : [],
     tally.work?.ready ? rows.firstValues<string>("returns", [], QUEUE_READ_AHEAD) : [],
     rows.values<QueuedJob>("members", messages.flatMap(jobIdIn)),
   ]);
   const joining = messages.flatMap((message) => "ticket" in message ? message.ticket.group : []);
-  const changing = [...new Set(members.map(({ group }) => group))];
+  const changing = [...new Set(jobs.map(({ group }) => group))];
   const groups = [...fresh, ...returning, ...joining, ...changing];
   // A group that is at its limit has no turn until one of its jobs leaves.
   const reopening = tally.limits.groupLimit === undefined || tally.waiting === 0 ? [] : changing;
@@ -43,8 +43,8 @@ function jobIdIn(message: QueueMessage): string | [] {
 }
 
 /** Groups take turns, so each gets the same share. The row behind it has the rank of the group afterwards. */
-async function loadFirstJobs(rows: RowPrefetcher, line: string, groups: string[]): Promise<void> {
+async function loadFirstJobs(rows: RowPrefetcher, order: string, groups: string[]): Promise<void> {
   const share = Math.ceil(QUEUE_READ_AHEAD / groups.length);
-  const ids = await Promise.all(groups.map((group) => rows.firstValues<string>("lines", [line, group], share + 1)));
+  const ids = await Promise.all(groups.map((group) => rows.firstValues<string>("lines", [order, group], share + 1)));
   await rows.load("members", ids.flatMap((ofGroup) => ofGroup.slice(0, share)));
 }

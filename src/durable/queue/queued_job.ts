@@ -99,31 +99,23 @@ export function rankOf({ slot, priority }: QueuedJob): Rank {
 }
 
 /** The keys of a job in the orders. One that lacks a slot stands in its group's order, and in its next lender's. */
-export function orderKeysOf(member: QueuedJob | undefined): OrderKey[] {
-  if (member === undefined) return [];
-  const { group, priority, startedAt, serial, slot, groupSlot, work } = member;
-  if (member.isRunning) {
-    const admitted = [
-      isAtWork(member) ? ORDERS.atWork : ORDERS.resting,
-      group,
-      isActive(member) ? 0 : 1,
-      startedAt,
-      serial,
-    ];
+export function orderKeysOf(job: QueuedJob | undefined): OrderKey[] {
+  if (job === undefined) return [];
+  const { group, priority, startedAt, serial, slot, groupSlot, work } = job;
+  if (job.isRunning) {
+    const order = isAtWork(job) ? ORDERS.atWork : ORDERS.resting;
+    const admitted = [order, group, isActive(job) ? 0 : 1, startedAt, serial];
     if (work?.is !== "ready") return [admitted];
-    return [admitted, [ORDERS.returning, group, priority, work.placeAt, serial], [
-      ORDERS.returningByAge,
-      work.since,
-      serial,
-    ]];
+    const returning = [ORDERS.returning, group, priority, work.placeAt, serial];
+    return [admitted, returning, [ORDERS.returningByAge, work.since, serial]];
   }
   const byAge = [ORDERS.waitingByAge, startedAt, serial];
-  if (member.isThrottled) return [byAge, [ORDERS.throttled, group, priority, startedAt, serial]];
+  if (job.isThrottled) return [byAge, [ORDERS.throttled, group, priority, startedAt, serial]];
   if (groupSlot.isHeld) return [byAge, [ORDERS.withBothSlots, priority, startedAt, serial]];
-  const lines = [byAge, [ORDERS.lackingSlot, group, ...rankOf(member), startedAt, serial]];
+  const keys = [byAge, [ORDERS.lackingSlot, group, ...rankOf(job), startedAt, serial]];
   const needed = slot.isHeld ? "groupSlot" : "slot";
-  const { lender } = member[needed];
-  return lender === undefined ? lines : [...lines, [needed, lender, priority, startedAt, serial]];
+  const { lender } = job[needed];
+  return lender === undefined ? keys : [...keys, [needed, lender, priority, startedAt, serial]];
 }
 
 /** Whether two keys are equal. */

@@ -113,8 +113,8 @@ export class QueuedJobs {
 
   /** The job of this run of a workflow. */
   find({ key, startedAt }: JobId): QueuedJob | undefined {
-    const member = this.withKey(key);
-    return member?.startedAt === startedAt ? member : undefined;
+    const job = this.withKey(key);
+    return job?.startedAt === startedAt ? job : undefined;
   }
 
   /** The job that has this key, whichever run it is. */
@@ -128,8 +128,8 @@ export class QueuedJobs {
   }
 
   /** Makes the job for a request, without adding it. */
-  memberOf(ticket: JobRequest, lender: string | undefined): QueuedJob {
-    return { ...ticket, id: idOf(ticket.key), serial: ++this.#tally().serial, ...this.#loans(ticket, lender) };
+  memberOf(request: JobRequest, lender: string | undefined): QueuedJob {
+    return { ...request, id: idOf(request.key), serial: ++this.#tally().serial, ...this.#loans(request, lender) };
   }
 
   /** Whether the queue and a group each have room for another job to run. */
@@ -138,36 +138,36 @@ export class QueuedJobs {
   }
 
   /** Adds a job that waits. */
-  add(member: QueuedJob): void {
-    this.#update(undefined, member);
-    this.#lend("slot", member.slot.lender);
+  add(job: QueuedJob): void {
+    this.#update(undefined, job);
+    this.#lend("slot", job.slot.lender);
   }
 
   /** Lets a waiting job that has no lender borrow from this one. */
-  link(member: QueuedJob, lender: string): void {
-    if (member.slot.isHeld || member.slot.lender !== undefined) return;
-    const linked = { ...member, ...this.#loans(member, lender) };
-    this.#update(member, linked);
+  link(job: QueuedJob, lender: string): void {
+    if (job.slot.isHeld || job.slot.lender !== undefined) return;
+    const linked = { ...job, ...this.#loans(job, lender) };
+    this.#update(job, linked);
     this.#lend("slot", linked.slot.lender);
   }
 
   /** Gives a job the slots that it lacks. One that `isNew` has not been added. */
-  admit(member: QueuedJob, isNew: boolean): void {
-    const [slot, groupSlot] = [{ ...member.slot, isHeld: true }, { ...member.groupSlot, isHeld: true }];
+  admit(job: QueuedJob, isNew: boolean): void {
+    const [slot, groupSlot] = [{ ...job.slot, isHeld: true }, { ...job.groupSlot, isHeld: true }];
     const work = this.#tally().limits.concurrency === undefined ? undefined : FIRST_WORK;
-    this.#update(isNew ? undefined : member, { ...member, isRunning: true, slot, groupSlot, work });
+    this.#update(isNew ? undefined : job, { ...job, isRunning: true, slot, groupSlot, work });
   }
 
   /** Changes the state of a job that was admitted. */
-  setWork(member: QueuedJob, work: Work): void {
-    this.#update(member, { ...member, work });
+  setWork(job: QueuedJob, work: Work): void {
+    this.#update(job, { ...job, work });
   }
 
   /** Takes the slots of a job that has not begun, and returns it to its place in the queue. */
-  putBack(member: QueuedJob): void {
-    const [slot, groupSlot] = [{ lender: member.slot.lender }, { lender: member.groupSlot.lender }];
-    this.remove(member);
-    this.add({ ...member, isRunning: false, slot, groupSlot, work: undefined });
+  putBack(job: QueuedJob): void {
+    const [slot, groupSlot] = [{ lender: job.slot.lender }, { lender: job.groupSlot.lender }];
+    this.remove(job);
+    this.add({ ...job, isRunning: false, slot, groupSlot, work: undefined });
   }
 
   /** Lets groups continue. Each name stands for an admission that no longer counts for the rate of that group. */
@@ -179,24 +179,24 @@ export class QueuedJobs {
       if (holding === 0) continue;
       // After the last expiry, no later one would release the others.
       const released = this.#jobsIn([ORDERS.throttled, name], this.#groupRate.countOf(name) === 0 ? holding : 1);
-      for (const member of released) this.#update(member, { ...member, isThrottled: undefined });
+      for (const job of released) this.#update(job, { ...job, isThrottled: undefined });
     }
   }
 
   /** Notes that a job has been told to end. */
-  markReplaced(member: QueuedJob): void {
-    this.#update(member, { ...member, isReplaced: true });
+  markReplaced(job: QueuedJob): void {
+    this.#update(job, { ...job, isReplaced: true });
   }
 
   /** Removes a job. Each of its slots goes to its borrower, back to its lender, or becomes free. */
-  remove(member: QueuedJob): void {
-    this.#update(member, undefined);
+  remove(job: QueuedJob): void {
+    this.#update(job, undefined);
     for (const name of SLOTS) {
-      const { from, to } = member[name];
+      const { from, to } = job[name];
       if (to !== undefined) this.#changeSlot(to, name, { from });
       if (from !== undefined) this.#changeSlot(from, name, { to });
     }
-    for (const name of SLOTS) this.#lend(name, member[name].from);
+    for (const name of SLOTS) this.#lend(name, job[name].from);
   }
 
   /** The job that should be admitted next, if there is room for any. A larger `window` replaces the concurrency. */
@@ -280,8 +280,8 @@ export class QueuedJobs {
 
   /** Those of some jobs that are stored as `working`. */
   workingAmong<J extends { readonly ticket: JobId }>(jobs: readonly J[]): J[] {
-    const members = this.#jobs.getMany(jobs.map(({ ticket }) => idOf(ticket.key)));
-    return jobs.filter((_, at) => members[at]?.work?.is === "working");
+    const stored = this.#jobs.getMany(jobs.map(({ ticket }) => idOf(ticket.key)));
+    return jobs.filter((_, at) => stored[at]?.work?.is === "working");
   }
 
   /** The figures at the time `now`. The keys `hidden` are left out of `runningKeys`. */
@@ -333,9 +333,9 @@ export class QueuedJobs {
   /** The first job that has borrowed both slots. Those that their group's rate holds back step aside. */
   #firstReady(): QueuedJob | undefined {
     for (;;) {
-      const member = this.#first([ORDERS.withBothSlots]);
-      if (member === undefined || this.#groupRate.allows(member.group)) return member;
-      this.#update(member, { ...member, isThrottled: true });
+      const job = this.#first([ORDERS.withBothSlots]);
+      if (job === undefined || this.#groupRate.allows(job.group)) return job;
+      this.#update(job, { ...job, isThrottled: true });
     }
   }
 
@@ -363,14 +363,14 @@ export class QueuedJobs {
   }
 
   #changeSlot(id: string, name: SlotName, change: JobSlot): void {
-    const member = this.#jobs.get(id)!;
-    this.#update(member, { ...member, [name]: { ...member[name], ...change } });
+    const job = this.#jobs.get(id)!;
+    this.#update(job, { ...job, [name]: { ...job[name], ...change } });
   }
 
   /** Adds, changes or removes a job, and brings all counts and orders up to date. */
   #update(before: QueuedJob | undefined, after: QueuedJob | undefined): void {
     const { id, group: name } = (after ?? before)!;
-    const change = (counts: (member: QueuedJob) => unknown): number =>
+    const change = (counts: (job: QueuedJob) => unknown): number =>
       Number(after !== undefined && !!counts(after)) - Number(before !== undefined && !!counts(before));
     const tally = this.#tally();
     const group = this.#groups.get(name) ?? { members: 0, running: 0, waiting: 0, active: 0, newestAt: 0, turn: 0 };
@@ -411,9 +411,8 @@ export class QueuedJobs {
     after: QueuedJob | undefined,
   ): Rank | undefined {
     if (before !== undefined && !before.isRunning) {
-      return this.#orders.range({ prefix: [ORDERS.lackingSlot, name], limit: 1 })[0]?.[0].slice(2, 4) as
-        | Rank
-        | undefined;
+      const [first] = this.#orders.range({ prefix: [ORDERS.lackingSlot, name], limit: 1 });
+      return first?.[0].slice(2, 4) as Rank | undefined;
     }
     if (after === undefined || after.isRunning) return rank;
     return rank !== undefined && (rank[0] === 0 || rank[1] <= after.priority) ? rank : rankOf(after);

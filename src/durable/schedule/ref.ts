@@ -52,9 +52,9 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
       const plan = planOf(schedule);
       refuseUnknown(OPTIONS.schedule, options);
       // Processes call `set` as they start, when shards move. With an idempotency key it can be sent to the next owner.
-      const keyed = EntityAddress.of<SchedulerMessage>(routes, stream, randomUuid());
+      const address = EntityAddress.of<SchedulerMessage>(routes, stream, randomUuid());
       const timeout = options?.timeout ?? OPERATION_TIMEOUT_MS;
-      if (await keyed.send({ type: "set", plan }, { ...options, timeout })) return;
+      if (await address.send({ type: "set", plan }, { ...options, timeout })) return;
       throw new RangeError(`Cannot use "${schedule.cron}" as a cron expression: it names no time in the future`);
     },
     pause: (options) => send({ type: "pause" }, options),

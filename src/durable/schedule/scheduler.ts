@@ -280,9 +280,9 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
   #startWaiting(ctx: TurnContext): void {
     const { plan, isPaused, waiting, running } = this.state;
     while (plan!.busy === "allow" || running.length === 0) {
-      const place = waiting.findIndex(({ isManual }) => isManual || !isPaused);
-      if (place < 0) return;
-      const run = waiting.splice(place, 1)[0]!;
+      const next = waiting.findIndex(({ isManual }) => isManual || !isPaused);
+      if (next < 0) return;
+      const run = waiting.splice(next, 1)[0]!;
       const [key, scheduledAt] = [runKey(run, ctx), run.at];
       const start = { input: plan!.input, sentAt: ctx.now, scheduledAt };
       watch(ctx, { kind: kindOf(ctx.key), key }, { kind: SCHEDULES.name, key: ctx.key }, start);

@@ -134,8 +134,8 @@ export function positionOf(kind: string, cursor: string): RunPosition {
   const [, time, encoded] = /^(-?\d{1,15})\.(.*)$/.exec(cursor) ?? [];
   const key = encoded && fromBase64Url(encoded);
   if (key !== undefined) {
-    const place = { startedAt: Number(time), stream: streamOf(kind, key) };
-    if (cursorOf(place) === cursor) return place;
+    const position = { startedAt: Number(time), stream: streamOf(kind, key) };
+    if (cursorOf(position) === cursor) return position;
   }
   throw refusal(`after must be the cursor of a listed workflow, but is ${shown(cursor)}`);
 }

@@ -37,7 +37,7 @@ export interface HistoryRange {
 /** An entry whose `result` and `saved` are still texts of `encodeValue`, because it may travel as JSON. */
 type EncodedEntry = EntryWithOutlook & { readonly result?: string; readonly saved?: string };
 
-/** A page of a workflow's history, with its values as texts. `input` and `result` are such texts, too. */
+/** A page of a workflow's history. Its `input` and `result` are texts of `encodeValue`, as in its entries. */
 export interface HistoryPage extends WorkflowHistory<string | undefined, string> {
   readonly entries: readonly EncodedEntry[];
   readonly failedRuns?: readonly FailedRun[];

@@ -61,8 +61,8 @@ export class OutputWriter {
   #isFinishing = false;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(home: OutputWriterHost, owner: WritingAttempt) {
-    this.#host = home;
+  constructor(host: OutputWriterHost, owner: WritingAttempt) {
+    this.#host = host;
     this.#owner = owner;
     this.stream = new WritableStream({
       start: (controller) => void (this.#controller = controller),

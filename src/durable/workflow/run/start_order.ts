@@ -32,9 +32,9 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #unordered: Set<string> = new Set();
 
   /** `routes` reach the other shards, if the store is shared. */
-  constructor(shard: Shard, home: OperationRoutes | undefined) {
+  constructor(shard: Shard, routes: OperationRoutes | undefined) {
     this.#shard = shard;
-    this.#routes = home;
+    this.#routes = routes;
   }
 
   /** Calls `send` when the tell has its turn, and resolves with the reply. */

@@ -186,17 +186,17 @@ export class Transactions {
     const { database, timeout: timeoutMs } = work.work.policy;
     const rows = commitRecordRowsOf(this.#stream, work.idempotencyKey);
     const releaseClock = this.#holdClock(signal);
-    let mark: OpenCommitRecord | undefined;
+    let commitRecord: OpenCommitRecord | undefined;
     let isWritten = false;
     /** A client may replace it with an error of its rollback. */
     let failure: { readonly error: unknown } | undefined;
     const body = async (tx: unknown, transaction: Transaction | undefined): Promise<void> => {
       // A database may repeat a transaction by itself.
-      mark?.ended?.(false);
-      [mark, isWritten, failure] = [undefined, false, undefined];
+      commitRecord?.ended?.(false);
+      [commitRecord, isWritten, failure] = [undefined, false, undefined];
       if (transaction === undefined) releaseClock();
       signal.throwIfAborted();
-      const opened = mark = await marks.open(rows, { transaction, timeoutMs, signal });
+      const opened = commitRecord = await marks.open(rows, { transaction, timeoutMs, signal });
       if (opened === undefined) return;
       signal.throwIfAborted();
       let failing: Promise<void> | undefined;
@@ -215,7 +215,7 @@ export class Transactions {
     } catch (error) {
       failure ??= { error };
     }
-    mark?.ended?.(isWritten && failure === undefined);
+    commitRecord?.ended?.(isWritten && failure === undefined);
     releaseClock();
     if (failure !== undefined) throw failure.error;
   }
