@@ -7,6 +7,7 @@ import { CinemaError } from "../../errors.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import { PROJECTION_ABSENT_MS } from "../common/limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
+import { projectionRequest } from "./owns_requests.ts";
 import type { Peers } from "./peers.ts";
 
 /** What an {@linkcode AbsentProjection} needs. */
@@ -58,7 +59,7 @@ export class AbsentProjection {
   async #ask(node: string, index: number): Promise<void> {
     const { name, kind, peers, report } = this.#options;
     const options = { timeout: PROJECTION_ABSENT_MS, about: { target: `/${kind}`, messageType: "owns" } };
-    const response = await peers.ask(node, { type: "owns", kind, index, projection: name }, options);
+    const response = await peers.ask(node, projectionRequest(kind, index, name), options);
     if (response.kind !== "reply" || response.value === true) return;
     this.#reported.add(node);
     const why = response.value === false

@@ -1,0 +1,18 @@
+import { assertEquals } from "@std/assert";
+import * as owns from "../../../../src/durable/sharding/owns_requests.ts";
+import { textOfValue } from "../../../../src/spi.ts";
+
+Deno.test("the requests that travel as owns have the texts that released nodes read", () => {
+  const requests = [
+    owns.ownershipRequest("cart", 3),
+    owns.projectionRequest("cart", 3, "totals"),
+    owns.forwardingRequest("cart", 3, "coming"),
+    owns.truceRequest("a"),
+  ];
+  assertEquals(requests.map((request) => textOfValue(request)), [
+    '{"type":"owns","kind":"cart","index":3}',
+    '{"type":"owns","kind":"cart","index":3,"projection":"totals"}',
+    '{"type":"owns","kind":"cart","index":3,"backlog":"coming"}',
+    '{"type":"owns","kind":"","index":0,"spare":"a"}',
+  ]);
+});
