@@ -11,48 +11,37 @@ import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { MailboxClosedError, MessageError } from "../../message_errors.ts";
 import { OwnerLostError } from "../common/errors.ts";
 import { TRIED_KEPT_MS } from "../common/limits.ts";
+import type { LocalShard } from "./own_shards.ts";
+import type { Peers } from "./peers.ts";
+import type { RemoteAsks } from "./remote_asks.ts";
 import type { DeliveryResult, Outgoing } from "./shard_buffer.ts";
+import { doHere, type ShardTask, Undelivered } from "./shard_task.ts";
 
-/**
- * A message is to be sent again. Either nothing has happened to it, or the reason is an `OwnerLostError` and the
- * message is safe to repeat.
- */
-export class Undelivered {
-  readonly reason: unknown;
+/** Where a shard is now: in this process, or on the node of this name. */
+export type ShardLocation = LocalShard | string;
 
-  constructor(reason: unknown) {
-    this.reason = reason;
-  }
-}
-
-/**
- * What is sent.
- *
- * @typeParam T Where the shard is.
- */
-export interface ShardRequest<in T> {
-  /** Whom it is for, as in `/cart/ada`. */
-  readonly target: string;
-  readonly messageType: string;
-  /** Whether its sender only wants to know that the mailbox has it. */
-  readonly isTell: boolean;
-  /** For a message that nobody waits for: whether it stays queued for another `TRIED_KEPT_MS`. */
-  readonly isKept?: (() => boolean) | undefined;
-  /** Why the message cannot be delivered now, if known. */
-  readonly obstacle: () => unknown;
+/** What outgoing messages need of their kind. */
+export interface OutgoingHost {
+  readonly clock: Clock;
+  readonly peers: Peers;
+  readonly remoteAsks: RemoteAsks;
   /** What is wrong with the store now, if anything. */
-  readonly trouble?: () => Error | undefined;
-  /** Starts one delivery attempt synchronously, and settles with its answer. */
-  run(to: T, options: { readonly timeout: number; readonly signal: AbortSignal | undefined }): Promise<unknown>;
+  trouble(): Error | undefined;
+  /** Why an actor cannot be reached now, if known. */
+  obstacleTo(stream: string): unknown;
+  /** Whether an owner is expected for an actor's shard, so that a kept message waits another `TRIED_KEPT_MS`. */
+  expectsOwner(stream: string): boolean;
+  /** A node was lost, or does not have an actor's shard. `owner` is the node that it has named instead. */
+  learnOwner(stream: string, owner: string | undefined): void;
 }
 
 /** Keeps a message's promise, time-out and signal across retries. */
-export class OutgoingMessage<in T> implements Outgoing<T> {
+export class OutgoingMessage implements Outgoing<ShardLocation> {
   /** What the sender waits for. */
   readonly result: Promise<unknown>;
   isOver = false;
-  readonly #job: ShardRequest<T>;
-  readonly #clock: Clock;
+  readonly #task: ShardTask;
+  readonly #host: OutgoingHost;
   readonly #timeout: number;
   readonly #signal: AbortSignal | undefined;
   readonly #endsAt: number;
@@ -67,25 +56,29 @@ export class OutgoingMessage<in T> implements Outgoing<T> {
   #ownerLost: OwnerLostError | undefined;
 
   /** Starts the time-out. The caller puts it into a lane. */
-  constructor(job: ShardRequest<T>, clock: Clock, { timeout = Infinity, signal }: SendOptions) {
-    this.#job = job;
-    this.#clock = clock;
+  constructor(task: ShardTask, host: OutgoingHost, { timeout = Infinity, signal }: SendOptions) {
+    this.#task = task;
+    this.#host = host;
     this.#timeout = timeout;
     this.#signal = signal;
-    this.#endsAt = timeout === Infinity ? Infinity : clock.now() + timeout;
+    this.#endsAt = timeout === Infinity ? Infinity : host.clock.now() + timeout;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     this.result = promise;
     this.#resolve = resolve;
     this.#reject = reject;
   }
 
-  async deliver(to: T): Promise<DeliveryResult> {
+  async deliver(to: ShardLocation, bounces: number | undefined): Promise<DeliveryResult> {
     this.#stopWaiting();
     this.#isUnderWay = true;
     // Most messages never wait, and need no clock read.
-    const timeout = this.#hasWaited ? Math.max(0, this.#endsAt - this.#clock.now()) : this.#timeout;
+    const timeout = this.#hasWaited ? Math.max(0, this.#endsAt - this.#host.clock.now()) : this.#timeout;
+    const { request } = this.#task;
+    const timed = { timeout, signal: this.#signal };
     try {
-      const value = await this.#job.run(to, { timeout, signal: this.#signal });
+      const value = typeof to === "string"
+        ? await this.#host.remoteAsks.run(this.#host, this.#task, { node: to, request: { ...request, bounces }, timed })
+        : await doHere(to, request, timed);
       if (value instanceof Undelivered) {
         this.#reason = value.reason;
         if (value.reason instanceof OwnerLostError) this.#ownerLost = value.reason;
@@ -106,44 +99,44 @@ export class OutgoingMessage<in T> implements Outgoing<T> {
     if (this.#isUnderWay || this.isOver) return;
     this.#hasWaited = true;
     const signal = this.#signal;
-    const leftMs = this.#job.isKept === undefined ? this.#endsAt - this.#clock.now() : TRIED_KEPT_MS;
+    const leftMs = this.#task.isKept ? TRIED_KEPT_MS : this.#endsAt - this.#host.clock.now();
     if (signal?.aborted) return this.#abort();
     if (leftMs <= 0) return this.#expire();
-    if (leftMs < Infinity) this.#timer = this.#clock.schedule(leftMs, () => this.#expire());
+    if (leftMs < Infinity) this.#timer = this.#host.clock.schedule(leftMs, () => this.#expire());
     if (signal) this.#forget = onAbort(signal, () => this.#abort());
   }
 
   close(): void {
     if (this.isOver) return;
     this.#end();
-    if (this.#job.isTell) return this.#resolve("closed" satisfies SendResult);
-    const { target, messageType } = this.#job;
-    const text = `Cannot send "${messageType}" to ${target}: ${ENTITIES_CLOSED}`;
-    this.#fail(new MailboxClosedError(text, { target, messageType, cause: this.#reason }));
+    if (this.#task.isTell) return this.#resolve("closed" satisfies SendResult);
+    const { stream, messageType } = this.#task;
+    const text = `Cannot send "${messageType}" to /${stream}: ${ENTITIES_CLOSED}`;
+    this.#fail(new MailboxClosedError(text, { target: `/${stream}`, messageType, cause: this.#reason }));
   }
 
   #abort(): void {
     this.#end();
-    if (this.#job.isTell) this.#resolve("aborted" satisfies SendResult);
+    if (this.#task.isTell) this.#resolve("aborted" satisfies SendResult);
     else this.#reject(this.#signal!.reason);
   }
 
   #expire(): void {
-    if (this.#job.isKept?.()) return this.wait();
+    const { stream, messageType } = this.#task;
+    if (this.#task.isKept && this.#host.expectsOwner(stream)) return this.wait();
     this.#end();
-    if (this.#job.isTell) return this.#resolve("timeout" satisfies SendResult);
-    const { target, messageType } = this.#job;
-    const obstacle = this.#job.obstacle();
-    const about = { target, messageType, timeoutMs: this.#timeout, cause: obstacle ?? this.#reason };
+    if (this.#task.isTell) return this.#resolve("timeout" satisfies SendResult);
+    const obstacle = this.#host.obstacleTo(stream);
+    const about = { target: `/${stream}`, messageType, timeoutMs: this.#timeout, cause: obstacle ?? this.#reason };
     const known = { started: undefined, queued: 1, busyMs: undefined, outcome: "not-delivered" } as const;
     this.#fail(new AskTimeoutError({ ...about, ...known }), obstacle);
   }
 
   /** If an earlier attempt may have been stored, reports that instead of the last attempt's "not-delivered". */
   #fail(error: unknown, obstacle?: unknown): void {
-    if (error instanceof AskTimeoutError) explain(error, this.#job.trouble?.() ?? obstacle);
+    if (error instanceof AskTimeoutError) explain(error, this.#host.trouble() ?? obstacle);
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
-    this.#reject(isUndelivered && !this.#job.isTell ? this.#ownerLost ?? error : error);
+    this.#reject(isUndelivered && !this.#task.isTell ? this.#ownerLost ?? error : error);
   }
 
   #end(): void {

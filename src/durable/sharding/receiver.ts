@@ -9,8 +9,7 @@ import { asJsonResponse } from "./json_askers.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "./own_shards.ts";
 import { type PeerResponse, responseOf } from "./peer_response.ts";
 import type { IncomingCall } from "./peers.ts";
-import { Undelivered } from "./outgoing_message.ts";
-import { doHere, type ShardTask } from "./shard_task.ts";
+import { doHere, type ShardTask, Undelivered } from "./shard_task.ts";
 
 /** Takes a shard that another node has asked for, or says where that node should try next. */
 type TakeOrRedirect = (index: number) => Promise<LocalShard | Elsewhere>;

@@ -1,14 +1,26 @@
 /**
- * Refuses asks that would only wait for a place on the connection to another node.
+ * Sends tasks to other nodes, and refuses the asks that would only wait for room on the connection.
  * @module
  */
 
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock } from "../../clock.ts";
+import { MessageError, MessageRefusedError } from "../../message_errors.ts";
 import { overloadError } from "../actor/messages/overload.ts";
 import type { LoadShedder } from "../actor/load_shedder.ts";
+import { OwnerLostError } from "../common/errors.ts";
 import { OVERLOAD, REMOTE_ASKS_MAX } from "../common/limits.ts";
-import type { ShardTask } from "./shard_task.ts";
+import type { OutgoingHost } from "./outgoing_message.ts";
+import { errorOf, type PeerResponse } from "./peer_response.ts";
+import type { AskOptions, PeerRequest } from "./peers.ts";
+import { type ShardTask, Undelivered } from "./shard_task.ts";
+
+/** One attempt to have a task run by another node. */
+interface NodeAttempt {
+  readonly node: string;
+  readonly request: PeerRequest;
+  readonly timed: Omit<AskOptions, "about">;
+}
 
 /** The requests to one node. */
 interface NodeLoad {
@@ -33,8 +45,9 @@ export class RemoteAsks {
     this.#workload = workload;
   }
 
-  /** Calls `send` synchronously, unless the task is refused. */
-  async run(node: string, task: ShardTask, timeoutMs: number, send: () => Promise<unknown>): Promise<unknown> {
+  /** Calls `askNode` synchronously, unless the task is refused. */
+  async run(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
+    const { node, timed: { timeout: timeoutMs } } = attempt;
     let line = this.#loads.get(node);
     if (line === undefined) this.#loads.set(node, line = { open: 0, timeoutMs: 0, seenAt: 0 });
     if (line.open >= REMOTE_ASKS_MAX && isAsk(task) && this.#refuses(line, timeoutMs)) {
@@ -43,7 +56,7 @@ export class RemoteAsks {
     }
     line.open++;
     try {
-      return await send();
+      return await askNode(host, task, attempt);
     } catch (error) {
       if (error instanceof AskTimeoutError && line.open > REMOTE_ASKS_MAX) {
         line.timeoutMs = Math.max(line.timeoutMs, timeoutMs);
@@ -67,4 +80,29 @@ export class RemoteAsks {
 /** Whether it comes straight from a caller that waits for the reply. */
 function isAsk({ isTell, request }: ShardTask): boolean {
   return !isTell && request.type === "deliver" && (request.origin?.kind ?? "key") === "key";
+}
+
+/** Resolves with the reply of a node, or with `Undelivered` if the task may be sent again. */
+export async function askNode(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
+  const { stream, messageType, isRepeatable } = task;
+  const { node, request, timed } = attempt;
+  const about = { target: `/${stream}`, messageType };
+  let response: PeerResponse;
+  try {
+    response = await host.peers.ask(node, request, { ...timed, about });
+  } catch (error) {
+    if (!(error instanceof MessageError) || error instanceof AskTimeoutError) throw error;
+    host.learnOwner(stream, undefined);
+    if (error.outcome === "not-delivered" && !(error instanceof MessageRefusedError)) return new Undelivered(error);
+    if (error.outcome !== "unknown") throw error;
+    const text =
+      `The node ${node} was lost before it answered "${messageType}" for ${about.target}, which may have been handled`;
+    const lost = new OwnerLostError(text, { ...about, cause: error });
+    if (isRepeatable) return new Undelivered(lost);
+    throw lost;
+  }
+  if (response.kind === "reply") return response.value;
+  if (response.kind !== "moved") throw errorOf(response, about, timed.timeout);
+  host.learnOwner(stream, response.to);
+  return new Undelivered(new Error(`The node ${node} does not have the shard`));
 }

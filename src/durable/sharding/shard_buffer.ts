@@ -19,7 +19,7 @@ export interface Outgoing<in T> {
   /** Whether its sender has stopped waiting for it. */
   readonly isOver: boolean;
   /** Starts a delivery attempt synchronously, and resolves with its result. Never rejects. */
-  deliver(to: T): Promise<DeliveryResult>;
+  deliver(to: T, bounces: number | undefined): Promise<DeliveryResult>;
   /** Called if the lane closes before it is sent. */
   close(): void;
 }
@@ -61,6 +61,8 @@ const PRUNE_MIN = 64;
  * @typeParam T Where the shard is.
  */
 export class ShardBuffer<in out T> {
+  /** How many messages the node had sent back when it confirmed that it has the shard. Each attempt repeats that. */
+  bounces: number | undefined;
   readonly #clock: Clock;
   readonly #locator: Locator<T>;
   /** The items on their way, and where to. */
@@ -195,7 +197,7 @@ export class ShardBuffer<in out T> {
 
   #deliver(item: Item<T>, to: T): void {
     this.#inFlight.set(item, to);
-    item.outgoing.deliver(to).then((attempt) => {
+    item.outgoing.deliver(to, this.bounces).then((attempt) => {
       this.#inFlight.delete(item);
       if (item.isBehind) this.#behind--;
       item.isBehind = false;

@@ -11,7 +11,6 @@ import { Delivery } from "../actor/messages/delivery.ts";
 import type { Operation } from "../host/routes.ts";
 import type { LocalShard } from "./own_shards.ts";
 import type { IncomingCall, PeerRequest } from "./peers.ts";
-import { Undelivered } from "./outgoing_message.ts";
 
 /** A request to run on the shard's owner. */
 export interface ShardTask {
@@ -21,7 +20,21 @@ export interface ShardTask {
   readonly isTell: boolean;
   /** Whether it is idempotent. */
   readonly isRepeatable: boolean;
+  /** Whether it has no time-out, and stays in its buffer for as long as an owner is expected. */
+  readonly isKept?: true;
   readonly request: Extract<PeerRequest, { stream: string }>;
+}
+
+/**
+ * A message is to be sent again. Either nothing has happened to it, or the reason is an `OwnerLostError` and the
+ * message is safe to repeat.
+ */
+export class Undelivered {
+  readonly reason: unknown;
+
+  constructor(reason: unknown) {
+    this.reason = reason;
+  }
 }
 
 /** The task for an operation on a workflow or a feed. */
