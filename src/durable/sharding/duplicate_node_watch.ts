@@ -18,9 +18,9 @@ interface Overlap {
 }
 
 /**
- * Each heartbeat learns which one came before it under the same id. If that is not this process's previous heartbeat,
- * another process has sent one in between. A restart needs no wait for this, and the other process may be of any
- * release.
+ * Watches the heartbeats for another process with this node's id. Each heartbeat learns which one came before it under
+ * the same id. If that is not this process's previous heartbeat, another process has sent one in between. A restart
+ * needs no wait for this, and the other process may be of any release.
  */
 export class DuplicateNodeWatch {
   readonly #node: string;

@@ -19,7 +19,7 @@ export interface Tenure {
   readonly release: () => Promise<void>;
 }
 
-/** Runs ordinary actors by key, and stores nothing. */
+/** A shard that runs ordinary actors by key, and stores nothing. */
 export class InMemoryShard implements LocalShard {
   readonly actors: InMemoryActors;
   readonly forwards = false;

@@ -35,7 +35,7 @@ export interface OutgoingHost {
   learnOwner(stream: string, owner: string | undefined): void;
 }
 
-/** Keeps a message's promise, time-out and signal across retries. */
+/** One message on its way to a shard. It keeps its sender's promise, time-out and signal across attempts. */
 export class OutgoingMessage implements Outgoing<ShardLocation> {
   /** What the sender waits for. */
   readonly result: Promise<unknown>;
@@ -55,7 +55,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
   /** Set if an earlier attempt may have been handled. */
   #ownerLost: OwnerLostError | undefined;
 
-  /** Starts the time-out. The caller puts it into a lane. */
+  /** Starts the time-out. The caller puts the message into its shard's buffer. */
   constructor(task: ShardTask, host: OutgoingHost, { timeout = Infinity, signal }: SendOptions) {
     this.#task = task;
     this.#host = host;
@@ -94,7 +94,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     return "done";
   }
 
-  /** Arms the time-out and the signal while the message is queued in its lane. */
+  /** Arms the time-out and the signal while the message is queued in its buffer. */
   wait(): void {
     if (this.#isUnderWay || this.isOver) return;
     this.#hasWaited = true;

@@ -25,7 +25,7 @@ export function assignByVersion(
 ): readonly string[] {
   const newest = Math.max(...hosts.values());
   const among = new Map<number, readonly string[]>();
-  // Nodes that know no versions compute these first places, so they are kept wherever they fit.
+  // Nodes that know no versions compute this first assignment, so it is kept wherever it fits.
   return assignShards(kind, versions.length, [...hosts.keys()]).map((place, index) => {
     const needed = Math.min(versions[index]!, newest);
     if (hosts.get(place)! >= needed) return place;

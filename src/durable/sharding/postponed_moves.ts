@@ -16,7 +16,7 @@ const STAGES = [
 ] as const;
 type Stage = typeof STAGES[number];
 
-/** Knows which shards wait, and reports those that wait long. */
+/** The moves of shards that wait for running steps. It reports those that wait long. */
 export class PostponedMoves {
   readonly #clock: Clock;
   readonly #waiting: Set<ShardWorkflows | undefined> = new Set();

@@ -33,7 +33,7 @@ export class ShardRequestReceiver {
     const earlier = this.#forwardedBefore(index, request);
     if (earlier !== undefined) await earlier;
     const shard = await this.#takeOrRedirect(index);
-    // The shard may have been handed over with a backlog meanwhile, which must get to the next owner first.
+    // The shard may have been handed over meanwhile, and its forwarded messages must get to the next owner first.
     if (isElsewhere(shard) && this.#own.forwarding(index) !== undefined) await this.#own.forwarding(index);
     const bounces = this.#bounces.get(index) ?? 0;
     if (isElsewhere(shard)) return this.#bounce(index, shard.owner);

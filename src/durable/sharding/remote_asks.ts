@@ -32,8 +32,9 @@ interface NodeLoad {
 }
 
 /**
- * An ask that has waited for a place arrives with little time left, and its owner cannot tell it from an impatient one.
- * So once one has timed out at a full connection, those that would have to wait are refused here.
+ * Counts the open requests to each node, and refuses asks while its connection is overloaded. An ask that has waited
+ * for room arrives with little time left, and the shard's owner cannot tell it from an impatient one. So once one has
+ * timed out at a full connection, those that would have to wait are refused here.
  */
 export class RemoteAsks {
   readonly #clock: Clock;

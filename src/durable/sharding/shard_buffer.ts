@@ -20,23 +20,23 @@ export interface Outgoing<in T> {
   readonly isOver: boolean;
   /** Starts a delivery attempt synchronously, and resolves with its result. Never rejects. */
   deliver(to: T, bounces: number | undefined): Promise<DeliveryResult>;
-  /** Called if the lane closes before it is sent. */
+  /** Called if the buffer closes before it is sent. */
   close(): void;
 }
 
-/** How a lane finds its shard. */
+/** How a buffer finds its shard. */
 export interface Locator<in out T> {
   /** Where the shard probably is. While that is unknown, everything waits for `wake`. */
   find(): T | undefined;
-  /** Whether a place is in this process. */
-  isLocal(place: T): boolean;
+  /** Whether a location is in this process. */
+  isLocal(location: T): boolean;
   /** Asks another node whether it has the shard. Never rejects. */
-  confirm(place: T): Promise<boolean>;
+  confirm(location: T): Promise<boolean>;
 }
 
 interface Item<T> {
   readonly outgoing: Outgoing<T>;
-  /** Its place in the order. */
+  /** Its position in the order. */
   readonly number: number;
   /** Whether it was sent after an item that bounced, and so is expected to bounce too. */
   isBehind: boolean;
@@ -69,7 +69,7 @@ export class ShardBuffer<in out T> {
   readonly #inFlight: Map<Item<T>, T> = new Map();
   /** Where messages go without waiting. */
   #current: T | undefined;
-  /** The place that the lane is changing to. `timer` limits the wait for messages at earlier places. */
+  /** The location that the buffer is changing to. `timer` limits the wait for messages at earlier locations. */
   #next: { readonly to: T; isConfirmed: boolean; timer?: ClockTimer } | undefined;
   #emptied: PromiseWithResolvers<void> | undefined;
   #queue: Item<T>[] = [];
@@ -82,7 +82,7 @@ export class ShardBuffer<in out T> {
   #pruneAt = PRUNE_MIN;
   #isClosed = false;
 
-  /** Creates an empty lane. */
+  /** Creates an empty buffer. */
   constructor(clock: Clock, locator: Locator<T>) {
     this.#clock = clock;
     this.#locator = locator;
@@ -131,7 +131,7 @@ export class ShardBuffer<in out T> {
     for (const { outgoing } of this.#takeQueue()) outgoing.close();
   }
 
-  /** Whether messages may go to a place now. If not, the lane prepares for that, and then sends its queue. */
+  /** Whether messages may go to a location now. If not, the buffer prepares for that, and then sends its queue. */
   #changeTo(to: T): boolean {
     if (to === this.#current) return true;
     if (this.#next?.to !== to) this.#approach(to);

@@ -26,8 +26,8 @@ export interface ShardTask {
 }
 
 /**
- * A message is to be sent again. Either nothing has happened to it, or the reason is an `OwnerLostError` and the
- * message is safe to repeat.
+ * The result of an attempt after which a message is to be sent again. Either nothing has happened to the message, or
+ * the reason is an `OwnerLostError` and the message is safe to repeat.
  */
 export class Undelivered {
   readonly reason: unknown;
@@ -40,7 +40,7 @@ export class Undelivered {
 /** The task for an operation on a workflow or a feed. */
 export function operationOf(stream: string, operation: Operation): ShardTask {
   const request = { type: "operate", stream, operation } as const;
-  // A second request for a mark would arrive behind the messages that were sent after the first.
+  // A second request for a start offset would arrive behind the messages that were sent after the first.
   return { stream, messageType: operation.name, isTell: false, isRepeatable: operation.name !== "feed.mark", request };
 }
 

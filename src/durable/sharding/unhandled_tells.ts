@@ -10,9 +10,10 @@ import type { SharedStore } from "../store/shared_store.ts";
 import { idOf, keyOf, kindOf, type TellId } from "../store/turn.ts";
 
 /**
- * A tell is delivered again when its delivery times out or a shard moves. The commit would find that out, but only
- * after the handler has had its effects. So the sender's outbox is read first: a tell is there until it was handled.
- * Only this shard can handle the tells to it, so one page answers for all of them that it has.
+ * Looks up whether a tell to this shard is still unhandled. A tell is delivered again when its delivery times out or a
+ * shard moves. The commit would find that out, but only after the handler has had its effects. So the sender's outbox
+ * is read first: a tell is there until it was handled. Only this shard can handle the tells to it, so one page answers
+ * for all of them that it has.
  */
 export class UnhandledTells implements TellLookup {
   readonly #store: SharedStore;

@@ -21,7 +21,7 @@ export interface Pausing {
   takeTurn(): void;
 }
 
-/** Times the pauses of tasks, and then gives them their turns in order. */
+/** Times the pauses between the attempts of a run's tasks, and then gives the tasks their turns in order. */
 export class RetryPauses {
   readonly #clock: Clock;
   readonly #turnsMax: () => number;

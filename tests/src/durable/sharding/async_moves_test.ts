@@ -122,7 +122,7 @@ Deno.test("shards that move under 40 s of backlog fail no message, keep the orde
   assertEquals(cluster.trouble, []);
 });
 
-Deno.test("a message that is sent while a backlog is on its way does not overtake it", async () => {
+Deno.test("a message that is sent while forwarded ones are on their way does not overtake them", async () => {
   await using cluster = new Cluster(1);
   const [a, b] = await cluster.hostTwo();
   const worker = b.at(Workers, "ada");
@@ -135,7 +135,7 @@ Deno.test("a message that is sent while a backlog is on its way does not overtak
   assertEquals(cluster.trouble, []);
 });
 
-Deno.test("a stream of messages keeps its order if the next owner is of a release that expects no backlog", async () => {
+Deno.test("a stream of messages keeps its order if the next owner is of a release that expects no forwarding", async () => {
   await using cluster = new Cluster(1);
   const [a, b] = await cluster.hostTwo();
   cluster.network.intercept = (request) => request.type === "owns" && request.backlog ? { kind: "moved" } : undefined;

@@ -30,33 +30,33 @@ class Note implements Outgoing<string> {
   }
 }
 
-/** A lane to wherever `place` says, and notes for it. With `confirm`, the places are other nodes. */
-function laneTo(
-  place: { at: string | undefined },
+/** A buffer to wherever `location` says, and notes for it. With `confirm`, the locations are other nodes. */
+function bufferTo(
+  location: { at: string | undefined },
   confirm?: () => Promise<boolean>,
-): { clock: ManualClock; lane: ShardBuffer<string>; log: string[]; notes: Note[] } {
+): { clock: ManualClock; buffer: ShardBuffer<string>; log: string[]; notes: Note[] } {
   const clock = new ManualClock();
   const log: string[] = [];
   const notes = ["1", "2", "3", "4"].map((name) => new Note(name, log));
-  const lane = new ShardBuffer<string>(clock, {
-    find: () => place.at,
+  const buffer = new ShardBuffer<string>(clock, {
+    find: () => location.at,
     isLocal: () => confirm === undefined,
     confirm: () => confirm!(),
   });
-  return { clock, lane, log, notes };
+  return { clock, buffer, log, notes };
 }
 
-Deno.test("messages that come back are sent to the next place in their order, and later ones wait for them", async () => {
-  const place = { at: "a" as string | undefined };
-  const { clock, lane, log, notes: [one, two, three, four] } = laneTo(place);
-  lane.send(one!);
-  lane.send(two!);
-  lane.send(three!);
-  place.at = "b";
+Deno.test("messages that come back are sent to the next location in their order, and later ones wait for them", async () => {
+  const location = { at: "a" as string | undefined };
+  const { clock, buffer, log, notes: [one, two, three, four] } = bufferTo(location);
+  buffer.send(one!);
+  buffer.send(two!);
+  buffer.send(three!);
+  location.at = "b";
   two!.end("again");
   await clock.settle();
-  lane.send(four!);
-  assertEquals(log, ["1 to a", "2 to a", "3 to a"], "the third is still on its way to the old place");
+  buffer.send(four!);
+  assertEquals(log, ["1 to a", "2 to a", "3 to a"], "the third is still on its way to the old location");
   three!.end("again");
   one!.end("done");
   await clock.settle();
@@ -65,28 +65,28 @@ Deno.test("messages that come back are sent to the next place in their order, an
 
 Deno.test("a node gets no message before it has confirmed that it has the shard", async () => {
   let isThere = false;
-  const { clock, lane, log, notes: [one, two] } = laneTo({ at: "a" }, () => Promise.resolve(isThere));
-  lane.send(one!);
+  const { clock, buffer, log, notes: [one, two] } = bufferTo({ at: "a" }, () => Promise.resolve(isThere));
+  buffer.send(one!);
   await clock.settle();
   isThere = true;
-  lane.send(two!);
+  buffer.send(two!);
   assertEquals(log, []);
   await clock.advance(10);
   assertEquals(log, ["1 to a", "2 to a"]);
 });
 
 Deno.test("messages to a new owner wait for those to the old one, unless that hangs", async () => {
-  const place = { at: "a" };
-  const { clock, lane, log, notes: [one, two, three] } = laneTo(place, () => Promise.resolve(true));
-  lane.send(one!);
+  const location = { at: "a" };
+  const { clock, buffer, log, notes: [one, two, three] } = bufferTo(location, () => Promise.resolve(true));
+  buffer.send(one!);
   await clock.settle();
-  place.at = "b";
-  lane.send(two!);
+  location.at = "b";
+  buffer.send(two!);
   await clock.settle();
   one!.end("again");
   await clock.settle();
-  place.at = "c";
-  lane.send(three!);
+  location.at = "c";
+  buffer.send(three!);
   await clock.settle();
   assertEquals(log, ["1 to a", "1 to b", "2 to b"]);
   await clock.advance(IN_FLIGHT_WAIT_MS);
@@ -94,38 +94,38 @@ Deno.test("messages to a new owner wait for those to the old one, unless that ha
 });
 
 Deno.test("while it is not known where to, everything waits", async () => {
-  const place = { at: undefined as string | undefined };
-  const { clock, lane, log, notes: [one, two] } = laneTo(place);
-  lane.send(one!);
-  lane.send(two!);
+  const location = { at: undefined as string | undefined };
+  const { clock, buffer, log, notes: [one, two] } = bufferTo(location);
+  buffer.send(one!);
+  buffer.send(two!);
   await clock.advance(60_000);
-  assertEquals([log, lane.length], [[], 2]);
-  place.at = "a";
-  lane.wake();
+  assertEquals([log, buffer.length], [[], 2]);
+  location.at = "a";
+  buffer.wake();
   assertEquals(log, ["1 to a", "2 to a"]);
 });
 
 Deno.test("what comes back again and again is tried less and less often, until there is news", async () => {
-  const { clock, lane, log, notes: [one] } = laneTo({ at: "a" });
-  lane.send(one!);
+  const { clock, buffer, log, notes: [one] } = bufferTo({ at: "a" });
+  buffer.send(one!);
   for (let ms = 0; ms < 5_000; ms += 5) {
     one!.end("again");
     await clock.advance(5);
   }
   const tries = log.length;
   assertEquals(tries > 10 && tries < 25, true, `${tries} tries in 5 s`);
-  lane.wake();
+  buffer.wake();
   assertEquals(log.length, tries + 1);
   one!.end("done");
 });
 
 Deno.test("what nobody waits for any more is not sent, and does not stay in memory", () => {
-  const { lane, log, notes: [one, two] } = laneTo({ at: undefined });
-  lane.send(one!);
+  const { buffer, log, notes: [one, two] } = bufferTo({ at: undefined });
+  buffer.send(one!);
   one!.isOver = true;
-  for (let n = 0; n < 200; n++) lane.send({ isOver: true, deliver: () => Promise.reject(), close: () => {} });
-  assertEquals(lane.length < 100, true);
-  lane.send(two!);
-  lane.close();
+  for (let n = 0; n < 200; n++) buffer.send({ isOver: true, deliver: () => Promise.reject(), close: () => {} });
+  assertEquals(buffer.length < 100, true);
+  buffer.send(two!);
+  buffer.close();
   assertEquals(log.at(-1), "2 closed");
 });

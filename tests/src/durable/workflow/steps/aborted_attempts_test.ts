@@ -38,7 +38,7 @@ Deno.test("a message that a retried step does not await is handled once, also af
     }
   }));
 
-test("a message that follows a read is delivered, even if its try ends at once", async () => {
+test("a message that follows a read is delivered, even if its attempt ends at once", async () => {
   for (const [method, failures] of [["send", 2], ["send", 0], ["doSend", 0]] as const) {
     let tries = 0;
     await live((_, { step }) =>

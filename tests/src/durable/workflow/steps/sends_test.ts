@@ -31,7 +31,7 @@ async function reportsOf(attempts: Action[][], options: StepOptions<unknown> = {
   return failures.map(({ error }) => `${error}`);
 }
 
-test("a step that succeeds without a change of an earlier try is reported once for its kind", async () => {
+test("a step that succeeds without a change of an earlier attempt is reported once for its kind", async () => {
   for (const second of [[note], []]) {
     const reports = await reportsOf([[add, fail], second]);
     assertEquals(reports.length, 1);

@@ -254,7 +254,7 @@ test("the status says why an undo fails that has got undefined after a timeout",
   }, { options: { timeout: 5_000 } });
 });
 
-test("a save starts the timeout anew, and a try that has timed out saves nothing", async () => {
+test("a save starts the timeout anew, and an attempt that has timed out saves nothing", async () => {
   const world = newWorld();
   const errors: string[] = [];
   await live((_, { step }) =>

@@ -269,7 +269,7 @@ Deno.test("the transaction of a child is closed when its parent is terminated", 
   });
 });
 
-Deno.test("a mark stays only if another attempt may wake, and then keeps no result", async () => {
+Deno.test("a commit record stays only if another attempt may wake, and then keeps no result", async () => {
   const [books, gate, store, clock] = [ledger(), Promise.withResolvers<void>(), new MemoryStore(), new ManualClock()];
   const ids = new Map<string, string>();
   let isFrozen = true;
@@ -406,7 +406,7 @@ Deno.test("a workflow that replaces another begins when its open transaction has
   assertEquals(books.rows, ["a", "undo a", "b"]);
 });
 
-Deno.test("keep deletes the result of a transaction but not its mark, and the key can write again", async () => {
+Deno.test("keep deletes the result of a transaction but not its commit record, and the key can write again", async () => {
   const [{ db, rows }, store, ids] = [ledger(), new MemoryStore(), [] as string[]];
   const code: Code = (_, { transaction }) =>
     transaction("t", db, (tx, { attempt, idempotencyKey }) => {

@@ -39,7 +39,7 @@ test("a step that polls an actor reads anew, also after a crash", async () => {
   }, world);
 });
 
-test("a read stands once a try may have changed an actor, even if a later try fails before it gets there", async () => {
+test("a read stands once an attempt may have changed an actor, even if a later one fails before it gets there", async () => {
   const endings = [hang, fail, fail, () => {}];
   let tries = 0;
   const code: Code = (_, { step }) =>
@@ -82,7 +82,7 @@ test("a step, an undo and code that keep failing are reported with their causes"
   ]);
 });
 
-test("failed tries count across restarts, interrupted ones do not, and the last error stays", async () => {
+test("failed attempts count across restarts, interrupted ones do not, and the last error stays", async () => {
   const tries = [fail, hang, hang, fail, hang, fail];
   const code: Code = (_, { step }) => step("charge", () => tries.shift()!(), { tries: 3 });
   const world = newWorld();
@@ -251,7 +251,7 @@ test("a retried step that sends to another actor is reported, but not one that g
   }
 });
 
-test("a try that succeeds after it was given up, and a failed message that a step never awaits, are reported", async () => {
+test("an attempt that succeeds after it was given up, and a failed message that a step never awaits, are reported", async () => {
   const [clock, failures] = [new ManualClock(), [] as UnobservedFailure[]];
   await live(
     async (_, { step }) => {
