@@ -26,9 +26,9 @@ export function assignByVersion(
   const newest = Math.max(...hosts.values());
   const among = new Map<number, readonly string[]>();
   // Nodes that know no versions compute this first assignment, so it is kept wherever it fits.
-  return assignShards(kind, versions.length, [...hosts.keys()]).map((place, index) => {
+  return assignShards(kind, versions.length, [...hosts.keys()]).map((assigned, index) => {
     const needed = Math.min(versions[index]!, newest);
-    if (hosts.get(place)! >= needed) return place;
+    if (hosts.get(assigned)! >= needed) return assigned;
     if (!among.has(needed)) {
       among.set(
         needed,

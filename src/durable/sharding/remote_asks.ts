@@ -49,31 +49,31 @@ export class RemoteAsks {
   /** Calls `askNode` synchronously, unless the task is refused. */
   async run(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
     const { node, timed: { timeout: timeoutMs } } = attempt;
-    let line = this.#loads.get(node);
-    if (line === undefined) this.#loads.set(node, line = { open: 0, timeoutMs: 0, seenAt: 0 });
-    if (line.open >= REMOTE_ASKS_MAX && isAsk(task) && this.#refuses(line, timeoutMs)) {
+    let load = this.#loads.get(node);
+    if (load === undefined) this.#loads.set(node, load = { open: 0, timeoutMs: 0, seenAt: 0 });
+    if (load.open >= REMOTE_ASKS_MAX && isAsk(task) && this.#refuses(load, timeoutMs)) {
       this.#workload.refusedCalls++;
       throw overloadError(`/${task.stream}`, task.messageType, `for the node ${node}`);
     }
-    line.open++;
+    load.open++;
     try {
       return await askNode(host, task, attempt);
     } catch (error) {
-      if (error instanceof AskTimeoutError && line.open > REMOTE_ASKS_MAX) {
-        line.timeoutMs = Math.max(line.timeoutMs, timeoutMs);
-        line.seenAt = this.#clock.now();
+      if (error instanceof AskTimeoutError && load.open > REMOTE_ASKS_MAX) {
+        load.timeoutMs = Math.max(load.timeoutMs, timeoutMs);
+        load.seenAt = this.#clock.now();
       }
       throw error;
     } finally {
-      if (--line.open === 0) this.#loads.delete(node);
+      if (--load.open === 0) this.#loads.delete(node);
     }
   }
 
-  #refuses(line: NodeLoad, timeoutMs: number): boolean {
+  #refuses(load: NodeLoad, timeoutMs: number): boolean {
     const now = this.#clock.now();
-    if (now - line.seenAt > line.timeoutMs) line.timeoutMs = 0;
-    if (timeoutMs * OVERLOAD.nearly > line.timeoutMs) return false;
-    line.seenAt = now;
+    if (now - load.seenAt > load.timeoutMs) load.timeoutMs = 0;
+    if (timeoutMs * OVERLOAD.nearly > load.timeoutMs) return false;
+    load.seenAt = now;
     return true;
   }
 }

@@ -138,7 +138,7 @@ export class ShardBuffer<in out T> {
     const next = this.#next!;
     if (!next.isConfirmed) return false;
     // Messages to the previous node may still bounce. The locator has waited for those to a local shard.
-    if (this.#inFlight.values().some((place) => place !== to && !this.#locator.isLocal(place))) {
+    if (this.#inFlight.values().some((location) => location !== to && !this.#locator.isLocal(location))) {
       next.timer ??= this.#clock.schedule(IN_FLIGHT_WAIT_MS, () => {
         this.#setCurrent(to);
         this.wake();
