@@ -56,7 +56,7 @@ export class LeasedWriter implements CommitWriter {
     }
   }
 
-  /** See `SharedShardHost.unconfirmed`. A new lease is not enough, because another node may have taken the shard in the gap. */
+  /** See `SharedShardHost.unconfirmed`. A new lease is not enough: another node may have taken the shard meanwhile. */
   unconfirmed(): Promise<void> | undefined {
     if (this.#hasLeaseHeld() || !this.#options.shard().isOpen) return undefined;
     return this.#confirming ??= this.#confirm().finally(() => this.#confirming = undefined);
