@@ -6,7 +6,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import type { Kind } from "../common/kind.ts";
-import type { FeedReaders } from "../feed/feeds.ts";
+import type { FeedReaders } from "../feed/feed_subscriptions.ts";
 import type { Projection } from "../host/projection.ts";
 import type { OperationRoutes } from "../host/routes.ts";
 import type { IndexRange } from "../index/range.ts";

@@ -15,7 +15,7 @@ import type { DurableEvent } from "../common/events.ts";
 import { PROJECTION_STUCK_MS, RETRY } from "../common/limits.ts";
 import type { RecordedEvent, ShardStore } from "../store/store.ts";
 import { DELETED, keyOf } from "../store/turn.ts";
-import type { ProjectionStart } from "./projection_gaps.ts";
+import type { ProjectionGaps } from "./projection_gaps.ts";
 
 /**
  * An event as a projection receives it.
@@ -151,7 +151,7 @@ export interface ProjectionPlan {
   readonly name: string;
   readonly kind: string;
   readonly into: (events: readonly Told<MigratedEvent>[], context: ProjectionContext) => unknown;
-  readonly start: ProjectionStart;
+  readonly start: ProjectionGaps;
   /** Called when the projection has stopped. */
   readonly closed: () => void;
 }

@@ -17,7 +17,7 @@ import { streamOf } from "../store/turn.ts";
  * Starts a projection in this process, and reports the events that a new one cannot get. The projection's parts in all
  * shards share one instance, so it reports once.
  */
-export class ProjectionStart {
+export class ProjectionGaps {
   readonly #isNew: () => Promise<boolean>;
   readonly #reportLoss: () => Promise<void>;
 

@@ -10,7 +10,7 @@ import { idempotentTell } from "../actor/messages/idempotent_tells.ts";
 import type { StartByActor } from "../actor/turn/turn_context.ts";
 import { checkKey, shown, typeIn } from "../common/kind.ts";
 import { type Hosting, isHostedWorkflow } from "../host/features.ts";
-import { InMemoryKind } from "../host/in_memory_kind.ts";
+import { NonDurableKind } from "../host/non_durable_kind.ts";
 import { INBOX_KIND, type Posted } from "../store/inbox.ts";
 import { streamOf, type TellRow } from "../store/turn.ts";
 import { decode, encodeMessage, hasTags, typeOfMessage } from "../value/storable.ts";
@@ -22,9 +22,9 @@ import { encodeValue, reasonOf } from "../value/values.ts";
  *
  * @throws If the row is refused.
  */
-export function tellTextOf({ verb, kind, key, text }: Posted, hosting: Hosting | InMemoryKind, now: number): string {
+export function tellTextOf({ verb, kind, key, text }: Posted, hosting: Hosting | NonDurableKind, now: number): string {
   checkKey(key);
-  if (hosting instanceof InMemoryKind) {
+  if (hosting instanceof NonDurableKind) {
     throw new TypeError(`"${kind}" is hosted in memory, and only durable actors and workflows can be reached by SQL`);
   }
   if (!isHostedWorkflow(hosting)) {
@@ -51,13 +51,13 @@ export function tellTextOf({ verb, kind, key, text }: Posted, hosting: Hosting |
 /** Adds the idempotency key of a row to its tell. The id is the one that `entities.at()` gives the same message. */
 export function withKeyOf(
   row: Posted,
-  hosting: Hosting | InMemoryKind,
+  hosting: Hosting | NonDurableKind,
   tell: Required<Pick<TellRow, "text" | "version">>,
 ): typeof tell {
   const { verb, idempotencyKey: id } = row;
   const { text, version } = tell;
   if (verb !== "tell" || id === undefined) return tell;
-  if (hosting instanceof InMemoryKind || !isHostedWorkflow(hosting)) return idempotentTell(text, { id, version });
+  if (hosting instanceof NonDurableKind || !isHostedWorkflow(hosting)) return idempotentTell(text, { id, version });
   const type = messageTypeOf(row);
   const ofWorkflow = `deliver ${JSON.stringify(type)}${id.slice(type.length)}`;
   return idempotentTell(text, { id: ofWorkflow, version, isForWorkflow: true });

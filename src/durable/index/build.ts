@@ -14,7 +14,7 @@ import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexAnswer } from "./protocol.ts";
 
 /** Passes over the actors of a kind, for all shards of this process. A long pass logs its progress. */
-export function passesOver(kind: string, home: EntitiesHome, clock: Clock): BackfillScans {
+export function scansOver(kind: string, home: EntitiesHome, clock: Clock): BackfillScans {
   let [passed, startedAt, reportedAt] = [0, 0, 0];
   return new BackfillScans(async (_, after) => {
     if (after === undefined) [passed, startedAt] = [0, reportedAt = clock.now()];

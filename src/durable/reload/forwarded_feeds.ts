@@ -11,11 +11,11 @@ import {
   checkStart,
   type EventSubscription,
   type FeedReaders,
-  type Feeds,
   type FeedSubscription,
+  type FeedSubscriptions,
   type PresenceSubscription,
   type Start,
-} from "../feed/feeds.ts";
+} from "../feed/feed_subscriptions.ts";
 import type { PresenceSink } from "../feed/presence.ts";
 import type { EventSink, Sink } from "../feed/reader.ts";
 import type { ReloadRoutes } from "./reload_routes.ts";
@@ -93,14 +93,14 @@ class LastingSubscription<S extends FeedSubscription> implements FeedSubscriptio
   readonly #forwarder: ReloadRoutes;
   readonly #kind: string;
   readonly #sink: Sink;
-  readonly #subscribe: (feeds: Feeds, ended: Sink["ended"]) => S;
+  readonly #subscribe: (feeds: FeedSubscriptions, ended: Sink["ended"]) => S;
   #generation: Generation | undefined;
   #isClosed = false;
 
   constructor(
     forwarder: ReloadRoutes,
     { kind, key, sink }: { readonly kind: Kind; readonly key: string; readonly sink: Sink },
-    subscribe: (feeds: Feeds, ended: Sink["ended"]) => S,
+    subscribe: (feeds: FeedSubscriptions, ended: Sink["ended"]) => S,
   ) {
     checkKey(key);
     this.#forwarder = forwarder;

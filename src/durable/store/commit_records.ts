@@ -38,13 +38,13 @@ export interface CommitRecords {
    *
    * @throws {ForeignDatabaseError} If the transaction certainly is not in the database of the store.
    */
-  open(rows: CommitRecordRows, attempt: MarkedAttempt): Promise<OpenCommitRecord | undefined>;
+  open(rows: CommitRecordRows, attempt: TransactionAttempt): Promise<OpenCommitRecord | undefined>;
   /** Commits the record with this outcome, unless the step is decided. Returns `false` while an attempt has it open. */
   close(rows: CommitRecordRows, outcome: string): Promise<boolean>;
 }
 
 /** One attempt of a step. */
-export interface MarkedAttempt {
+export interface TransactionAttempt {
   /** Runs SQL in its transaction. A fake database has none. */
   readonly transaction: Transaction | undefined;
   readonly timeoutMs: number;

@@ -15,7 +15,7 @@ import { YIELD_AFTER_MS } from "../../../limits.ts";
 import { COMMITS_AHEAD_MIN, OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
 import { CommitQueue } from "./commit_queue.ts";
-import { MailboxOverload } from "./overload.ts";
+import { AskOverload } from "./overload.ts";
 
 /** A message whose handler is about to be called. */
 export interface HandlerCall {
@@ -31,7 +31,7 @@ export interface HandlerCall {
 export class AskThrottle {
   readonly #clock: Clock;
   readonly #refuse: (ask: PendingAsk) => void;
-  readonly #overload: MailboxOverload = new MailboxOverload();
+  readonly #overload: AskOverload = new AskOverload();
   readonly #commitQueues: WeakMap<Gate, CommitQueue> = new WeakMap();
   readonly #cpu: Semaphore = new Semaphore(1);
   /** The handlers that have changed something. The others need not wait for the store. */

@@ -9,8 +9,8 @@ import {
   type CommitRecordRows,
   type CommitRecords,
   DECIDED,
-  type MarkedAttempt,
   type OpenCommitRecord,
+  type TransactionAttempt,
 } from "../commit_records.ts";
 import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
 import type { AnsweredRow } from "../turn.ts";
@@ -40,7 +40,10 @@ export class MemoryCommitRecords implements CommitRecords {
     this.#answersOf = answersOf;
   }
 
-  async open(rows: CommitRecordRows, { signal, transaction }: MarkedAttempt): Promise<OpenCommitRecord | undefined> {
+  async open(
+    rows: CommitRecordRows,
+    { signal, transaction }: TransactionAttempt,
+  ): Promise<OpenCommitRecord | undefined> {
     const run = transaction && sqlRunnerOf(transaction);
     if (run !== undefined && !await isInside(run(SAVEPOINT))) throw noTransactionError();
     const key = keyOf(rows);

@@ -14,8 +14,8 @@ import {
   type CommitRecords,
   DECIDED,
   ForeignDatabaseError,
-  type MarkedAttempt,
   type OpenCommitRecord,
+  type TransactionAttempt,
   UNDECIDED,
 } from "../commit_records.ts";
 import type { PostgresEngine } from "./engine.ts";
@@ -56,7 +56,7 @@ export class PostgresCommitRecords implements CommitRecords {
     this.#timeline = timeline;
   }
 
-  async open(rows: CommitRecordRows, attempt: MarkedAttempt): Promise<OpenCommitRecord | undefined> {
+  async open(rows: CommitRecordRows, attempt: TransactionAttempt): Promise<OpenCommitRecord | undefined> {
     const explain = (error: unknown): never => {
       const { schema } = this.#engine;
       const advice = "A transaction step stores its result with the role that the transaction has. If the function " +
@@ -70,7 +70,7 @@ export class PostgresCommitRecords implements CommitRecords {
 
   async #open(
     rows: CommitRecordRows,
-    { transaction, timeoutMs }: MarkedAttempt,
+    { transaction, timeoutMs }: TransactionAttempt,
   ): Promise<OpenCommitRecord | undefined> {
     const tx = new ProgramTransaction(transaction!, this.#engine.schema);
     await this.#enter(tx, Math.min(Math.ceil(timeoutMs) + FROZEN_TRANSACTION_MS, TIMEOUT_MAX_MS));

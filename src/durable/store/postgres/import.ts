@@ -99,7 +99,7 @@ async function takeIn(
   const left = await engine.writeLong(sql.DROP_LINES, id);
   if (left.rows !== undefined) {
     if (Number(left.rows[0]![0]) > 0) throw storeError(action, fault);
-    if ((await engine.ask("check the import", sql.FIND_COMMIT_RECORD, witnessOf(id))).length > 0) return;
+    if ((await engine.ask("check the import", sql.FIND_WITNESS, witnessOf(id))).length > 0) return;
   }
   const why = 'the server was lost, and the import may have been stored. If so, a second import fails with "exists"';
   throw new StoreError("unreachable", `${action}: ${why}`, { cause: fault.cause });

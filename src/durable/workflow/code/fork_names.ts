@@ -32,7 +32,7 @@ function endsOfPrefixes(name: string, [first = "", ...rest]: readonly string[], 
  * Where the commands of a fork go. The key of a child is often derived from the workflow's own, so the fork's code asks
  * for `2/c` where the copied history has started `1/c`. Whatever it later sends to `2/c` is meant for `1/c`.
  */
-export class CopiedTargets {
+export class ForkCommandTargets {
   readonly #targets: Map<string, DurableAddress> = new Map();
 
   /** Notes that the code has asked for `wanted`, and got the copied command. */

@@ -8,7 +8,7 @@ import { streamOf } from "../../store/turn.ts";
 import { decodeValue, isEqual } from "../../value/values.ts";
 import { type Command, COMMANDS, type Entry, type Outgoing, type Selector } from "../history/commands.ts";
 import { labelOf, numbered, numberOf } from "../history/names.ts";
-import { CopiedTargets } from "./fork_names.ts";
+import { ForkCommandTargets } from "./fork_names.ts";
 
 /** Describes what the code wants now, given the name of the command. */
 export type MakeCommand = (name: string) => Command;
@@ -22,7 +22,7 @@ export class HistoryMatcher {
   readonly #counts: Map<string, number> = new Map();
   /** The workflows that the code has called. */
   #called: Set<string> | undefined;
-  #copiedTargets: CopiedTargets | undefined;
+  #copiedTargets: ForkCommandTargets | undefined;
   /** How often the code has called `sleep` or `receive`. */
   #waitCount = 0;
 
@@ -77,7 +77,7 @@ export class HistoryMatcher {
     if (known === undefined) return this.#copiedTargets?.redirect(make(name)) ?? make(name);
     const difference = differenceFrom(known, kind, name, make);
     if (difference !== undefined) return difference;
-    if (known.copiedFrom !== undefined) (this.#copiedTargets ??= new CopiedTargets()).note(make(name), known);
+    if (known.copiedFrom !== undefined) (this.#copiedTargets ??= new ForkCommandTargets()).note(make(name), known);
     this.#at++;
     return known;
   }

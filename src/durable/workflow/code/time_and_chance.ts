@@ -6,7 +6,7 @@
 
 import { type Exchangeable, unwrapped } from "../../../internal/platform/exchange.ts";
 import type { Warning } from "../api/warning.ts";
-import type { Moments } from "./moments.ts";
+import type { Moments } from "./replayed_time_and_chance.ts";
 
 /** The execution of a workflow that the running code belongs to. */
 export interface MomentReader {

@@ -12,7 +12,7 @@ import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { EventOf } from "../../actor/durable_actor.ts";
 import { FOLLOW_RENEW_MS, FOLLOW_RETRY } from "../../common/limits.ts";
 import { decodeCursor, encodeCursor, NO_EVENT } from "../../feed/cursor.ts";
-import type { FeedReaders, FeedSubscription } from "../../feed/feeds.ts";
+import type { FeedReaders, FeedSubscription } from "../../feed/feed_subscriptions.ts";
 import { type Followed, followStream } from "../../feed/stream.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decodeValue } from "../../value/values.ts";

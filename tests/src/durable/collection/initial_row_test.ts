@@ -12,7 +12,7 @@ import {
   MemoryStore,
   type Migration,
 } from "../../../../src/durable/mod.ts";
-import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
+import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { checkHistories, given } from "../../../../src/testing/mod.ts";
 import { Box, Boxes, doing, type Inside, open } from "./boxes.ts";
 

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertGreater, assertRejects, assertStringInclude
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { Actor, ActorSystem, MessageRefusedError } from "../../../../mod.ts";
-import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
+import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";

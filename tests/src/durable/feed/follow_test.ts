@@ -11,7 +11,7 @@ import {
 } from "@std/assert";
 import { Actor, ActorSystem, type Context, type Message, MessageRefusedError } from "../../../../mod.ts";
 import type { EventBatch } from "../../../../src/durable/feed/cache.ts";
-import { type Feeds, feedsOf } from "../../../../src/durable/feed/feeds.ts";
+import { feedsOf, type FeedSubscriptions } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { FOLLOW_CACHE_LENGTH_MAX } from "../../../../src/durable/common/limits.ts";
 import {
   Collection,
@@ -40,7 +40,14 @@ async function open(
     await entities.close();
     await system.shutdown();
   };
-  return { clock, system, store, entities, feeds: feedsOf(entities) as Feeds, [Symbol.asyncDispose]: close };
+  return {
+    clock,
+    system,
+    store,
+    entities,
+    feeds: feedsOf(entities) as FeedSubscriptions,
+    [Symbol.asyncDispose]: close,
+  };
 }
 
 Deno.test("a reader gets the past and then each new event, and a resume after any cursor repeats nothing", async () => {

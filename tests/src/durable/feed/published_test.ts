@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { ask, MessageRefusedError, Rejection } from "../../../../mod.ts";
-import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
+import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { type Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";

@@ -2,7 +2,11 @@
 
 import type { Message } from "../../../../mod.ts";
 import type { PresenceChange } from "../../../../src/durable/feed/presence.ts";
-import { type Feeds, feedsOf, type PresenceSubscription } from "../../../../src/durable/feed/feeds.ts";
+import {
+  feedsOf,
+  type FeedSubscriptions,
+  type PresenceSubscription,
+} from "../../../../src/durable/feed/feed_subscriptions.ts";
 import {
   DurableActor,
   type DurableContext,
@@ -121,7 +125,7 @@ export interface Member extends PresenceSubscription {
 export function join(entities: Entities, key: string, name: string | undefined): Member {
   const entries = new Map<string, string>();
   const changes: PresenceChange[] = [];
-  const subscription = (feedsOf(entities) as Feeds).join(Rooms, key, name, {
+  const subscription = (feedsOf(entities) as FeedSubscriptions).join(Rooms, key, name, {
     presence(change) {
       changes.push(change);
       if (change.isWhole) entries.clear();

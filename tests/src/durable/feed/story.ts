@@ -5,7 +5,7 @@ import { assert, assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { SeededRandom, Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem, type Clock } from "../../../../mod.ts";
-import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
+import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { Entities } from "../../../../src/durable/mod.ts";
 import { ignore } from "../../../../src/internal/waiting/ignore.ts";
 import { ReplicatedStore } from "../sharding/replicated_store.ts";

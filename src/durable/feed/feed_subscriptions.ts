@@ -21,7 +21,7 @@ import { FOLLOW_RENEW_MS } from "../common/limits.ts";
 import { EntityAddress } from "../host/entity_ref.ts";
 import type { Hosting } from "../host/features.ts";
 import type { EntitiesHome } from "../host/entities_home.ts";
-import { InMemoryKind } from "../host/in_memory_kind.ts";
+import { NonDurableKind } from "../host/non_durable_kind.ts";
 import type { Mailboxes } from "../host/routes.ts";
 import { keyOf, kindOf, streamOf } from "../store/turn.ts";
 import { EventCache } from "./cache.ts";
@@ -68,7 +68,7 @@ export interface Start {
 export interface FeedsHost {
   readonly system: ActorSystem;
   readonly home: () => EntitiesHome;
-  readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
+  readonly hosted: ReadonlyMap<string, Hosting | NonDurableKind>;
   /** Whether other nodes may host what this one does not. */
   readonly isClustered: boolean;
   readonly emit: (event: DurableEvent) => void;
@@ -76,8 +76,8 @@ export interface FeedsHost {
 
 /** What readers need of feeds. */
 export interface FeedReaders
-  extends Pick<Feeds, "isClosed" | "failure" | "checkFollowable" | "follow" | "watch" | "query"> {
-  join(...args: Parameters<Feeds["join"]>): Omit<PresenceSubscription, "id">;
+  extends Pick<FeedSubscriptions, "isClosed" | "failure" | "checkFollowable" | "follow" | "watch" | "query"> {
+  join(...args: Parameters<FeedSubscriptions["join"]>): Omit<PresenceSubscription, "id">;
 }
 
 const FEEDS: WeakMap<object, FeedReaders> = new WeakMap();
@@ -107,7 +107,7 @@ export function feedsOf(entities: object): FeedReaders {
  * The subscriptions of one node to actors, and its side as the owner of followed actors. Nothing runs until something
  * is followed.
  */
-export class Feeds {
+export class FeedSubscriptions {
   readonly publisher: Publisher;
   readonly cache: EventCache = new EventCache();
   readonly #host: FeedsHost;
@@ -159,7 +159,7 @@ export class Feeds {
     const hosting = this.#host.hosted.get(kind.name);
     let why: string | undefined;
     if (isWorkflow(kind)) why = "it is a workflow; use at(kind, key).output()";
-    else if (hosting instanceof InMemoryKind) why = IN_MEMORY;
+    else if (hosting instanceof NonDurableKind) why = IN_MEMORY;
     else if (hosting instanceof HostedKind && hosting.whyNoEvents !== undefined) why = hosting.whyNoEvents;
     else if (typeof state !== "function") why = "the third argument must be the class of its state";
     else if (!hasEventMethods(state.prototype)) why = NO_EVENT_METHODS;
@@ -246,7 +246,7 @@ export class Feeds {
    * @throws {TypeError | RangeError} If the key is invalid.
    */
   watch(kind: Kind, key: string, sink: ChangeSink): FeedSubscription {
-    if (sink.published && (isWorkflow(kind) || this.#host.hosted.get(kind.name) instanceof InMemoryKind)) {
+    if (sink.published && (isWorkflow(kind) || this.#host.hosted.get(kind.name) instanceof NonDurableKind)) {
       throw new TypeError(`Cannot subscribe to "${kind.name}": only durable actors publish`);
     }
     const [feed, leases] = this.#open(kind, key);
