@@ -149,8 +149,10 @@ longTest("a projection, an async handler and ordinary actors that hang share one
   const projecting = Promise.withResolvers<void>();
   entities.project("log", Rooms, Log, () => (projecting.resolve(), hang()));
   await ask(entities.at(Rooms, "a")).say();
-  const busy = [entities.at(Rooms, "b"), entities.system.spawn(() => new Worker())];
-  const calls = Promise.allSettled(busy.map((addr) => addr.send({ type: "hang" }, { timeout: Infinity })));
+  const calls = Promise.allSettled([
+    entities.at(Rooms, "b").send({ type: "hang" }, { timeout: Infinity }),
+    entities.system.spawn(() => new Worker()).send({ type: "hang" }, { timeout: Infinity }),
+  ]);
   await projecting.promise;
   await ask(entities.at(Rooms, "c")).say();
   const since = performance.now();
