@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { CompilerHint } from "./internal/options/hint.ts";
+import type { AbsentMethod, CompilerHint } from "./internal/options/hint.ts";
 import type { AnyMessage, MessageOfType, Reply } from "./message.ts";
 import type { Terminated } from "./watch.ts";
 
@@ -292,7 +292,7 @@ export interface Addr<in M extends AnyMessage & CompilerHint<"for a class, write
    *
    * @ignore
    */
-  readonly stop?: CompilerHint<"write system.stop(address), or ctx.stop() within the actor"> | undefined;
+  readonly stop?: AbsentMethod<"write system.stop(address), or ctx.stop() within the actor">;
 }
 
 /**

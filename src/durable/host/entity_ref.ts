@@ -7,7 +7,7 @@ import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../../add
 import { noteSend } from "../../internal/sending/send_flag.ts";
 import { showAs } from "../../internal/reporting/shown.ts";
 import { warnOfUnknown } from "../../internal/options/check_options.ts";
-import type { CompilerHint } from "../../internal/options/hint.ts";
+import type { AbsentMethod, CompilerHint } from "../../internal/options/hint.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../message_errors.ts";
 import { textHash } from "../actor/messages/answers.ts";
@@ -66,7 +66,7 @@ export interface EntityRef<in M extends AnyMessage & CompilerHint<"for a class, 
    *
    * @ignore
    */
-  readonly subscribe?: CompilerHint<"write entities.subscribe(Kind, key)"> | undefined;
+  readonly subscribe?: AbsentMethod<"write entities.subscribe(Kind, key)">;
 }
 
 /** Options of {@linkcode Entities.at}. */

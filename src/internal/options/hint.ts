@@ -4,13 +4,21 @@
  */
 
 /**
- * Puts a text into an error of the compiler. Every value fits this type, and none can be called through it. So it
- * changes no constraint, and a member of this type leaves a program free to declare its own of that name.
+ * Puts a text into an error of the compiler. Every value fits this type, so it changes no constraint.
  *
  * @internal
  */
 // deno-lint-ignore no-empty-interface
 export interface CompilerHint<_Text extends string> {}
+
+/**
+ * A method that does not exist. A call of it is an error of the compiler that shows the text. It fits every method of
+ * that name in a program's own types, and every such method fits it.
+ *
+ * @internal
+ */
+// deno-lint-ignore no-explicit-any -- No other type fits in both directions.
+export type AbsentMethod<Text extends string> = (this: Text, ...args: any[]) => any;
 
 /**
  * The second argument of `ask` and `tell`. It refuses options, and takes the index that `addresses.map(ask)` passes.
