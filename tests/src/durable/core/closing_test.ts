@@ -1,7 +1,7 @@
 // What the timeout of `close` means for the program's code, and for a store or a node that is slow or silent.
 
 import { assert, assertEquals } from "@std/assert";
-import { ActorSystem, ask, MethodActor } from "../../../../mod.ts";
+import { ActorSystem, ask, type ContextOf, MethodActor, tell } from "../../../../mod.ts";
 import {
   type DurableContextOf,
   DurableMethodActor,
@@ -124,40 +124,24 @@ Deno.test("close waits for a backlog that it has passed on for as long as the ne
   assertEquals([await Promise.all(replies), giveUpsIn(log)], [[1, 2, 3], []]);
 });
 
-longTest("a projection, an async handler and ordinary actors that hang share one stop timeout", async () => {
-  using _ = recordLog();
-  const hang = () => new Promise<void>(() => {});
-  class Log {
-    said(): void {}
-  }
-  class Room extends DurableMethodActor<Log> {
-    say(): void {
-      this.persist({ type: "said" });
-    }
-    async hang(): Promise<void> {
-      await hang();
+longTest("a handler that outlasts the timeout of close does not use up the stop timeout of another actor", async () => {
+  const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+  let isWritten = false;
+  class Consumer extends MethodActor {
+    async consume(_: object, { signal }: ContextOf<Consumer>): Promise<void> {
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      await sleep(700);
+      isWritten = true;
     }
   }
-  class Worker extends MethodActor {
-    hang(): Promise<void> {
-      return hang();
-    }
-  }
-  const Rooms = entity<Room>("room");
+  // Only entities that have made their own system stop it, and that system has the real clock.
   const entities = await Entities.open();
-  entities.host(Rooms, () => new Room(new Log()));
-  const projecting = Promise.withResolvers<void>();
-  entities.project("log", Rooms, Log, () => (projecting.resolve(), hang()));
-  await ask(entities.at(Rooms, "a")).say();
-  const calls = Promise.allSettled([
-    entities.at(Rooms, "b").send({ type: "hang" }, { timeout: Infinity }),
-    entities.system.spawn(() => new Worker()).send({ type: "hang" }, { timeout: Infinity }),
-  ]);
-  await projecting.promise;
-  await ask(entities.at(Rooms, "c")).say();
-  const since = performance.now();
-  await entities.close({ timeout: 1_000 });
-  const ms = performance.now() - since;
-  assert(ms > 5_900 && ms < 9_000, `${ms} ms`);
-  await calls;
+  const sending = Promise.withResolvers<void>();
+  entities.host(Mailers, () => new Mailer((ms) => (sending.resolve(), sleep(ms))));
+  await tell(entities.system.spawn(() => new Consumer(), { stopTimeout: 2_000 })).consume();
+  const sent = ask(entities.at(Mailers, "smtp")).mail({ n: 0, ms: 2_000 });
+  await sending.promise;
+  await entities.close({ timeout: 1 });
+  assert(isWritten);
+  await sent;
 });
