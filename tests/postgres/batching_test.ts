@@ -29,7 +29,7 @@ function taken(store: SharedStore, count: number): Promise<{ shard: SharedShard;
 
 const answer = { id: "once", content: "", answer: "1", at: 1, until: 9 };
 
-Deno.test("Shards of several kinds are taken, scanned, tidied and released in a few statements each time", () =>
+Deno.test("Shards of several kinds are taken, scanned and released in a few statements each time", () =>
   counting(async ({ engine }, count) => {
     let all: Awaited<ReturnType<typeof taken>> = [];
     assertEquals(await count(async () => all = await taken(engine, 100)), 1);
@@ -58,9 +58,8 @@ Deno.test("Shards of several kinds are taken, scanned, tidied and released in a 
       );
     });
     const moved = await each(({ shard, claim }) => shard.moveCursor("p", 1, claim));
-    const tidied = await each(({ shard }) => shard.tidy(0));
     const released = await each(({ shard, claim }) => shard.release(claim));
-    assertEquals([written, read, moved, tidied, released], [1, 1, 1, 3, 1]);
+    assertEquals([written, read, moved, released], [1, 1, 1, 1]);
   }));
 
 Deno.test("A duplicate, a refused row and a lost claim cost the other shards of a commit no further statement", () =>

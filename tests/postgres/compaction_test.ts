@@ -1,8 +1,36 @@
-// The options of compact() on PostgreSQL.
+// The options of compact() on PostgreSQL, and what is removed without it.
 
+import { assertEquals } from "@std/assert";
+import { delay } from "@std/async";
+import { ActorSystem } from "@cinema/cinema";
+import { Entities, workflow } from "@cinema/cinema/durable";
+import { HANG_MS } from "../support/patience.ts";
 import { COMPACTION_RULES } from "../src/durable/store/compaction_rules.ts";
 import { inStore } from "./clients.ts";
 
 for (const [name, rule] of Object.entries(COMPACTION_RULES)) {
   Deno.test(name, () => inStore(({ store }) => rule(store, () => new Response(store.export()).text()), { shards: 2 }));
 }
+
+Deno.test("compact() removes the replies that have expired, and no others", () =>
+  inStore(async ({ store, schema, run }) => {
+    await run(`insert into "${schema}".answered values ('k/a', 'old', '', '', 0, 1), ('k/a', 'new', '', '', 0, 1e15)`);
+    await store.compact({ onlyDeleted: true });
+    assertEquals([...await run(`select id from "${schema}".answered`) as object[]], [{ id: "new" }]);
+  }));
+
+Deno.test("A process removes what a short-lived one has deleted, also of a kind that it does not host", () =>
+  inStore(async ({ store, schema, run }) => {
+    const signal = AbortSignal.timeout(HANG_MS);
+    const Mails = workflow("mail", (_to: string, { step }) => step("send", () => {}));
+    await using system = new ActorSystem();
+    {
+      await using first = await Entities.open(system, { store });
+      first.host(Mails, { keep: 1_000 });
+      for (const key of "abc") await first.at(Mails, key).start("ada@example.com");
+      while (await first.count(Mails) > 0) await delay(50, { signal });
+    }
+    await using _second = await Entities.open(system, { store });
+    const left = `select from "${schema}".event where text like '%ada@%' union all select from "${schema}".obsolete`;
+    while ((await run(left) as unknown[]).length > 0) await delay(50, { signal });
+  }));

@@ -73,6 +73,10 @@ export class SharedMemory implements SharedStore {
     return Promise.resolve();
   }
 
+  async tidy(now: number): Promise<void> {
+    await Promise.all(this.#shards.values().map((shard) => shard.tidy(now)));
+  }
+
   owned(kinds: readonly string[]): Promise<readonly OwnedShard[]> {
     const owned = [...this.#shards.values()].map((shard) => shard.owned);
     return Promise.resolve(owned.filter(({ kind, epoch }) => epoch > 0 && kinds.includes(kind)));
