@@ -111,6 +111,8 @@ export interface DurableCounts {
   readonly refusedCalls: number;
   /** Steps that were aborted so far because their shard was lost or closed. */
   readonly abortedSteps: number;
+  /** Shards that were lent so far to nodes with a free permit. */
+  readonly lentShards: number;
   /** Shards that cannot move because of running steps. */
   readonly stuckShards: number;
   /** The longest recent delay of a timer. */

@@ -232,6 +232,7 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.pending_deliveries": "{delivery}",
     "cinema.durable.pending_calls": "{call}",
     "cinema.workflow.aborted_steps": "{step}",
+    "cinema.workflow.lent_shards": "{shard}",
     "cinema.durable.refused_calls": "{call}",
     "cinema.durable.stuck_shards": "{shard}",
     "cinema.event_loop.lag.max": "s",
