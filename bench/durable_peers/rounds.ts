@@ -9,6 +9,7 @@ import { strictEqual } from "node:assert";
 import { delay } from "@std/async";
 import { succeed } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { mixedJobs, requestsBesideJobs, unevenJobs } from "./fleet.ts";
 import { optionsOf } from "./options.ts";
 import { relayTo } from "./relay.ts";
 import { type Figure, report, type Samples } from "./report.ts";
@@ -33,6 +34,7 @@ interface Contender {
   readonly system: System;
   /** Its processes, with the database near or behind a relay. */
   readonly commands: Readonly<Record<Distance, string[][]>>;
+  readonly fleet: string[][] | undefined;
   readonly rooms: { readonly small: Rooms; readonly large: Rooms } | undefined;
   starts: number;
 }
@@ -86,7 +88,7 @@ async function contenderOf(
   await (system.isOnPostgres ? postgres!.value(`create database ${name}`) : Deno.mkdir(place));
   const hasRooms = parts.includes("rooms") && system.only === undefined && !system.lacks?.includes("rooms");
   const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, LARGE_ROOM) } : undefined;
-  return { system, commands, rooms, starts: 0 };
+  return { system, commands, fleet: system.fleet?.(place), rooms, starts: 0 };
 }
 
 /** Does the same with each contender that has not failed, and returns the ms that this took. */
@@ -178,6 +180,16 @@ async function measure(contender: Contender): Promise<void> {
     await rest(running);
     record(system, "slow jobs", await runInProcess(contender, running, "slow jobs"));
   }, "distant");
+  if (contender.fleet !== undefined) await measureFleet(system, contender.fleet);
+}
+
+async function measureFleet(system: System, commands: string[][]): Promise<void> {
+  const options = { commands, signal: AbortSignal.any([interruption.signal, AbortSignal.timeout(ROUND_MS_MAX)]) };
+  record(system, "mixed jobs", await mixedJobs(options));
+  record(system, "uneven jobs", await unevenJobs(options));
+  const { medianMs, longestMs } = await requestsBesideJobs(options);
+  record(system, "busy request", medianMs);
+  record(system, "longest request", longestMs);
 }
 
 /** Cinema on PostgreSQL takes its shards a second after the start. */

@@ -32,6 +32,8 @@ export interface System {
   readonly lacks?: readonly ("workflows" | "rooms" | "in process")[];
   /** Its processes, given the URL of its database or its folder, and the port of a relay to use for Redis. */
   readonly commands: (place: string, redisRelay?: number) => string[][];
+  /** The same for jobs that do work; see `FleetOptions.commands`. */
+  readonly fleet?: (place: string) => string[][];
   /** Completes the first start. Rejects while the processes are not ready. */
   readonly register?: () => Promise<unknown>;
 }
@@ -139,6 +141,7 @@ export const SYSTEMS: readonly System[] = [
     isOnPostgres: true,
     hasTenants: true,
     commands: onDeno("cinema_jobs.ts"),
+    fleet: onDeno("cinema_fleet.ts"),
   },
   {
     id: "dbos-queue",
@@ -148,13 +151,20 @@ export const SYSTEMS: readonly System[] = [
     isPeer: true,
     commands: onNode("dbos_jobs.ts"),
   },
-  { id: "bullmq-global", title: "BullMQ, global", only: "jobs", isPeer: true, commands: bullMq("--global") },
+  {
+    id: "bullmq-global",
+    title: "BullMQ, global",
+    only: "jobs",
+    isPeer: true,
+    commands: bullMq("bullmq.ts", "--global"),
+  },
   {
     id: "cinema-steps",
     title: "Cinema with maxSteps",
     only: "jobs",
     isOnPostgres: true,
     commands: onDeno("cinema_jobs.ts", "--no-queue"),
+    fleet: onDeno("cinema_fleet.ts", "--no-queue"),
   },
   {
     id: "graphile",
@@ -163,16 +173,24 @@ export const SYSTEMS: readonly System[] = [
     isOnPostgres: true,
     isPeer: true,
     commands: onNode("graphile.ts"),
+    fleet: onNode("graphile_fleet.ts"),
   },
   { id: "pg-boss", title: "pg-boss", only: "jobs", isOnPostgres: true, isPeer: true, commands: onNode("pg_boss.ts") },
-  { id: "bullmq", title: "BullMQ", only: "jobs", isPeer: true, commands: bullMq() },
+  {
+    id: "bullmq",
+    title: "BullMQ",
+    only: "jobs",
+    isPeer: true,
+    commands: bullMq("bullmq.ts"),
+    fleet: bullMq("bullmq_fleet.ts"),
+  },
 ];
 
-function bullMq(...flags: string[]): System["commands"] {
+function bullMq(file: string, ...flags: string[]): System["commands"] {
   return (folder, port = REDIS_PORT) => [[
     ...["redis-server", "--bind", "127.0.0.1", "--port", `${REDIS_PORT}`, "--dir", folder],
     ...["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
-  ], [NODE, `${NPM}/bullmq.ts`, `${port}`, ...flags]];
+  ], [NODE, `${NPM}/${file}`, `${port}`, ...flags]];
 }
 
 function onNode(file: string): System["commands"] {
