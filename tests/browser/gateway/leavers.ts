@@ -21,7 +21,13 @@ const SCRIPT = `
   each(room.subscribe(), ({ kind }) => kind === "reset" ? ask(room).knock() : ask(room).heard());
   addEventListener("pageshow", ({ persisted }) => persisted && ask(room).restored());
   // Over HTTP, a call needs a request of its own, for which it is too late.
-  if (!transport) setTimeout(() => addEventListener("pagehide", () => ask(room).goodbye()));
+  globalThis.addLastCalls = () => {
+    if (transport) return;
+    addEventListener("pagehide", () => ask(room).goodbye());
+    for (const target of [document, window]) {
+      target.addEventListener("visibilitychange", () => document.hidden && ask(room).goodbye());
+    }
+  };
 `;
 
 class Room extends DurableMethodActor<object> {
@@ -93,9 +99,10 @@ export async function leaveAndReturn(transport: "socket" | "http"): Promise<stri
 
   await page.goto(`${origin}/room?${transport}`);
   await expect("[ada]", "heard");
+  await page.evaluate("addLastCalls()");
   const leftAt = performance.now();
   await page.goto(`${origin}/elsewhere`);
-  await expect(...transport === "socket" ? ["goodbye"] : [], "[]");
+  await expect(...transport === "socket" ? ["goodbye", "goodbye", "goodbye"] : [], "[]");
   const tookMs = Math.round(performance.now() - leftAt);
   await page.evaluate("history.back()");
   await expect("[ada]", "restored", "heard");

@@ -207,6 +207,21 @@ test("a hidden page leaves at once, stays away until it is shown, and listens no
   assertEquals(page.statuses.at(-1), "disconnected");
 });
 
+for (const types of [["pagehide", "visibilitychange"], ["visibilitychange", "pagehide"]]) {
+  test(`a page stays connected through ${types[0]}, and leaves after ${types[1]}`, async ({ site, spy, join }) => {
+    const page = await join("ada");
+    const { document } = Object.assign(page.window, { document: { hidden: false } });
+    const lists = [];
+    for (const type of types) {
+      document.hidden ||= type === "visibilitychange";
+      page.window.dispatchEvent(new Event(type));
+      await site.clock.advance(4_900);
+      lists.push(spy.lists.at(-1));
+    }
+    assertEquals(lists, ["ada", ""]);
+  });
+}
+
 Deno.test("nobody leaves or doubles through kills and a rolling deployment, until all gateways are lost", async () => {
   const [replicas, spy] = [new Replicas(), new Spy()];
   const { sim } = replicas;
