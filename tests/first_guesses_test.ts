@@ -56,10 +56,7 @@ const GUESSES = {
   "type D = ActorRef<Clock>": "write ActorRef<MessagesOf<MyActor>>",
   "type E = EntityRef<Clock>": "write EntityRef<MessagesOf<MyActor>>",
   "ask(addr, { timeout: 5 })": ".method(fields, { timeout })",
-  "addr.stop()": "write system.stop(address)",
-  "ctx.spawn(() => new Clock())": "write ctx.spawnChild(",
   "order.send('paid', 900)": "write send({ type: name, ...fields })",
-  "room.subscribe()": "write entities.subscribe(Kind, key)",
 };
 
 longTest("the compiler names the fix for each guess", () =>

@@ -1,6 +1,6 @@
-// The hints for `stop`, `spawn` and `subscribe` leave a program free to have methods of those names.
+// Addresses and contexts have no `stop`, `spawn` or `subscribe` that exists only as a type.
 
-import type { Addr, AnyMessage, Context } from "../../mod.ts";
+import type { ActorSystem, Addr, AnyMessage, Context } from "../../mod.ts";
 import type { EntityRef } from "../../src/durable/mod.ts";
 
 export function fitOptionalMethods(addr: Addr<AnyMessage>, ctx: Context<AnyMessage>, ref: EntityRef<AnyMessage>): void {
@@ -15,4 +15,14 @@ export interface Stoppable extends Addr<AnyMessage> {
 
 export function callOwnMethod(addr: Addr<AnyMessage> & { stop(): number }): number {
   return addr.stop();
+}
+
+export function narrowByIn(
+  parent: ActorSystem | Context<never>,
+  part: Addr<never> | { stop(): void },
+  source: EntityRef<never> | { subscribe(): void },
+): void {
+  if ("spawn" in parent) parent satisfies ActorSystem;
+  if ("stop" in part) part.stop();
+  if ("subscribe" in source) source.subscribe();
 }
