@@ -1,0 +1,57 @@
+import { assertEquals } from "@std/assert";
+import { ClusterNode } from "../../../cluster/mod.ts";
+import { Cluster } from "../../support/cluster_nodes.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+
+const NAMES = Array.from({ length: 30 }, (_, i) => `counter-${i}`);
+
+for (
+  const [what, skewMs, joinsFirst, winner] of [
+    ["a newcomer leaves an earlier node its names", 0, false, "first"],
+    ["a newcomer whose clock is ahead leaves an earlier node its names", 60_000, false, "first"],
+    ["a newcomer whose clock is behind leaves the names that it knows of", -60_000, true, "first"],
+    ["nodes agree on the winner when a wrong clock favours the newcomer", -60_000, false, "second"],
+  ] as const
+) {
+  Deno.test(what, { permissions: "none" }, async () => {
+    await using cluster = new Cluster();
+    const { clock } = cluster;
+    await clock.advance(100_000);
+    const [first, witness] = await cluster.start("first", "witness");
+    for (const name of NAMES) first!.registerActor(name, "Counter");
+    await clock.advance(20);
+    const second = cluster.node("second", {
+      clock: {
+        tickMs: 0,
+        now: () => clock.now() + skewMs,
+        schedule: clock.schedule.bind(clock),
+        yield: () => clock.yield(),
+      },
+    });
+    if (joinsFirst) await cluster.run(second.join([first!.addr]));
+    for (const name of NAMES) second.registerActor(name, "Counter");
+    if (!joinsFirst) await cluster.run(second.join([first!.addr]));
+    await clock.advance(5_000);
+    const owners = [first!, second, witness!].flatMap((node) => NAMES.map((name) => node.lookupActor(name)?.node));
+    assertEquals(new Set(owners), new Set([winner]));
+  });
+}
+
+Deno.test("a lost name is logged once, and a group's name is not", { permissions: "none" }, async () => {
+  using log = recordLog();
+  await using cluster = new Cluster();
+  const [first] = await cluster.start("first");
+  const second = new ClusterNode("second", "second:7000", {
+    clock: cluster.clock,
+    transport: cluster.hosts.of("second"),
+  });
+  for (const node of [first!, second]) {
+    node.registerActor("leader", "Leader");
+    node.registerActor("workers", "Worker", { group: true });
+    await cluster.clock.advance(20);
+  }
+  await cluster.run(second.join([first!.addr]));
+  await cluster.clock.advance(10_000);
+  await cluster.run(second.leave());
+  assertEquals(log.records.map(({ code, subject }) => [code, subject]), [["name-lost", "leader"]]);
+});
