@@ -10,6 +10,18 @@ export interface KnownOptions {
   readonly call: string;
   readonly names: readonly string[];
   readonly instead?: Readonly<Record<string, string>>;
+  /** Options that are accepted but never suggested: internal ones, and those of a call that often shares its object. */
+  readonly unlisted?: readonly string[];
+}
+
+/**
+ * Returns a function that lists the options of `T`, as in `optionNames<T>()("a", "b")`. The compiler refuses a name
+ * that `T` lacks, and a list that misses one. It takes two calls, because `T` is given and the names are inferred.
+ */
+export function optionNames<T>(): <const Names extends (keyof T & string)[]>(
+  ...names: Names & (keyof T extends Names[number] ? unknown : { missing: Exclude<keyof T, Names[number]> })
+) => readonly string[] {
+  return (...names) => names;
 }
 
 /** @throws {TypeError} If there is an unknown option. */
@@ -28,9 +40,9 @@ export function warnOfUnknown(known: KnownOptions, options: unknown): void {
   }
 }
 
-function unknownIn({ names }: KnownOptions, options: unknown): string[] {
+function unknownIn({ names, unlisted }: KnownOptions, options: unknown): string[] {
   if (typeof options !== "object" || options === null) return [];
-  return Object.keys(options).filter((name) => !names.includes(name));
+  return Object.keys(options).filter((name) => !names.includes(name) && !unlisted?.includes(name));
 }
 
 function describe({ call, names, instead = {} }: KnownOptions, name: string): string {

@@ -1,0 +1,10 @@
+// A list of options has exactly the names of its type.
+
+import { optionNames } from "../../src/spi.ts";
+
+const list = optionNames<{ a?: number; b: string }>();
+list("a", "b");
+// @ts-expect-error: "a" is missing.
+list("b");
+// @ts-expect-error: "c" is no option.
+list("a", "b", "c");
