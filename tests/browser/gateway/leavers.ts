@@ -15,7 +15,8 @@ import { PATIENCE_MS } from "../world.ts";
 const SCRIPT = `
   import { ask, connect, httpTransport } from "@cinema/cinema/client";
   const transport = location.search === "?http" ? httpTransport : undefined;
-  const room = connect("/api", "ada", { transport }).at("room", "lobby");
+  const client = connect("/api", "ada", { transport });
+  const room = client.at("room", "lobby");
   const each = (stream, write) => stream.pipeTo(new WritableStream({ write }));
   each(room.presence(), () => {});
   each(room.subscribe(), ({ kind }) => kind === "reset" ? ask(room).knock() : ask(room).heard());
@@ -24,8 +25,9 @@ const SCRIPT = `
   globalThis.addLastCalls = () => {
     if (transport) return;
     addEventListener("pagehide", () => ask(room).goodbye());
-    for (const target of [document, window]) {
-      target.addEventListener("visibilitychange", () => document.hidden && ask(room).goodbye());
+    // Each call goes to a room of its own, because a second one would wait for the answer to the first.
+    for (const [key, target] of Object.entries({ document, window })) {
+      target.addEventListener("visibilitychange", () => document.hidden && ask(client.at("room", key)).goodbye());
     }
   };
 `;
