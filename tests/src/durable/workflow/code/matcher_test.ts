@@ -3,7 +3,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
-import { type Code, type Job, live, newWorld, test } from "../jobs.ts";
+import { type Code, type Job, Jobs, live, newWorld, outcomeOf, test } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const fail = (): never => {
@@ -61,4 +61,19 @@ test("an undo that has failed or was refused holds the workflow if a deployment 
       }, world);
     }
   }
+});
+
+test("the frames of a stack in the input of a child may differ in a replay, and nothing else may", async () => {
+  const sending = (inputOf: (stack: string) => unknown) =>
+    outcomeOf(async (_, { key, step, start, sleep }) => {
+      if (key === "alert") return;
+      await step("fetch", fail, { tries: 1 }).catch(({ stack }) => start(Jobs, "alert", inputOf(stack)));
+      return await sleep(60_000).then(() => 1);
+    });
+  assertEquals(await sending((stack) => `Failed: ${stack}\nPlease look`), "done: 1");
+  assertEquals(await sending((stack) => JSON.stringify({ stack, level: 1 })), "done: 1");
+  assertEquals(await sending((stack) => ({ lines: stack.split("\n") })), "done: 1");
+  let replays = 0;
+  assertStringIncludes(await sending((stack) => ({ stack, count: replays++ })), "with other input than before");
+  assertStringIncludes(await sending((stack) => `${stack}\n${replays++}`), "with other input than before");
 });

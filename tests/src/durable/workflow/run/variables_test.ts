@@ -4,8 +4,9 @@ import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { ignore } from "../../../../../src/internal/waiting/ignore.ts";
 import { KillableProcess } from "../../../../../src/testing/killable_process.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { sampleOf } from "../../../../support/long.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { forSeeds, type Seeded } from "../../../../support/seeded.ts";
@@ -83,7 +84,7 @@ class Trial {
               })
               : step("work", (ctx) => act("a step", ctx), { ...options, undo: (_, ctx) => act("an undo", ctx) });
           if (fate === "loses") await race([() => begin().then(() => sleep(9 * TICK_MS)), () => sleep(TICK_MS)]);
-          else await begin().catch(() => {});
+          else await begin().catch(ignore("The lane goes on"));
         }
       });
       const sleeping = async () => {
