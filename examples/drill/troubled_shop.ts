@@ -109,15 +109,17 @@ export class TroubledShop implements AsyncDisposable {
     const at = (share: number) => keyOf(Math.floor(share * orders / 100) * 100 + 10);
     const untaxed = Array.from({ length: HELD_ORDERS }, (_, i) => keyOf(Math.floor(orders / 5) + 1 + i * 4));
     this.troubled = { untaxed, captured: at(0.47), undeliverable: at(0.83) };
-    entities.host(Orders, (order, ctx) => this.#placeOrder(order, ctx));
+    entities.host(Orders, (order, ctx) => this.#placeOrder(order, ctx), { strict: true });
     entities.host(Parcels, async ({ address }, { key, step }) => {
       await step("pack", () => ({ grams: 1_200 }));
       return await step("print label", () => {
         if (address !== BAD_ADDRESS) return `DHL-${key}`;
         throw new Error(`The carrier cannot deliver to "${address}": there is no such street`);
       }, { abortOnCancel: true });
-    }, { queue: { limit: 20 } });
-    entities.host(Reports, async ({ to }, { step }) => void await step("send", () => `Sent to ${to}`));
+    }, { strict: true, queue: { limit: 20 } });
+    entities.host(Reports, async ({ to }, { step }) => void await step("send", () => `Sent to ${to}`), {
+      strict: true,
+    });
     entities.host(Stocks, () => new Stock({ count: 0 }));
     entities.host(Suppliers, () => new Supplier({ notes: 0 }));
     entities.host(Customers, () => new Customer(new Profile()));

@@ -37,10 +37,11 @@ const FORGETTING_POINTS_MAX = 100;
 
 /**
  * Runs a scenario in virtual time, then reruns it twice for each commit with a simulated kill: once before the commit,
- * and once after it is stored but before the process learns that. Returns the number of kills.
+ * and once after it is stored but before the process learns that. If several steps of a workflow end in one instant,
+ * another run is killed before the last of their outcomes is stored. Returns the number of kills.
  *
  * @throws {Error} When `run` or `after` throws (see `cause`), or the scenario never finishes. The message names the
- * kill points.
+ * kill points, or what keeps repeating.
  *
  * @example
  * ```ts
@@ -77,15 +78,16 @@ export async function killEverywhere(story: Story, options?: KillOptions): Promi
   if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill ${kills} times in a run: kills must be 1 or 2`);
   if (maxPoints !== Infinity) checkNumber("maxPoints", maxPoints, { isWhole: true, min: 0 });
   checkNumber("downtime", downtime, { min: 0 });
-  const points = await play(story, [], true, downtime);
-  const forgets = points <= FORGETTING_POINTS_MAX;
+  const ifEndless = maxPoints === Infinity ? "throw" : "stop";
+  const points = await play(story, [], { forgets: true, downtime, ifEndless });
+  const withKills = { forgets: points <= FORGETTING_POINTS_MAX, downtime, ifEndless } as const;
   let killed = 0;
   for (const first of spread(1, points, maxPoints)) {
-    const after = await play(story, [first], forgets, downtime);
+    const after = await play(story, [first], withKills);
     killed++;
     if (kills === 1) continue;
     for (const second of spread(first + 1, after, maxPoints)) {
-      await play(story, [first, second], forgets, downtime);
+      await play(story, [first, second], withKills);
       killed += 2;
     }
   }

@@ -4,6 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../clock.ts";
+import type { Batch } from "../durable/store/batch.ts";
 import type { Store } from "../durable/store/store.ts";
 import { drivingClocks } from "../internal/waiting/virtual_time.ts";
 import { interceptedStore } from "./intercepted_store.ts";
@@ -17,21 +18,21 @@ export class KillableProcess implements Clock {
   /** The store as this process reaches it, with a kill point before and after each commit. */
   readonly store: Store;
   readonly #clock: Clock;
-  readonly #diesHere: (side: Side) => boolean;
+  readonly #diesHere: (side: Side, batch: Batch) => boolean;
   /** When each timer is due. */
   readonly #timers: Map<ClockTimer, number> = new Map();
   #isDead = false;
 
   /** `diesHere` is asked at each kill point. */
-  constructor(clock: Clock, store: Store, diesHere: (side: Side) => boolean) {
+  constructor(clock: Clock, store: Store, diesHere: (side: Side, batch: Batch) => boolean) {
     this.#clock = clock;
     this.#diesHere = diesHere;
     drivingClocks.set(this, clock);
     this.store = interceptedStore(store, {
-      commit: async (commit) => {
-        await this.#passKillPoint("before");
+      commit: async (commit, batch) => {
+        await this.#passKillPoint("before", batch);
         const result = await commit();
-        await this.#passKillPoint("after");
+        await this.#passKillPoint("after", batch);
         return result;
       },
     });
@@ -77,8 +78,8 @@ export class KillableProcess implements Clock {
     this.#timers.clear();
   }
 
-  #passKillPoint(side: Side): Promise<void> {
-    if (!this.#isDead && this.#diesHere(side)) this.kill();
+  #passKillPoint(side: Side, batch: Batch): Promise<void> {
+    if (!this.#isDead && this.#diesHere(side, batch)) this.kill();
     return this.yield();
   }
 }

@@ -49,7 +49,8 @@ export interface LenientHost<C extends Command> {
   copy(): Promise<LenientEnd<C> | undefined>;
 }
 
-function lateStepWarning(name: string): Warning {
+/** The warning for a step, or a retry of one, that a strict kind would not have begun. */
+export function lateStepWarning(name: string): Warning {
   const text = `"${name}" begins after a cancel or a return. Host the kind with { strict: true }, and put clean-up ` +
     "into shield(); or keep this behaviour with { strict: false }";
   return { text, topic: "late step", isAdvice: true };
