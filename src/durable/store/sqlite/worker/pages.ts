@@ -10,7 +10,6 @@ export type SqliteRow = readonly (string | number)[];
 
 /** A statement that returns rows as arrays, which cost half as much as objects. Node's types lack this. */
 export interface Prepared {
-  setReturnArrays(enabled: boolean): void;
   run(...parameters: SqliteRow): { readonly changes: number | bigint };
   all(...parameters: SqliteRow): SqliteRow[];
 }
@@ -21,11 +20,39 @@ const BATCH_ROWS_MAX = 250;
 /** A value with more bytes is read alone. */
 const LARGE_BYTES = 16_384;
 
+/** Whether the runtime binds `?1` by position. Node.js before 24.7 takes it for a name. */
+let bindsNumbers: boolean | undefined;
+
 /** Prepares a statement that returns rows as arrays. */
 export function prepareRows(database: DatabaseSync, sql: string): Prepared {
-  const statement = database.prepare(sql) as unknown as Prepared;
+  bindsNumbers ??= canBindNumbers(database);
+  if (bindsNumbers) return prepareArrays(database, sql);
+  const positions: number[] = [];
+  const unnumbered = sql.replaceAll(/\?(\d*)/g, (_, number: string) => {
+    positions.push(Number(number) || Math.max(0, ...positions) + 1);
+    return "?";
+  });
+  const statement = prepareArrays(database, unnumbered);
+  const ordered = (parameters: SqliteRow): SqliteRow => positions.map((position) => parameters[position - 1]!);
+  return {
+    run: (...parameters) => statement.run(...ordered(parameters)),
+    all: (...parameters) => statement.all(...ordered(parameters)),
+  };
+}
+
+function prepareArrays(database: DatabaseSync, sql: string): Prepared {
+  const statement = database.prepare(sql) as unknown as Prepared & { setReturnArrays(enabled: boolean): void };
   statement.setReturnArrays(true);
   return statement;
+}
+
+function canBindNumbers(database: DatabaseSync): boolean {
+  try {
+    database.prepare("select ?1").all(1);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
