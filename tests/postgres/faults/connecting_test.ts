@@ -1,0 +1,75 @@
+// Passwords that rotate, hosts that are silent, and a server that takes long to wake.
+
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { delay } from "@std/async";
+import { Caller, Entities, workflow } from "@cinema/cinema/durable";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
+import { TcpProxy } from "../../../.tools/proxy.ts";
+import { connectTo } from "../../../cluster/database_url.ts";
+import { postgresJs } from "../clients.ts";
+import { until } from "../replicas/process.ts";
+
+const Echoes = workflow("echo", (text: string) => Promise.resolve(text));
+
+function silentProxy(url: URL): TcpProxy {
+  const proxy = new TcpProxy({ hostname: url.hostname, port: Number(url.port) }, { isNode: false });
+  proxy.set("stall");
+  return proxy;
+}
+
+async function assertWorks(url: string): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const [entities, caller] = await Promise.all([Entities.open(url), Caller.open(url)]);
+  stack.use(entities).host(Echoes);
+  await stack.use(caller).start(Echoes, "a", "hello");
+  assertEquals(await caller.result(Echoes, "a"), "hello");
+}
+
+Deno.test("a replica, a caller and a listening connection go on with a new password", async () => {
+  await using server = await PostgresServer.start();
+  await using admin = postgresJs(server.url);
+  await admin.run("create role app login superuser password 'first'");
+  const url = Object.assign(new URL(server.url), { username: "app", password: "outdated" }).href;
+  let [secret, failures, listens] = ["first", 2, 0];
+  const password = () => failures-- > 0 ? Promise.reject(new TypeError("fetch failed")) : Promise.resolve(secret);
+  await using entities = await Entities.open(url, { password, listen: false });
+  await using caller = await Caller.open(url, { password });
+  await using parts = new AsyncDisposableStack();
+  await connectTo(url, parts, { password }).sql.listen("news", () => {}, () => listens++);
+  entities.host(Echoes);
+
+  await admin.run(`alter role app password '${secret = "second"}'`);
+  await admin.run("select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = 'app'");
+  await until("It listens again", () => listens === 2);
+  await caller.start(Echoes, "a", "hello");
+  assertEquals(await caller.result(Echoes, "a"), "hello");
+
+  for (
+    const [wrong, text] of [
+      [() => "hunter2", "authentication failed"],
+      [() => ({ token: "hunter2" }), "must return a string"],
+      ["hunter2", "must be a function"],
+    ] as const
+  ) {
+    const error = await assertRejects(() => Entities.open(url, { password: wrong as never }), Error, text);
+    assert(!Deno.inspect(error, { depth: 9, showHidden: true }).includes("hunter2"));
+  }
+  await assertRejects(() => Caller.open(admin.client, { password }), TypeError, "without a URL");
+});
+
+Deno.test("a URL opens while its first host is silent", async () => {
+  await using server = await PostgresServer.start();
+  await using dead = silentProxy(new URL(server.url));
+  await assertWorks(`${server.url.replace("@", `@${dead.addr},`)}?target_session_attrs=read-write`);
+});
+
+Deno.test("connect_timeout waits for a server that wakes after 15 s, unless a caller has a timeout", async () => {
+  await using server = await PostgresServer.start();
+  await using sleeper = silentProxy(new URL(server.url));
+  const url = `${Object.assign(new URL(server.url), { host: sleeper.addr })}?connect_timeout=60`;
+  await Promise.all([
+    assertWorks(url),
+    assertRejects(() => Caller.open(url, { timeout: 500 }), Error, "unavailable"),
+    delay(15_000).then(() => sleeper.set("pass")),
+  ]);
+});
