@@ -3,9 +3,9 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { type Entities, Rejection, type StrictContext, workflow } from "../../../src/durable/mod.ts";
 import { needs } from "../../support/permissions.ts";
-import { fails, json, ok, openShop, TOKEN } from "./support.ts";
+import { fails, json, ok, openShop, tempFolder, TOKEN, withEnv } from "./support.ts";
 
-needs("net");
+needs("net", "read", "write");
 
 Deno.test("pause-queue and resume-queue are safe to repeat, and the metrics count the ends", async () => {
   await using shop = await openShop();
@@ -92,4 +92,19 @@ Deno.test("the values of failed runs and of a waiting start obey data and hide",
     const shown = ['"410"', '"gone"', '"next"', "hush"].map((text) => out.includes(text));
     assertEquals(shown, [true, options.data, options.data, false]);
   }
+});
+
+Deno.test("list shows which jobs wait for their queue, from a service and from a file", async () => {
+  await using folder = await tempFolder();
+  const path = `${folder.path}/shop.db`;
+  const waiting = (table: string) => table.match(/^\w+(?= +running .* \(waits for its queue\)$)/gm);
+  {
+    await using shop = await openShop(path);
+    const Mails = workflow("mail", (_: void, { sleep }) => sleep(3_600_000));
+    (shop.entities as Entities).host(Mails, { queue: { limit: 1 } });
+    for (const key of ["first", "second"]) await shop.entities.at(Mails, key).start();
+    while ((await shop.entities.at(Mails, "first").status()).waits !== "sleep");
+    assertEquals(waiting(await ok(shop.cinema("list mail"))), ["second"]);
+  }
+  assertEquals(waiting(await ok(withEnv({ CINEMA_DB: path })("list mail"))), ["second"]);
 });

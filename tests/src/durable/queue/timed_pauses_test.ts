@@ -6,6 +6,7 @@ import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
 import { needs } from "../../../support/permissions.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
 import { HOUR, sample } from "../workflow/stories.ts";
 
@@ -94,7 +95,8 @@ async function loadRecipe(): Promise<(outside: object) => void> {
 
 Deno.test("the recipe of the manual obeys Retry-After in seconds or as a date, for the job and the queue", async () => {
   const recipe = await loadRecipe();
-  for (const [header, seconds] of [["90", 90], [new Date(120_000).toUTCString(), 120], ["soon", 60]] as const) {
+  const waits = { "90": 90, "2.0": 2, "1.5": 1.5, "-5": 1, "31536000": 3_600, "soon": 60, "": 60 };
+  for (const [header, seconds] of Object.entries({ ...waits, [new Date(120_000).toUTCString()]: 120 })) {
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock });
     await using entities = await Entities.open(system, { store: new MemoryStore() });
@@ -112,3 +114,14 @@ Deno.test("the recipe of the manual obeys Retry-After in seconds or as a date, f
     assertEquals(requests.sort(), ["a 0", `a ${seconds}`, `b ${seconds}`]);
   }
 });
+
+test("a pause that was meant to end, but got no time, is logged", () =>
+  live(tellsHour, async (_job, _clock, entities) => {
+    const warns = async (given: unknown): Promise<boolean> => {
+      using log = recordLog();
+      assertEquals([await entities.pauseQueue(Jobs, given as never), await entities.resumeQueue(Jobs)], [true, true]);
+      return log.records.some(({ code }) => code === "endless-pause");
+    };
+    for (const given of [{ until: undefined }, new Date(HOUR), HOUR]) assertEquals(await warns(given), true);
+    for (const given of [undefined, { timeout: 1_000 }, { until: HOUR }]) assertEquals(await warns(given), false);
+  }, { options }));
