@@ -8,11 +8,15 @@ Deno.test("the requests that travel as owns have the texts that released nodes r
     owns.projectionRequest("cart", 3, "totals"),
     owns.forwardingRequest("cart", 3, "coming"),
     owns.truceRequest("a"),
+    owns.loanOffer("job", "a"),
+    owns.loanRequest("job", "b", 2),
   ];
   assertEquals(requests.map((request) => textOfValue(request)), [
     '{"type":"owns","kind":"cart","index":3}',
     '{"type":"owns","kind":"cart","index":3,"projection":"totals"}',
     '{"type":"owns","kind":"cart","index":3,"backlog":"coming"}',
     '{"type":"owns","kind":"","index":0,"spare":"a"}',
+    '{"type":"owns","kind":"","index":0,"loan":{"kind":"job","from":"a"}}',
+    '{"type":"owns","kind":"","index":0,"loan":{"kind":"job","from":"b","room":2}}',
   ]);
 });

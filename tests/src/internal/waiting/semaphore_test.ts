@@ -17,3 +17,16 @@ Deno.test("whichever waiters leave, the others get the permit in order", { permi
     assertEquals([granted, places.some((place) => semaphore.leave(place)), semaphore.size], [staying, false, 1]);
   }
 });
+
+Deno.test("urgent waiters go first, in their order, also after one has left", { permissions: "none" }, async () => {
+  const semaphore = new Semaphore(1);
+  semaphore.enter();
+  const granted: string[] = [];
+  for (const name of ["a", "B", "LEAVES", "c", "D"]) {
+    const waiter = semaphore.enter(name === name.toUpperCase())!;
+    waiter.granted.then(() => granted.push(name));
+    if (name === "LEAVES") semaphore.leave(waiter);
+  }
+  while (semaphore.size > 0) await semaphore.release();
+  assertEquals(granted, ["B", "D", "a", "c"]);
+});
