@@ -34,8 +34,12 @@ export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot
   readonly isReplaced?: boolean;
   /** It has borrowed both slots, and has stepped aside until the rate of its group has room. */
   readonly isThrottled?: true | undefined;
-  /** Set if it was admitted, and counts for a `concurrency`. */
+  /** Set if it was admitted, and counts for a `concurrency` or stands aside. */
   readonly work?: Work | undefined;
+  /** Its real priority while it goes first; see {@linkcode goingFirst}. */
+  readonly ownPriority?: number;
+  /** From how many postponements it has returned. */
+  readonly postponements?: number;
 }
 
 /** A job that has begun, and waits to work again. */
@@ -91,6 +95,18 @@ export function isAtWork({ isRunning = false, work }: QueuedJob): boolean {
 /** Whether a slot is held, and not borrowed. */
 export function isOwn({ isHeld = false, from }: JobSlot): boolean {
   return isHeld && from === undefined;
+}
+
+/** The job with a priority that comes before all others, until it works. Older nodes keep such a job in order too. */
+export function goingFirst(job: QueuedJob): QueuedJob {
+  return { ...job, priority: -Number.MAX_VALUE, ownPriority: job.ownPriority ?? job.priority };
+}
+
+/** Undoes {@linkcode goingFirst}. */
+export function withOwnPriority(job: QueuedJob): QueuedJob {
+  if (job.ownPriority === undefined) return job;
+  const { ownPriority, ...rest } = job;
+  return { ...rest, priority: ownPriority };
 }
 
 /** The rank of a job that waits. */

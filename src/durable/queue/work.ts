@@ -16,7 +16,7 @@
 export type WorkState = "working" | "idle" | "ready";
 
 /** The state of one workflow. `report` is the number of its latest report, by which late tells are recognized. */
-export type Work = { readonly is: "working" | "idle"; readonly report: number } | ReadyWork;
+export type Work = { readonly is: "working" | "idle"; readonly report: number; readonly isAside?: true } | ReadyWork;
 
 /** The state of a workflow that waits to work again. Times are in ms since 1970. */
 export interface ReadyWork {
@@ -30,7 +30,10 @@ export interface ReadyWork {
 }
 
 /** How many workflows of a queue or a group are in each state. */
-export type WorkCounts = Readonly<Record<WorkState, number>>;
+export interface WorkCounts extends Readonly<Record<WorkState, number>> {
+  /** How many of the idle ones stand aside. It is only shown, and is too high if an older node has taken some back. */
+  readonly aside?: number;
+}
 
 /** The counts of a queue or a group that has stored none. */
 export const NO_WORK: WorkCounts = { working: 0, idle: 0, ready: 0 };
@@ -38,14 +41,27 @@ export const NO_WORK: WorkCounts = { working: 0, idle: 0, ready: 0 };
 /** The state in which a workflow is admitted. */
 export const FIRST_WORK: Work = { is: "working", report: 0 };
 
+/**
+ * The state of a workflow that cannot begin where it is, and has given up its slots until it sends `rebook`. A queue
+ * without a `concurrency` stores it too, because an older node then also makes that workflow wait for new slots.
+ */
+export const ASIDE: Work = { is: "idle", report: 0, isAside: true };
+
+/** Whether a workflow is in the state {@linkcode ASIDE}. */
+export function isAside(work: Work | undefined): boolean {
+  return work?.is === "idle" && work.isAside === true;
+}
+
 /** The counts after one workflow has changed; undefined if they are all zero. */
 export function recount(
   counts: WorkCounts | undefined,
   before: Work | undefined,
   after: Work | undefined,
 ): WorkCounts | undefined {
-  if (before?.is === after?.is) return counts;
+  const aside = Number(isAside(after)) - Number(isAside(before));
+  if (before?.is === after?.is && aside === 0) return counts;
   const next = { ...counts ?? NO_WORK };
+  if (aside !== 0) next.aside = (next.aside ?? 0) + aside;
   if (before !== undefined) next[before.is]--;
   if (after !== undefined) next[after.is]++;
   return next.working + next.idle + next.ready === 0 ? undefined : next;
