@@ -6,7 +6,8 @@ import { ActorSystem } from "@cinema/cinema";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { HANG_MS } from "../support/patience.ts";
 import { COMPACTION_RULES } from "../src/durable/store/compaction_rules.ts";
-import { inStore } from "./clients.ts";
+import { ENDED_STEPS_RULES } from "../src/durable/store/ended_steps_rules.ts";
+import { CLIENTS, inStore, newDatabase, postgresJs } from "./clients.ts";
 
 for (const [name, rule] of Object.entries(COMPACTION_RULES)) {
   Deno.test(name, () => inStore(({ store }) => rule(store, () => new Response(store.export()).text()), { shards: 2 }));
@@ -34,3 +35,24 @@ Deno.test("A process removes what a short-lived one has deleted, also of a kind 
     const left = `select from "${schema}".event where text like '%ada@%' union all select from "${schema}".obsolete`;
     while ((await run(left) as unknown[]).length > 0) await delay(50, { signal });
   }));
+
+for (const [name, rule] of Object.entries(ENDED_STEPS_RULES)) {
+  for (const [library, client] of Object.entries(CLIENTS)) {
+    Deno.test(`${name}, with ${library}`, () =>
+      inStore(({ store, schema, run }) => {
+        const allTables = async () => JSON.stringify(await run(`select schema_to_xml('${schema}', true, false, '')`));
+        return rule(store, allTables);
+      }, { shards: 2, client }));
+  }
+}
+
+Deno.test("isErased is false while an earlier transaction can read what was deleted", async () => {
+  await using database = await newDatabase();
+  await using reader = postgresJs(database.url, { max: 1 });
+  await inStore(async ({ store }) => {
+    await reader.run("begin isolation level repeatable read; select 1");
+    assertEquals(await store.compact(), { heldBackBy: [], isErased: false });
+    await reader.run("commit");
+    assertEquals(await store.compact(), { heldBackBy: [], isErased: true });
+  }, { url: database.url });
+});

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { unixMs } from "../../../clock.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import { StoreError } from "../../common/errors.ts";
 import { compactActors, type Compaction, compactionOf, type CompactOptions } from "../compaction.ts";
@@ -205,7 +206,8 @@ export class SqliteStore implements Store {
   async compact(options?: CompactOptions): Promise<Compaction & { readonly isErased: boolean }> {
     const ended = this.#endedBy(options?.signal);
     await compactActors(this.#engine, options ?? {}, ended);
-    await this.#engine.tidy(Number.MIN_SAFE_INTEGER);
+    // By the real time, all the answers of a test would have expired.
+    await this.#engine.tidy(this.#engine.isInRealTime ? unixMs() : Number.MIN_SAFE_INTEGER);
     let isErased: boolean;
     try {
       await shrinkFile(this.#thread, ended);

@@ -51,6 +51,8 @@ export interface ForkNote {
   readonly to: string;
   readonly state: "begun" | "made" | "dropped";
   readonly undoable?: string | undefined;
+  /** See `ForkPage.heard`. Earlier releases do not say it. */
+  readonly copied?: number | undefined;
 }
 
 /** The pages that a journal has got so far. */
@@ -97,8 +99,10 @@ function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
  *
  * @throws {Rejection} If it cannot begin.
  */
-export function checkBegin(history: HistoryView, { id, to, undoable }: ForkNote, endedAt: number | undefined): void {
+export function checkBegin(history: HistoryView, note: ForkNote, endedAt: number | undefined): void {
+  const { id, to, undoable, copied } = note;
   if (phaseOf(history) !== "ended" || history.endedAt !== endedAt) refuseFork("it was deleted meanwhile");
+  if (copied && wasForgotten(history)) refuseFork("its history was removed meanwhile");
   if (undoable === undefined) return;
   // Of two calls of `fork` with the same key, only one can start it.
   const isRival = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);

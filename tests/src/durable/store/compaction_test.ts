@@ -1,11 +1,15 @@
-import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { assertEquals } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { COMPACTION_RULES } from "./compaction_rules.ts";
+import { ENDED_STEPS_RULES } from "./ended_steps_rules.ts";
 import { inFolder } from "../engines.ts";
+import { assertEndedStepsGo } from "../workflow/fixtures/ended_steps.ts";
 
 needs("read", "write");
 
-for (const [name, rule] of Object.entries(COMPACTION_RULES)) {
+for (const [name, rule] of Object.entries({ ...COMPACTION_RULES, ...ENDED_STEPS_RULES })) {
   Deno.test(name, () =>
     inFolder(async (folder) => {
       const path = `${folder}/wallets.db`;
@@ -15,3 +19,13 @@ for (const [name, rule] of Object.entries(COMPACTION_RULES)) {
       await rule(store, () => Promise.resolve(bytesOf(path) + bytesOf(`${path}-wal`)));
     }));
 }
+
+Deno.test("stored notes of ended steps take effect, and compact() removes expired replies only in real time", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/visits.db`);
+    await assertEndedStepsGo(store);
+    await using system = new ActorSystem();
+    await using _entities = await Entities.open(system, { store });
+    await store.compact();
+    assertEquals((await new Response(store.export()).text()).match(/"answered"/g), null);
+  }));
