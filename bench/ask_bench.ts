@@ -16,7 +16,7 @@ const BATCHES = [10, 100];
 compare({
   name: "ask: one after the other",
   operations: ASKED,
-  unit: "asks",
+  unit: "asks, one by one",
   floor: async () => {
     const floor = new Floor<object>();
     let handled = 0;
@@ -55,7 +55,7 @@ class TypedAdder extends Actor<Add> {
 compare({
   name: "ask: a method call (floor: send with a typed message)",
   operations: ASKED,
-  unit: "asks",
+  unit: "method calls",
   floor: async () => {
     await using system = new ActorSystem();
     const addr = system.spawn(() => new TypedAdder());
@@ -90,7 +90,7 @@ class AsyncCounter extends Actor<Count> {
 compare({
   name: "ask: one after the other, async handler (floor: a second promise)",
   operations: ASKED,
-  unit: "asks",
+  unit: "asks, async",
   floor: async () => {
     const floor = new Floor<object>();
     const wait = async (reply: number) => {
@@ -114,7 +114,7 @@ for (const batch of BATCHES) {
   compare({
     name: `ask: ${batch} at a time`,
     operations: ASKED,
-    unit: "asks",
+    unit: `asks, ${batch} at once`,
     floor: async () => {
       const floor = new Floor<object>();
       let handled = 0;

@@ -61,7 +61,7 @@ function chain(floor: Side, preset: Preset): void {
   compare({
     name: `cluster: a chain of ${CHAIN} nodes, preset "${preset}", median (floor: raw connections)`,
     operations: 1,
-    unit: "cluster",
+    unit: `chain, ${preset}`,
     median: true,
     floor,
     cinema: async (lap) => {
@@ -96,7 +96,7 @@ async function calls(): Promise<void> {
   compare({
     name: `cluster: call another node, one after the other, ${BYTES} B, median (floor: RemoteClient)`,
     operations: ASKS,
-    unit: "calls",
+    unit: "calls, one by one",
     median: true,
     floor: (lap) => askInTurn(remote, ASKS, lap),
     cinema: (lap) => askInTurn(there, ASKS, lap),
@@ -104,14 +104,14 @@ async function calls(): Promise<void> {
   compare({
     name: `cluster: call another node, ${AT_A_TIME} at a time, ${BYTES} B (floor: RemoteClient)`,
     operations: PIPELINED_ASKS,
-    unit: "calls",
+    unit: `calls, ${AT_A_TIME} at once`,
     floor: () => askAtOnce(remote, PIPELINED_ASKS),
     cinema: () => askAtOnce(there, PIPELINED_ASKS),
   });
   compare({
     name: `cluster: call the own node, one after the other, ${BYTES} B (floor: Addr.send)`,
     operations: OWN_ASKS,
-    unit: "calls",
+    unit: "calls, own node",
     floor: () => askInTurn(counter, OWN_ASKS),
     cinema: () => askInTurn(here, OWN_ASKS),
   });

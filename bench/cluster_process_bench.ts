@@ -9,6 +9,7 @@ import type { GossipOptions } from "@cinema/cinema/cluster";
 import { meet, type NodeLine, NodeProcess, startCluster } from "../tests/support/node_process.ts";
 import { isSmoke } from "./compare.ts";
 import { mayBench } from "./permissions.ts";
+import { summarize } from "./summary.ts";
 
 /** How often each is done. */
 const ROUNDS = isSmoke ? 1 : 5;
@@ -31,11 +32,17 @@ interface Delays {
 
 if (mayBench("net", "run")) {
   for (const size of KILL_SIZES) {
-    bench(`cluster: kill -9 of one of ${size} processes, preset "local"`, size - 1, (delays) => kill(size, delays));
+    bench(
+      `kill -9, 1 of ${size}`,
+      `cluster: kill -9 of one of ${size} processes, preset "local"`,
+      size - 1,
+      (delays) => kill(size, delays),
+    );
   }
   for (const gossip of HANG_SETTINGS) {
     const { interval, suspectTimeout } = gossip;
     bench(
+      `SIGSTOP, ${interval}/${suspectTimeout} ms`,
       `cluster: SIGSTOP of one of ${HANG_SIZE} processes, gossip ${interval} ms, suspect ${suspectTimeout} ms`,
       HANG_SIZE - 1,
       (delays) => hang(gossip, delays),
@@ -47,20 +54,20 @@ if (mayBench("net", "run")) {
  * Registers a benchmark. The summary below the table is what counts: the table shows the time of all rounds with the
  * starts of processes between them, and of a second call that has nothing left to do.
  */
-function bench(name: string, observers: number, run: (delays: Delays) => Promise<void>): void {
+function bench(row: string, name: string, observers: number, run: (delays: Delays) => Promise<void>): void {
   const delays: Delays = { suspect: [], down: [], ask: [] };
   let running: Promise<void> | undefined;
-  Deno.bench({ name, n: 1, warmup: 0 }, async () => {
+  Deno.bench({ name: row, n: 1, warmup: 0 }, async () => {
     await (running ??= run(delays));
     for (const seen of [delays.suspect, delays.down]) {
       if (seen.length !== ROUNDS * observers) throw new Error(`Cannot trust the run: ${seen.length} events were seen`);
     }
   });
-  globalThis.addEventListener("unload", () => {
+  summarize(() => {
     if (delays.down.length === 0) return;
     const { suspect, down, ask } = delays;
     const asks = ask.length === 0 ? "" : `, ask in flight failed ${summary(ask)}`;
-    console.log(`${name}: suspect ${summary(suspect)}, down ${summary(down)}${asks}; ${ROUNDS} rounds`);
+    return `${name}\n  suspect ${summary(suspect)}, down ${summary(down)}${asks}; ${ROUNDS} rounds`;
   });
 }
 

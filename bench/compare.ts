@@ -4,13 +4,15 @@
  * @module
  */
 
+import { summarize } from "./summary.ts";
+
 /** One thing to measure. */
 export interface Comparison {
   /** What is measured. */
   readonly name: string;
   /** How many operations one run does. */
   readonly operations: number;
-  /** What those operations are, such as "asks". */
+  /** What those operations are, such as "asks, one by one". With their number, it names the row of the table. */
   readonly unit: string;
   /** The least that must be done for it. */
   readonly floor: Side;
@@ -27,6 +29,8 @@ export interface Comparison {
   readonly runs?: number;
   /** Whether the median of single operations counts, rather than their mean: both sides call `lap` after each. */
   readonly median?: boolean;
+  /** The CPU time in ms of the process that the last run has started, which `guard/` cannot see by itself. */
+  readonly childCpuMs?: () => number;
 }
 
 /** One run of one side. */
@@ -44,6 +48,9 @@ export function times(count: number, least = 1): number {
 const RUNS = isSmoke ? 1 : 7;
 const WARMUP = isSmoke ? 0 : 2;
 
+/** With longer names, a table of `deno bench` is wider than 120 columns. */
+const ROW_CHARS_MAX = 23;
+
 /** Every comparison that has been registered, for `guard/`. */
 export const comparisons: Comparison[] = [];
 
@@ -59,8 +66,9 @@ export function compare(comparison: Comparison): void {
   const warmup = runs === RUNS ? WARMUP : 0;
   const floors: number[] = [];
   const cinemas: number[] = [];
-  const row = `${operations.toLocaleString("en")} ${comparison.unit} - ${name}`;
+  const row = `${operations.toLocaleString("en", { notation: "compact" })} ${comparison.unit}`;
   Deno.bench({ name: row, n: runs, warmup }, async (bench) => {
+    if (row.length > ROW_CHARS_MAX) throw new Error(`Cannot fit "${row}" into the table: shorten its unit`);
     // Deno repeats what is quick many times.
     if (isSmoke && floors.length > 0) return;
     floors.push(await nsPerOperation(floor, operations, isMedian));
@@ -69,15 +77,13 @@ export function compare(comparison: Comparison): void {
     cinemas.push(await nsPerOperation(cinema, operations, isMedian));
     bench.end();
   });
-  globalThis.addEventListener("unload", () => {
+  summarize(() => {
     if (isSmoke) return;
     const ratios = cinemas.map((ns, i) => ns / floors[i]!).slice(warmup).sort((a, b) => a - b);
     if (ratios.length === 0) return;
     const spread = `${ratios[0]!.toFixed(2)} to ${ratios.at(-1)!.toFixed(2)}`;
     const medians = `floor ${median(floors.slice(warmup))} ns, ${subject} ${median(cinemas.slice(warmup))} ns`;
-    console.log(
-      `${name}: ${medians}, ratio ${ratios[ratios.length >> 1]!.toFixed(2)} (${spread}; ${ratios.length} runs)`,
-    );
+    return `${name}\n  ${medians}, ratio ${ratios[ratios.length >> 1]!.toFixed(2)} (${spread}; ${ratios.length} runs)`;
   });
 }
 

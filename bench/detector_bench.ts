@@ -27,7 +27,7 @@ function detect(size: number): void {
   compare({
     name: `detector: a second, ${size} nodes (floor: look at the last sign of life of each)`,
     operations: SECONDS * size,
-    unit: "checks of a member",
+    unit: `checks, ${size} nodes`,
     floor: () => {
       let well = 0;
       for (let second = 0; second < SECONDS; second++) {
@@ -60,7 +60,7 @@ function look(size: number): void {
   compare({
     name: `detector: nextAt, ${size} nodes (floor: read a field)`,
     operations: LOOKS,
-    unit: "looks",
+    unit: `nextAt, ${size} nodes`,
     floor: () => {
       let sum = 0;
       for (let i = 0; i < LOOKS; i++) sum += dueAt.at + i;

@@ -76,7 +76,7 @@ function register(): void {
   compare({
     name: `directory: register ${PAGE} names (floor: put them into a map)`,
     operations: PAGE * ROUNDS,
-    unit: "names",
+    unit: "registrations",
     floor: () => insert(names),
     cinema: () => {
       for (let round = 0; round < ROUNDS; round++) expectHandled(ownerOf("owner", names).ownSize, PAGE);
@@ -93,7 +93,7 @@ function tellPage(): void {
   compare({
     name: `directory: tell a page of ${PAGE} entries (floor: copy its bytes)`,
     operations: PAGE * ROUNDS,
-    unit: "entries",
+    unit: "entries sent",
     floor: () => {
       let copied = 0;
       for (let round = 0; round < ROUNDS; round++) copied += bytes.slice().length;
@@ -120,7 +120,7 @@ function takePage(): void {
   compare({
     name: `directory: take a page of ${PAGE} entries (floor: put them into a map)`,
     operations: PAGE * ROUNDS,
-    unit: "entries",
+    unit: "entries received",
     floor: () => insert(names),
     prepare: () => {
       readers = Array.from({ length: ROUNDS }, () => coreOf("self"));

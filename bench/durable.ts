@@ -11,6 +11,7 @@ import { Actor, ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
 import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/store/sqlite/statements.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
+import { summarize } from "./summary.ts";
 
 const SINGLE = times(200, 20);
 const BATCHED = times(5_000, 200);
@@ -146,7 +147,7 @@ async function change(kind: typeof Plain, clients: number, actors: number, chang
 compare({
   name: "durable: one change after the other (floor: SQLite, a row a commit)",
   operations: SINGLE,
-  unit: "changes",
+  unit: "single changes",
   floor: () => writeRaw(false, SINGLE, 1),
   cinema: () => change(Plain, 1, 1, SINGLE),
 });
@@ -156,7 +157,7 @@ for (const [kind, isEvent] of [[Plain, false], [Kept, true]] as const) {
     compare({
       name: `durable: 100 changes at a time, ${actors} ${kind.name} (floor: SQLite, 100 rows a commit)`,
       operations: BATCHED,
-      unit: "changes",
+      unit: `${isEvent ? "events" : "states"} to ${actors}`,
       floor: () => writeRaw(isEvent, BATCHED, 100),
       cinema: () => change(kind, 100, actors, BATCHED),
     });
@@ -168,7 +169,7 @@ for (const actors of [1, 64]) {
   compare({
     name: `durable: 64 async changes at a time, ${actors} waiting (floor: the same with synchronous handlers)`,
     operations,
-    unit: "changes",
+    unit: `async to ${actors}`,
     runs: 31,
     floor: () => change(Plain, 64, actors, operations),
     cinema: () => change(Waiting, 64, actors, operations),
@@ -178,7 +179,7 @@ for (const actors of [1, 64]) {
 compare({
   name: "durable: recover an actor, for each event (floor: SQLite, read and parsed)",
   operations: RECOVERED,
-  unit: "events",
+  unit: "events recovered",
   prepare: begin,
   floor: () => {
     const rows = database.prepare("select * from event where stream = 'kept/history' order by seq").all();
@@ -214,7 +215,7 @@ async function heapUsed(): Promise<number> {
 }
 
 let isMeasured = false;
-Deno.bench({ name: `durable: memory of ${LOADED} loaded actors`, n: 1, warmup: 0 }, async () => {
+Deno.bench({ name: `${LOADED} loaded actors`, n: 1, warmup: 0 }, async () => {
   if (isMeasured) return;
   isMeasured = true;
   await begin();
@@ -224,5 +225,5 @@ Deno.bench({ name: `durable: memory of ${LOADED} loaded actors`, n: 1, warmup: 0
     expectHandled((await Promise.all(asked)).length, 100);
   }
   const bytes = (await heapUsed() - before) / LOADED;
-  if (!isSmoke && gc !== undefined) console.log(`durable: ${bytes.toFixed(0)} bytes a loaded actor with its state`);
+  if (!isSmoke && gc !== undefined) summarize(() => `durable: ${bytes.toFixed(0)} bytes a loaded actor with its state`);
 });

@@ -21,7 +21,7 @@ for (const name of ["bounding", "control", "supervision", "fairness"] as const) 
   compare({
     name: `features: a tell with ${name} (floor: without)`,
     operations: TELLS,
-    unit: "tells",
+    unit: `tells, ${name}`,
     floor: tell(NONE),
     subject: "with",
     cinema: tell({ [name]: true }),
@@ -31,7 +31,7 @@ for (const name of ["supervision", "deadlines", "fairness"] as const) {
   compare({
     name: `features: an ask with ${name} (floor: without)`,
     operations: ASKS,
-    unit: "asks",
+    unit: `asks, ${name}`,
     floor: ask(NONE),
     subject: "with",
     cinema: ask({ [name]: true }),
@@ -40,14 +40,14 @@ for (const name of ["supervision", "deadlines", "fairness"] as const) {
 compare({
   name: "features: a tell with all (floor: without)",
   operations: TELLS,
-  unit: "tells",
+  unit: "tells, all",
   floor: tell(NONE),
   cinema: tell(ALL),
 });
 compare({
   name: "features: an ask with all (floor: without)",
   operations: ASKS,
-  unit: "asks",
+  unit: "asks, all",
   subject: "with",
   floor: ask(NONE),
   cinema: ask(ALL),
@@ -56,7 +56,7 @@ compare({
 compare({
   name: "features: a tell with Cinema (floor: with all)",
   operations: TELLS,
-  unit: "tells",
+  unit: "tells, Cinema",
   floor: tell(ALL),
   cinema: async () => {
     await using system = new ActorSystem();
@@ -70,7 +70,7 @@ compare({
 compare({
   name: "features: an ask with Cinema (floor: with all)",
   operations: ASKS,
-  unit: "asks",
+  unit: "asks, Cinema",
   floor: ask(ALL),
   cinema: async () => {
     await using system = new ActorSystem();

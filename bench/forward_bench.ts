@@ -60,7 +60,7 @@ for (const [name, Link, Floor] of pairs) {
   compare({
     name: `forward: ${name}`,
     operations: HOPS,
-    unit: "hops",
+    unit: `hops, ${Link === Returning ? "returned" : "awaited"}`,
     floor: () => goRound(Floor),
     cinema: () => goRound(Link),
   });

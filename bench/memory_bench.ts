@@ -9,6 +9,7 @@
 import { ActorSystem, type Addr } from "@cinema/cinema";
 import { expectHandled, isSmoke, times } from "./compare.ts";
 import { type Count, Counter } from "./counter.ts";
+import { summarize } from "./summary.ts";
 
 const ACTORS = times(50_000);
 const ROUNDS = isSmoke ? 1 : 5;
@@ -19,7 +20,7 @@ const idle: number[] = [];
 const drained: number[] = [];
 const many: number[] = [];
 
-Deno.bench({ name: `memory: ${ACTORS} actors`, n: ROUNDS, warmup: 0 }, async () => {
+Deno.bench({ name: `${ACTORS} actors`, n: ROUNDS, warmup: 0 }, async () => {
   if (idle.length === ROUNDS) return;
   await using system = new ActorSystem();
   const addrs = new Array<Addr<Count>>(ACTORS);
@@ -32,7 +33,7 @@ Deno.bench({ name: `memory: ${ACTORS} actors`, n: ROUNDS, warmup: 0 }, async () 
   drained.push((await heapUsed() - before) / ACTORS);
 });
 
-Deno.bench({ name: `memory: ${MANY} idle actors`, n: 1, warmup: 0 }, async () => {
+Deno.bench({ name: `${MANY} idle actors`, n: 1, warmup: 0 }, async () => {
   if (many.length > 0) return;
   // Not shut down: idle actors hold nothing that must be given back, and go with their system.
   const system = new ActorSystem();
@@ -46,15 +47,14 @@ Deno.bench({ name: `memory: ${MANY} idle actors`, n: 1, warmup: 0 }, async () =>
   expectHandled(await addrs[MANY - 1]!.send({ type: "count" }), 1);
 });
 
-globalThis.addEventListener("unload", () => {
+summarize(() => {
   if (isSmoke || idle.length === 0) return;
-  if (gc === undefined) {
-    return console.log("memory: not measured, run `deno task bench`, which lets it collect garbage");
-  }
-  console.log(
-    `memory: ${median(idle)} bytes an actor that never got a message, ${median(drained)} one that is drained`,
-  );
-  if (many.length > 0) console.log(`memory: ${MANY} idle actors: ${(many[0]! / 1e6).toFixed(0)} MB`);
+  if (gc === undefined) return "memory: not measured without --v8-flags=--expose-gc";
+  return `memory: ${median(idle)} bytes an actor that never got a message, ${median(drained)} one that is drained`;
+});
+summarize(() => {
+  if (isSmoke || gc === undefined || many.length === 0) return;
+  return `memory: ${MANY} idle actors: ${(many[0]! / 1e6).toFixed(0)} MB`;
 });
 
 /** The heap after actors have come to rest and garbage is gone. */

@@ -31,7 +31,7 @@ function lookup(count: number): void {
   compare({
     name: `registry: lookup among ${count} names (floor: Map.get)`,
     operations: LOOKUPS,
-    unit: "lookups",
+    unit: `lookups in ${count}`,
     floor: () => find((name) => addrs.get(name)),
     cinema: () => find((name) => system.lookup(name, Counter)),
   });

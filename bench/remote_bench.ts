@@ -58,6 +58,10 @@ async function startPeer(tls: TlsOptions): Promise<PeerPorts> {
   return JSON.parse((await lines.read()).value ?? "{}");
 }
 
+function lastWordOf(how: string): string {
+  return how.replace(/.* /, ", ");
+}
+
 /** Reads until so many bytes have come back. */
 async function readBack(raw: Deno.TcpConn, bytes: number): Promise<void> {
   for (let got = 0; got < bytes;) got += (await raw.read(buffer)) ?? bytes;
@@ -68,7 +72,7 @@ function compareAsks(client: RemoteClient, raw: Deno.TcpConn, how: string): void
   compare({
     name: `remote ask: one after the other, ${BYTES} B${how}, median (floor: raw ping-pong)`,
     operations: ASKS,
-    unit: "asks",
+    unit: `asks${lastWordOf(how)}`,
     median: true,
     floor: async (lap) => {
       for (let i = 0; i < ASKS; i++) {
@@ -92,7 +96,7 @@ function comparePipelined(client: RemoteClient, raw: Deno.TcpConn, how: string):
   compare({
     name: `remote ask: ${AT_A_TIME} at a time, ${BYTES} B${how} (floor: one raw write each)`,
     operations: PIPELINED_ASKS,
-    unit: "asks",
+    unit: `asks ×${AT_A_TIME}${lastWordOf(how)}`,
     floor: async () => {
       for (let i = 0; i < PIPELINED_ASKS; i += AT_A_TIME) {
         for (let n = 0; n < AT_A_TIME; n++) await raw.write(frame);
@@ -114,7 +118,7 @@ function compareTells(client: RemoteClient, raw: Deno.TcpConn, how: string): voi
   compare({
     name: `remote tell: each doSend awaited, ${BYTES} B${how} (floor: one raw write each)`,
     operations: TELLS,
-    unit: "tells",
+    unit: `tells${lastWordOf(how)}`,
     floor: async () => {
       const back = readBack(raw, TELLS * frame.length);
       for (let i = 0; i < TELLS; i++) await raw.write(frame);

@@ -33,7 +33,7 @@ for (const how of ["send", "doSend"] as const) {
   compare({
     name: `signal: ${SENDS} calls of ${how} share one (floor: without a signal)`,
     operations: SENDS,
-    unit: "sends",
+    unit: `calls of ${how}`,
     floor: () => sendAll(how, {}),
     cinema: () => sendAll(how, { signal: new AbortController().signal }),
   });

@@ -26,7 +26,7 @@ for (const group of [...GROUPS, ACTORS].filter((group) => group <= ACTORS)) {
   compare({
     name: `spawn: ${group} at once`,
     operations: ACTORS,
-    unit: "actors",
+    unit: `spawns by ${group}`,
     prepare: shutdown,
     floor: async () => {
       const floors: Floor<object>[] = [];
@@ -52,7 +52,7 @@ for (const group of [...GROUPS, ACTORS].filter((group) => group <= ACTORS)) {
 compare({
   name: "spawn: start, first reply, stop",
   operations: ACTORS,
-  unit: "actors",
+  unit: "whole lives",
   prepare: shutdown,
   floor: async () => {
     const floors = Array.from({ length: ACTORS }, () => new Floor<object>());

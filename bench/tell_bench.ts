@@ -19,7 +19,7 @@ const ACTORS = 100;
 compare({
   name: "tell: 1 actor, each doSend awaited",
   operations: SENT,
-  unit: "tells",
+  unit: "tells, awaited",
   floor: () => tellFloor(SENT),
   cinema: async () => {
     await using system = new ActorSystem();
@@ -31,7 +31,7 @@ for (const size of SIZES.filter((size) => size <= SENT)) {
   compare({
     name: `tell: ${size} messages to a new actor, each doSend awaited`,
     operations: SENT,
-    unit: "tells",
+    unit: `tells, ${size} each`,
     floor: async () => {
       for (let sent = 0; sent < SENT; sent += size) await tellFloor(size);
     },
@@ -45,7 +45,7 @@ for (const size of SIZES.filter((size) => size <= SENT)) {
 compare({
   name: "tell: 1 actor, a burst of trySend",
   operations: BURST,
-  unit: "tells",
+  unit: "tells, trySend",
   floor: async () => {
     const floor = new Floor<object>(BURST + 1);
     for (let n = 0; n < BURST; n++) floor.trySend({ type: "tick", n });
@@ -62,7 +62,7 @@ compare({
 compare({
   name: `tell: ${ACTORS} actors, each with a sender that awaits doSend 1000 times`,
   operations: SENT,
-  unit: "tells",
+  unit: `tells, ${ACTORS} actors`,
   floor: async () => {
     for (let sent = 0; sent < SENT; sent += SENT / 2) {
       await Promise.all(Array.from({ length: ACTORS }, () => tellFloor(SENT / 2 / ACTORS)));

@@ -10,6 +10,7 @@
 import { Actor, ActorSystem, type Context, type Message } from "@cinema/cinema";
 import { SeededRandom } from "@cinema/cinema/testing";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
+import { summarize } from "./summary.ts";
 
 const TIMERS = times(100_000);
 const ROUNDS = isSmoke ? 1 : 3;
@@ -66,7 +67,7 @@ class Sleeper extends Actor<Arm | Alarm | ArmAndCancel> {
 compare({
   name: "timers: arm and cancel (floor: setTimeout and clearTimeout)",
   operations: TIMERS,
-  unit: "timers",
+  unit: "timers cancelled",
   floor: () => {
     let handled = 0;
     for (let i = 0; i < TIMERS; i++) {
@@ -87,7 +88,7 @@ const { gc } = globalThis as { gc?: () => void };
 const bytes: number[] = [];
 const lateness: number[] = [];
 
-Deno.bench({ name: `timers: ${TIMERS} armed`, n: ROUNDS, warmup: 0 }, async () => {
+Deno.bench({ name: `${TIMERS} timers armed`, n: ROUNDS, warmup: 0 }, async () => {
   if (bytes.length === ROUNDS) return;
   const random = new SeededRandom(1);
   const delaysMs = Array.from({ length: TIMERS }, () => FIRST_MS + random.next() * (LAST_MS - FIRST_MS));
@@ -105,10 +106,10 @@ Deno.bench({ name: `timers: ${TIMERS} armed`, n: ROUNDS, warmup: 0 }, async () =
   lateness.push(...late);
 });
 
-globalThis.addEventListener("unload", () => {
+summarize(() => {
   if (isSmoke || lateness.length === 0) return;
   lateness.sort((a, b) => a - b);
   const at = (share: number) => `${lateness[Math.floor(share * (lateness.length - 1))]!.toFixed(2)} ms`;
   const size = gc === undefined ? "" : `${(Math.max(...bytes) / 1e6).toFixed(1)} MB, `;
-  console.log(`timers: ${TIMERS} armed: ${size}late by ${at(0.5)} (p50), ${at(0.99)} (p99), ${at(1)} at most`);
+  return `timers: ${TIMERS} armed: ${size}late by ${at(0.5)} (p50), ${at(0.99)} (p99), ${at(1)} at most`;
 });

@@ -45,7 +45,7 @@ for (const writes of [false, true]) {
   compare({
     name: `values: ${writes ? "a change" : "a read"} of a state with ${ENTRIES} dated entries`,
     operations: TURNS,
-    unit: "turns",
+    unit: writes ? "changes" : "reads",
     median: true,
     floor: turns("plain", writes),
     cinema: turns("dated", writes),

@@ -12,6 +12,7 @@ import { migrationFrom } from "../src/durable/store/sqlite/formats.ts";
 import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/store/sqlite/statements.ts";
 import type { Prepared } from "../src/durable/store/sqlite/worker/pages.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
+import { summarize } from "./summary.ts";
 
 const STEPS = times(1_000, 10);
 const SLEEPERS = times(10_000, 20);
@@ -219,7 +220,7 @@ const pauses: number[] = [];
 compare({
   name: `workflows: ${SLEEPERS} wake at once, and do a step each (floor: SQLite reads and writes their rows)`,
   operations: SLEEPERS,
-  unit: "workflows",
+  unit: "workflows woken",
   floor: () => {
     // The first run only warms up. For the others `prepare` has written the rows.
     if (pauses.length === 0) commit(writeSleepers);
@@ -262,9 +263,10 @@ compare({
 globalThis.addEventListener("unload", () => {
   database.close();
   Deno.removeSync(folder, { recursive: true });
+});
+
+summarize(() => {
   if (isSmoke || pauses.length === 0) return;
   const [least, middle] = [Math.min(...pauses), pauses.toSorted((a, b) => a - b)[pauses.length >> 1]!];
-  console.log(
-    `workflows: the event loop is held up for ${middle.toFixed(0)} ms at most (best run ${least.toFixed(0)} ms)`,
-  );
+  return `workflows: the event loop is held up for ${middle.toFixed(0)} ms at most (best run ${least.toFixed(0)} ms)`;
 });

@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { BENCHMARKS } from "../.tools/tasks/bench.ts";
+import { BENCHMARKS } from "../.tools/tasks/benchmarks.ts";
 import { GENERATORS } from "../.tools/tasks/generate.ts";
 import { SLOW_TESTS } from "../.tools/tasks/slow_tests.ts";
 import { SOAKS } from "../.tools/tasks/soak.ts";

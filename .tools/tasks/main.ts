@@ -4,7 +4,7 @@
  * @module
  */
 
-import { BENCHMARKS, DEFAULT_BENCHMARKS } from "./bench.ts";
+import { BENCHMARKS, DEFAULT_BENCHMARKS } from "./benchmarks.ts";
 import type { Choices } from "./choice.ts";
 import { GENERATORS } from "./generate.ts";
 import { SLOW_TESTS } from "./slow_tests.ts";

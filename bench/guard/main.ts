@@ -9,7 +9,7 @@
  *     deno task bench guard main --all                # also prints those that do not differ
  *
  * Each side runs its own `*_bench.ts`, since these import internal modules; they are matched by name. The Savina
- * programs of this checkout run on both sides.
+ * programs and `cost_bench.ts` of this checkout run on both sides.
  *
  * @module
  */
@@ -53,7 +53,19 @@ let benchmarks: Benchmark[] = [];
 const notes: string[] = [];
 
 const programs = filesIn(today, "savina/cinema/", ".ts");
-const shared = ["compare.ts", "guard/side.ts", "peers/lines.ts", "savina/kernels.ts", "savina/suite.ts", ...programs];
+const shared = [
+  "compare.ts",
+  "cost_bench.ts",
+  "permissions.ts",
+  "summary.ts",
+  "start/program.ts",
+  "../tests/support/permissions.ts",
+  "guard/side.ts",
+  "peers/lines.ts",
+  "savina/kernels.ts",
+  "savina/suite.ts",
+  ...programs,
+];
 await checkOut(commit, earlier, shared.map((file) => `bench/${file}`)).catch(({ message }) => refuse(message));
 
 const own = chosen([...filesIn(today, "", "_bench.ts"), ...programs]);

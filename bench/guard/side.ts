@@ -18,12 +18,13 @@ const benchmarks = program === undefined ? comparisons : [savina(program)];
 
 console.log(JSON.stringify(benchmarks.map(({ name }) => name)));
 for await (const line of linesOf(Deno.stdin.readable)) {
-  const { prepare, cinema, operations, median = false } = benchmarks.find(({ name }) => name === line)!;
+  const { prepare, cinema, operations, median = false, childCpuMs } = benchmarks.find(({ name }) => name === line)!;
   await prepare?.();
   const before = cpuUsage();
   const ns = await nsPerOperation(cinema, operations, median);
   const { user, system } = cpuUsage(before);
-  console.log(JSON.stringify({ ns, cpuNs: (user + system) * 1_000 / operations }));
+  const cpuUs = user + system + (childCpuMs?.() ?? 0) * 1_000;
+  console.log(JSON.stringify({ ns, cpuNs: cpuUs * 1_000 / operations }));
 }
 // Some files leave connections open.
 Deno.exit();

@@ -1,5 +1,5 @@
 /**
- * Lets plain `deno test` and `deno bench` skip what they have no permission for, and count it.
+ * Lets plain `deno test` skip what it has no permission for, and count it.
  *
  * Each file runs in an isolate of its own. Without a permission, only `localStorage` can carry a count to the last one.
  *
@@ -30,23 +30,17 @@ export function needs(...names: Permission[]): boolean {
   return false;
 }
 
-/** Whether the benchmarks of this file may run. If not, the file is counted as skipped. */
-export function mayBench(...names: Permission[]): boolean {
-  if (missingFlags(names) === "") return true;
-  record(1);
-  return false;
-}
-
-/** Prints one line if anything was skipped in this run. `task` is the one that runs everything. */
-export function reportSkipped(what: string, task: string): void {
+/** Prints one line if anything was skipped in this run. */
+export function reportSkipped(): void {
   const keys = Object.keys(localStorage).filter((key) => key.startsWith(KEY));
   const count = keys.reduce((sum, key) => sum + Number(localStorage.getItem(key)), 0);
   // Runs of single files leave their counts behind, so all are removed.
   localStorage.clear();
-  if (count > 0) console.log(`Skipped for lack of permissions: ${count} ${what}. "deno task ${task}" runs them all.`);
+  if (count > 0) console.log(`Skipped for lack of permissions: ${count} tests. "deno task test" runs them all.`);
 }
 
-function missingFlags(names: readonly Permission[]): string {
+/** The flags of those permissions that are not granted, or an empty string. */
+export function missingFlags(names: readonly Permission[]): string {
   const missing = names.filter((name) => Deno.permissions.querySync({ name }).state !== "granted");
   return missing.map((name) => `--allow-${name}`).join(" ");
 }
