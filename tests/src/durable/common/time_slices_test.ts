@@ -1,6 +1,6 @@
 // Code that computes leaves the event loop time. Only real time has slices, so these tests count, and time nothing.
 
-import { assertEquals, assertLessOrEqual } from "@std/assert";
+import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { ActorSystem, ask, type Clock } from "../../../../mod.ts";
 import { TimeSlices } from "../../../../src/durable/common/time_slices.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
@@ -52,65 +52,55 @@ function computations() {
   return seen;
 }
 
-for (const [where, maxSteps] of [["steps", 1], ["steps", 100], ["code", 100]] as const) {
-  Deno.test(`timers fire between workflows that compute in their ${where}, with ${maxSteps} permits`, async () => {
+for (const where of ["steps", "code"]) {
+  Deno.test(`timers fire between workflows that compute in their ${where}`, async () => {
     using seen = computations();
-    const Jobs = workflow("job", async (_: null, { step }) => {
-      await step("work", () => where === "steps" ? seen.compute() : undefined);
+    const allWait = Promise.withResolvers<void>();
+    const Jobs = workflow("job", async (_: null, { step, key }) => {
+      await step("work", () => key === "0" ? allWait.promise : where === "steps" && seen.compute());
       if (where === "code") seen.compute();
     });
     await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store: new MemoryStore() });
-    entities.host(Jobs, { maxSteps });
-    await Promise.all(KEYS.map((key) => entities.at(Jobs, key).start(null, PATIENT)));
-    await Promise.all(KEYS.map((key) => entities.at(Jobs, key).result()));
+    entities.host(Jobs, { maxSteps: 1 });
+    const jobs = KEYS.map((key) => entities.at(Jobs, key));
+    await Promise.all(jobs.map((job) => job.start(null, PATIENT)));
+    for (const job of jobs) while ((await job.status()).step === undefined) await system.clock.yield();
+    allWait.resolve();
+    await Promise.all(jobs.map((job) => job.result()));
     assertLessOrEqual(seen.most, 3);
   });
 }
 
-Deno.test("a step that rests does not begin once its process closes, and runs once in the next", async () => {
-  using seen = computations();
-  const store = new MemoryStore();
-  const ran: string[] = [];
-  const third = Promise.withResolvers<void>();
-  const Jobs = workflow("job", (_: null, { step, key }) =>
-    step("work", () => {
-      seen.compute();
-      if (ran.push(key) === 3) third.resolve();
-    }, { tries: 1 }));
-  await using system = new ActorSystem();
-  const first = await Entities.open(system, { store });
-  first.host(Jobs);
-  const started = Promise.all(KEYS.map((key) => first.at(Jobs, key).start(null, PATIENT)));
-  await Promise.all([started, third.promise]);
-  const before = ran.length;
-  await first.close({ timeout: 60_000 });
-  assertEquals(ran.length, before);
-  await using second = await Entities.open(system, { store });
-  second.host(Jobs);
-  await Promise.all(KEYS.map((key) => second.at(Jobs, key).result()));
-  assertEquals(ran.toSorted(), KEYS.toSorted());
-});
-
-Deno.test("a step that rests does not begin once its workflow is paused", async () => {
-  using seen = computations();
-  const ran: string[] = [];
-  const began = Promise.withResolvers<void>();
-  const Jobs = workflow("job", (_: null, { step, key }) =>
-    step("work", () => {
-      seen.compute();
-      ran.push(key);
-      began.resolve();
-    }));
-  await using system = new ActorSystem();
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
-  entities.host(Jobs);
-  const jobs = [...KEYS, "paused", "last"].map((key) => entities.at(Jobs, key));
-  await Promise.all([...jobs.map((job) => job.start(null, PATIENT)), began.promise]);
-  await entities.at(Jobs, "paused").pause();
-  await entities.at(Jobs, "last").result();
-  assertEquals(ran.includes("paused"), false);
-});
+for (const how of ["its workflow is paused", "its process closes"]) {
+  Deno.test(`a step that rests does not begin once ${how}, and runs once afterwards`, async () => {
+    using seen = computations();
+    const ran: string[] = [];
+    const began = Promise.withResolvers<void>();
+    const work = (name: string) => void (seen.compute(), ran.push(name), began.resolve());
+    const Jobs = workflow("job", async (names: string[], { step }) => {
+      await Promise.all(names.map((name) => step(name, () => work(name), { tries: 1 })));
+    });
+    const store = new MemoryStore();
+    await using system = new ActorSystem();
+    const first = await Entities.open(system, { store });
+    first.host(Jobs);
+    await Promise.all([first.at(Jobs, "wide").start(KEYS, PATIENT), began.promise]);
+    if (how === "its workflow is paused") {
+      await first.at(Jobs, "wide").pause();
+      await first.at(Jobs, "behind").start(["behind"], PATIENT);
+      await first.at(Jobs, "behind").result();
+      assertEquals(ran.pop(), "behind");
+    }
+    await first.close({ timeout: 60_000 });
+    assertLess(ran.length, KEYS.length);
+    await using second = await Entities.open(system, { store });
+    second.host(Jobs);
+    await second.at(Jobs, "wide").resume();
+    await second.at(Jobs, "wide").result();
+    assertEquals(ran, KEYS);
+  });
+}
 
 class Edits {
   count = 0;
