@@ -1,0 +1,52 @@
+// Which steps leave a note that their answers may go. `store/ended_steps_rules.ts` tests what becomes of the notes.
+
+import { assertEquals } from "@std/assert";
+import { MemoryStore, type StepContext } from "../../../../../src/durable/mod.ts";
+import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { Counters, hang, live, test } from "../jobs.ts";
+
+const DAY = 86_400_000;
+const ADD = { type: "add", n: 1 } as const;
+
+/** How many notes there are after a day, and after the history is removed. A step that hangs is terminated. */
+async function notesOf(run: (ctx: StepContext) => unknown): Promise<number[]> {
+  let notes = 0;
+  const store = interceptedStore(new MemoryStore(), {
+    commit: (commit, { actors }) => {
+      notes += actors.get("job/a")?.answered.size ?? 0;
+      return commit();
+    },
+  });
+  return await live((_, { step }) => step("s", run, { backoff: () => 100 }), async (job, clock) => {
+    await job.start(0);
+    await clock.advance(1_000);
+    await job.terminate();
+    await clock.advance(DAY);
+    const early = notes;
+    await clock.advance(30 * DAY);
+    return [early, notes];
+  }, { store });
+}
+
+test("a step whose messages all had their replies stores no note, also if it was retried", async () => {
+  const run = async ({ at, attempt }: StepContext) => {
+    await at(Counters, "c").send(ADD);
+    if (attempt === 1) throw new Error("503");
+  };
+  assertEquals(await notesOf(run), [0, 0]);
+});
+
+test("a step that was parked after a tell stores a note at its end", async () => {
+  const run = async ({ at, attempt }: StepContext) => {
+    if (attempt === 2) await at(Counters, "c").doSend(ADD);
+    if (attempt < 3) throw new Error("503");
+  };
+  const { isForced } = WorkflowBacklog;
+  WorkflowBacklog.isForced = true;
+  assertEquals(await notesOf(run).finally(() => WorkflowBacklog.isForced = isForced), [1, 1]);
+});
+
+test("a terminated step gets its note only when its history is removed", async () => {
+  assertEquals(await notesOf(hang), [0, 1]);
+});
