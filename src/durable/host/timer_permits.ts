@@ -3,8 +3,20 @@
  * @module
  */
 
+import type { Clock, ClockTimer } from "../../clock.ts";
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
+import { warn } from "../../log.ts";
 import { TIMERS_MAX } from "../common/limits.ts";
+import { kindOf } from "../store/turn.ts";
+
+/** Ms for which the permits are watched once a timer has to wait. A burst of quick handlers is not worth a warning. */
+const WATCH_MS = 5_000;
+
+/** Handlers are slow if they hold their permits for longer than this many ms on average. */
+const SLOW_MS = 1_000;
+
+/** Ms between two warnings. */
+const WARNING_GAP_MS = 600_000;
 
 /** The timers of one actor that share a permit. */
 interface Party {
@@ -20,18 +32,63 @@ export class TimerPermits {
   readonly #permits: Semaphore = new Semaphore(TIMERS_MAX);
   /** A party can be joined until its first timer is handled. Otherwise an actor could keep its permit for ever. */
   readonly #open: Map<string, Party> = new Map();
+  /** The actors that hold a permit now. Workflows are left out, because a backlog delays their timers on purpose. */
+  readonly #holders: Set<string> = new Set();
+  readonly #clock: Clock;
+  #released = 0;
+  #watch: ClockTimer | undefined;
+  #warnedAt = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Delivers a timer once its actor has a permit. */
-  async run(stream: string, deliver: () => Promise<void>): Promise<void> {
+  async run(stream: string, isWorkflow: boolean, deliver: () => Promise<void>): Promise<void> {
     let party = this.#open.get(stream);
     if (party === undefined) this.#open.set(stream, party = { queued: this.#permits.acquire(), size: 0 });
     party.size++;
-    if (party.queued !== undefined) await party.queued;
+    if (party.queued !== undefined) {
+      this.#watchPace();
+      await party.queued;
+    }
+    if (!isWorkflow) this.#holders.add(stream);
     try {
       await deliver();
     } finally {
       if (this.#open.get(stream) === party) this.#open.delete(stream);
-      if (--party.size === 0) this.#permits.release();
+      if (--party.size === 0) this.#release(stream);
     }
+  }
+
+  #release(stream: string): void {
+    this.#holders.delete(stream);
+    this.#released++;
+    this.#permits.release();
+    if (this.#permits.size > 0) return;
+    this.#watch?.cancel();
+    this.#watch = undefined;
+  }
+
+  /** Warns if timers still wait after a while, in which few permits have come back. */
+  #watchPace(): void {
+    if (this.#watch !== undefined || this.#clock.now() - this.#warnedAt < WARNING_GAP_MS) return;
+    this.#released = 0;
+    this.#watch = this.#clock.schedule(WATCH_MS, () => {
+      this.#watch = undefined;
+      const isSlow = this.#released < TIMERS_MAX * WATCH_MS / SLOW_MS && this.#holders.size > TIMERS_MAX / 2;
+      if (isSlow && this.#permits.waiting > 0) this.#warn();
+    });
+  }
+
+  #warn(): void {
+    this.#warnedAt = this.#clock.now();
+    const [kind, actors] = [...Map.groupBy(this.#holders, kindOf)].reduce((a, b) => b[1].length > a[1].length ? b : a);
+    warn(
+      "timers-late",
+      kind,
+      `Durable timers are late: only ${TIMERS_MAX} actors handle timers at a time, and ${actors.length} of "${kind}" ` +
+        "are busy with slow handlers or commits. Give their requests a short timeout, or move slow work into a workflow",
+    );
   }
 }

@@ -138,6 +138,26 @@ export interface DurableCounts {
   >;
   /** A limited number of the schedules of each kind that this process hosts. */
   schedules(): Promise<readonly ScheduleTimes[]>;
+  /** The projections, once for each shard, with the age of the oldest event that waits. */
+  readonly projections: readonly { readonly name: string; readonly behindMs: number }[];
+  readonly troubles: TroubleFigures;
+}
+
+/** The name of a kind, and a figure of it. */
+export type KindFigure = readonly [kind: string, value: number];
+
+/** The figures of a store that stay up for as long as a trouble lasts. */
+export interface TroubleFigures {
+  /** Whether the store does not renew the lease of this process. */
+  readonly isSilent: boolean;
+  /** Whether the latest commit has failed because the store could not write at all. */
+  readonly isUnwritable: boolean;
+  /** Seconds for which one workflow, on any node, has been failing at every call of this method. */
+  failingWorkflows(): Promise<readonly KindFigure[]>;
+  /** Seconds since the oldest failing timer was due, or the oldest failing tell was sent, by the receiver's kind. */
+  failingDeliveries(): readonly KindFigure[];
+  /** 1 for each kind whose starts, tells or unfinished workflows no node takes. */
+  unservedKinds(): Promise<readonly KindFigure[]>;
 }
 
 /** The scheduled times of the last and the next run of a schedule, in ms since 1970. */

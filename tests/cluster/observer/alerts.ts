@@ -8,6 +8,7 @@ import { observer } from "../../../cluster/observer/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
+import { BAD_DAYS, DAY_MINUTES, MENDED_AT, scrapeDay } from "./bad_days.ts";
 import { get } from "../../support/observer.ts";
 
 /** The values of series, a minute apart, in the notation of promtool. Alerts are read after `MINUTES`. */
@@ -29,7 +30,7 @@ const DAYS: [Values, string?][] = [
   [{ up: "1x60 0x10" }, "NoProcessUp"],
   [{ up: "1x60 stale" }, "NoProcessUp"],
   [{ 'cinema_durable_troubles_total{event="changes-lost"}': lately(1) }, "ChangesLost"],
-  [{ 'cinema_durable_troubles_total{event="store-silent"}': lately(1) }, "StoreSilent"],
+  [{ 'cinema_durable_troubles_total{event="not-stored"}': `0+1x${MINUTES}` }, "CommitsKeepFailing"],
   [{ [ended("failed")]: lately(1) }, "JobsFailed"],
   [{ [ended("timeout")]: lately(1) }, "JobsFailed"],
   [{ cinema_aborted_steps_total: lately(1) }, "StepsAborted"],
@@ -62,33 +63,55 @@ async function healthyValues(): Promise<Values> {
   return Object.fromEntries(samples.map(([, series, value]) => [series, always(series === MEMBERS ? 3 : +value!)]));
 }
 
-function promtoolTest(values: Values, alert: string | undefined): object {
+/** `firing` has the alerts that must fire in some minutes, in which no others may. */
+function promtoolTest(values: Values, firing: readonly (readonly [minute: number, alerts: string[]])[]): object {
   const withJob = (series: string) =>
     series.includes("{") ? series.replace("{", '{job="shop",') : `${series}{job="shop"}`;
   return {
     interval: "1m",
     input_series: Object.entries(values).map(([series, values]) => ({ series: withJob(series), values })),
-    promql_expr_test: [{
-      expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
-      eval_time: `${MINUTES}m`,
-      exp_samples: alert === undefined ? [] : [{ labels: `{alertname="${alert}"}`, value: 1 }],
-    }],
+    promql_expr_test: firing.map(([minute, alerts]) => ({
+      expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
+      eval_time: `${minute}m`,
+      exp_samples: alerts.map((alert) => ({ labels: `{alertname="${alert}"}`, value: 1 })),
+    })),
   };
 }
 
-Deno.test("each alert of the manual fires on its bad day, and on no other", async () => {
-  const manual = await Deno.readTextFile(new URL("../../../examples/guide/observability.md", import.meta.url));
-  const rules = manual.match(/^groups:[^`]+/m)![0];
-  assertEquals(new Set(DAYS.flatMap(([, alert]) => alert ?? [])), new Set(rules.match(/(?<=alert: )\w+/g)));
-  const healthy = await healthyValues();
-  const used = DAYS.flatMap(([values]) => Object.keys(values));
-  assertEquals(used.filter((series) => series.startsWith("cinema_") && !(series in healthy)), []);
-
+async function assertPromtoolPasses(rules: string, tests: object[]): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const cwd = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
-  const tests = DAYS.map(([values, alert]) => promtoolTest({ up: always(1), ...healthy, ...values }, alert));
   await Deno.writeTextFile(`${cwd}/rules.yml`, rules);
   await Deno.writeTextFile(`${cwd}/tests.yml`, JSON.stringify({ rule_files: ["rules.yml"], tests }));
   const { success } = await new Deno.Command("promtool", { args: ["test", "rules", "tests.yml"], cwd }).spawn().status;
   assert(success, "promtool has printed the differences");
+}
+
+const manual = await Deno.readTextFile(new URL("../../../examples/guide/observability.md", import.meta.url));
+const rules = manual.match(/^groups:[^`]+/m)![0];
+
+Deno.test("each alert of the manual fires on its bad day, and on no other", async () => {
+  const tested = [...DAYS.flatMap(([, alert]) => alert ?? []), ...Object.values(BAD_DAYS).flatMap((day) => day.alerts)];
+  assertEquals(new Set(tested), new Set(rules.match(/(?<=alert: )\w+/g)));
+  const healthy = await healthyValues();
+  const used = DAYS.flatMap(([values]) => Object.keys(values));
+  assertEquals(used.filter((series) => series.startsWith("cinema_") && !(series in healthy)), []);
+  const tests = DAYS.map(([values, alert]) =>
+    promtoolTest({ up: always(1), ...healthy, ...values }, [[MINUTES, alert ? [alert] : []]])
+  );
+  await assertPromtoolPasses(rules, tests);
 });
+
+for (const [name, day] of Object.entries(BAD_DAYS)) {
+  Deno.test(`${name}: ${day.alerts.join() || "nothing"} fires from the 30th minute until the repair`, async () => {
+    const scrapes = await scrapeDay(day);
+    const values: Values = { up: `1x${DAY_MINUTES}` };
+    for (const series of new Set(scrapes.flatMap((scrape) => [...scrape.keys()]))) {
+      values[series] = scrapes.map((scrape) => scrape.get(series) ?? "stale").join(" ");
+    }
+    const from = day.alerts.length === 0 ? 0 : 30;
+    const firing = Array.from({ length: MENDED_AT - from + 1 }, (_, n) => [from + n, day.alerts] as const);
+    const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
+    await assertPromtoolPasses(ofTwoReplicas, [promtoolTest(values, [...firing, [DAY_MINUTES, []]])]);
+  });
+}

@@ -236,6 +236,12 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.refused_calls": "{call}",
     "cinema.durable.stuck_shards": "{shard}",
     "cinema.event_loop.lag.max": "s",
+    "cinema.durable.failing_workflow_age": "s",
+    "cinema.durable.failing_delivery_age": "s",
+    "cinema.durable.unserved_kinds": "{kind}",
+    "cinema.projection.lag": "s",
+    "cinema.durable.silent_stores": "{store}",
+    "cinema.durable.unwritable_stores": "{store}",
     "cinema.workflow.backlog": "{workflow}",
     "cinema.workflow.parked": "{workflow}",
     "cinema.workflow.ended": "{workflow}",
@@ -328,7 +334,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 23);
+  assertEquals(otel.callbacks, 30);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);
