@@ -32,9 +32,14 @@ function parse(text: string): Record<string, unknown> {
   }
 }
 
-/** Checks the id of a wallet, a deposit or a transfer. */
+/** Whether a value can be the id of a wallet, a deposit or a transfer. */
+export function isId(value: unknown): value is string {
+  return typeof value === "string" && /^[\w-]{1,64}$/.test(value);
+}
+
+/** Checks such an id. */
 export function checkId(name: string, value: unknown): string {
-  if (typeof value === "string" && /^[\w-]{1,64}$/.test(value)) return value;
+  if (isId(value)) return value;
   throw invalid(`"${name}" must be 1 to 64 letters, digits, "_" or "-"`);
 }
 

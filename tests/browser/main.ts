@@ -19,6 +19,7 @@ import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
 import { QUICK_START_CHECKS } from "./checks_quick_start.ts";
 import { REPAIR_CHECKS } from "./checks_repair.ts";
+import { SERVICE_CHECKS } from "./checks_service.ts";
 import { SIGHT_CHECKS } from "./checks_sight.ts";
 import { TREE_CHECKS } from "./checks_tree.ts";
 import { chromiumArgs, findChromium } from "./chromium.ts";
@@ -43,6 +44,7 @@ const checks = [
   LOAD_CHECKS,
   GATEWAY_CHECKS,
   QUICK_START_CHECKS,
+  SERVICE_CHECKS,
 ]
   .flat().filter((
     { name },

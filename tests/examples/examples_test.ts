@@ -62,7 +62,6 @@ const IN_SLOW_SUITES = Object.values({
     "editor/main.ts",
     "editor/page.ts",
   ],
-  runtimes: ["service/node_server.ts"],
 }).flat();
 /** The demos that take too long for the gate: `deno task drill` and `deno task demo:cluster`. */
 const TOO_SLOW = ["drill/main.ts", "shop/cluster/demo.ts", "shop/cluster/node.ts"];

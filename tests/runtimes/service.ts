@@ -1,16 +1,17 @@
 // The starter as two processes without a port for each other.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { until } from "../postgres/replicas/process.ts";
 import type { Project } from "./project.ts";
 
 /** A transfer goes from the web process to the worker, whose steps call the wallets of the web process. */
 export async function testWebAndWorker(project: Project, databaseUrl: string): Promise<void> {
-  const command = `DATABASE_URL=${databaseUrl} LISTEN=false PORT=0 ${project.runtime.run}`;
+  const token = crypto.randomUUID();
+  const command = `OWNER_TOKEN=${token} DATABASE_URL=${databaseUrl} LISTEN=false PORT=0 ${project.runtime.run}`;
   const flags = project.runtime.package === undefined ? "--allow-env" : "";
   await using web = project.serve(`ROLE=web ${command} ${flags} examples/service/main.ts`);
-  await using worker = project.serve(`ROLE=worker ${command} ${flags} examples/service/main.ts`);
-  await until("Both are ready", () => web.output().includes('"listening"') && worker.output().includes('"working"'));
+  await using worker = project.serve(`ROLE=worker WORKER_PORT=0 ${command} ${flags} examples/service/main.ts`);
+  await until("Both are ready", () => web.output().includes('"listening"') && worker.output().includes('"listening"'));
   const [url] = /http:[^"]+/.exec(web.output())!;
   for (
     const [path, body] of Object.entries({
@@ -26,4 +27,11 @@ export async function testWebAndWorker(project: Project, databaseUrl: string): P
     );
   }
   await until("The money has arrived", async () => (await (await fetch(`${url}/wallets/bob`)).json()).cents === 3);
+  const ofWorker = async (path: string) => await (await fetch(/http:[^"]+/.exec(worker.output())![0] + path)).text();
+  assertStringIncludes(await ofWorker("/ops/metrics"), 'cinema_failing_workflow_seconds{kind="transfer"} 0');
+  assertStringIncludes(await ofWorker("/wallets/bob"), "A worker serves only");
+  const listed = await fetch(`${url}/owner/workflows.json?kind=transfer`, {
+    headers: { authorization: `Bearer ${token}` },
+  });
+  assertStringIncludes(await listed.text(), '"rent"');
 }

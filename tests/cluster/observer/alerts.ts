@@ -89,6 +89,12 @@ async function assertPromtoolPasses(rules: string, tests: object[]): Promise<voi
 
 const manual = await Deno.readTextFile(new URL("../../../examples/guide/observability.md", import.meta.url));
 const rules = manual.match(/^groups:[^`]+/m)![0];
+const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
+
+Deno.test("examples/service has the rules of the manual", async () => {
+  const copy = await Deno.readTextFile(new URL("../../../examples/service/alerts.yaml", import.meta.url));
+  assertEquals(copy.slice(copy.indexOf("groups:")), ofTwoReplicas.replace('"shop"', '"wallets"'));
+});
 
 Deno.test("each alert of the manual fires on its bad day, and on no other", async () => {
   const tested = [...DAYS.flatMap(([, alert]) => alert ?? []), ...Object.values(BAD_DAYS).flatMap((day) => day.alerts)];
@@ -111,7 +117,6 @@ for (const [name, day] of Object.entries(BAD_DAYS)) {
     }
     const from = day.alerts.length === 0 ? 0 : 30;
     const firing = Array.from({ length: MENDED_AT - from + 1 }, (_, n) => [from + n, day.alerts] as const);
-    const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
     await assertPromtoolPasses(ofTwoReplicas, [promtoolTest(values, [...firing, [DAY_MINUTES, []]])]);
   });
 }

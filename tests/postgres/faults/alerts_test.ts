@@ -1,0 +1,59 @@
+// The gauges behind the alerts, on real databases. `test:slow alerts` runs the rules on them for hours.
+
+import { assertEquals, assertRejects } from "@std/assert";
+import { Entities, workflow } from "@cinema/cinema/durable";
+import { observer } from "@cinema/cinema/observer";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
+import { get } from "../../support/observer.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+import { until } from "../replicas/process.ts";
+
+const Jobs = workflow(
+  "job",
+  (_: void, { step }) => step("work", () => Promise.reject(new Error("Broken")), { backoff: () => 3_600_000 }),
+);
+
+async function gauge({ system }: Entities, series: string): Promise<number> {
+  using page = observer(system, { history: false });
+  const lines = (await (await get(page, "/metrics")).text()).split("\n");
+  return Number(lines.find((line) => line.startsWith(`cinema_${series} `))?.split(" ")[1]);
+}
+
+Deno.test("a job in a long back-off shows in the next process, on both databases", async () => {
+  using _log = recordLog();
+  await using server = await PostgresServer.start();
+  const FAILING = 'failing_workflow_seconds{kind="job"}';
+  for (const where of [server.url, `${server.folder}/jobs.db`]) {
+    {
+      await using first = await Entities.open(where);
+      first.host(Jobs);
+      await first.at(Jobs, "a").start();
+      await until("It has failed", async () => await first.count(Jobs, { isFailing: true }) === 1);
+    }
+    await using entities = await Entities.open(where);
+    await until("Nobody hosts it", async () => await gauge(entities, 'unserved_kinds{kind="job"}') === 1);
+    entities.host(Jobs);
+    await until("The gauge rises", async () => await gauge(entities, FAILING) > 1);
+    await entities.at(Jobs, "a").cancel();
+    await until("The gauge is clear", async () => await gauge(entities, FAILING) === 0);
+  }
+});
+
+Deno.test("a server that reports a full disk, or is down, shows until it works again", async () => {
+  using _log = recordLog();
+  await using server = await PostgresServer.start();
+  await using entities = await Entities.open(server.url);
+  entities.host(Jobs);
+  await server.value("create function no_room() returns trigger language plpgsql as 'begin raise disk_full; end'");
+  await server.value("create trigger no_room before insert on cinema.run execute function no_room()");
+  await assertRejects(() => entities.at(Jobs, "a").start());
+  assertEquals(await gauge(entities, "durable_unwritable_stores"), 1);
+  await server.value("drop function no_room cascade");
+  await entities.at(Jobs, "a").start();
+  assertEquals(await gauge(entities, "durable_unwritable_stores"), 0);
+
+  await server.stop();
+  await until("It is silent", async () => await gauge(entities, "durable_silent_stores") === 1);
+  await server.run();
+  await until("It answers", async () => await gauge(entities, "durable_silent_stores") === 0);
+});
