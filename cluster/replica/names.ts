@@ -14,6 +14,11 @@ export function newReplicaName({ hasPort }: { readonly hasPort: boolean }): stri
   return `replica-${randomUuid().slice(-12)}${hasPort ? "" : ".invalid"}`;
 }
 
+/** Whether a node has its name from {@linkcode newReplicaName}. */
+export function isReplicaName(name: string): boolean {
+  return /^replica-[\da-f]{12}(\.invalid)?$/.test(name);
+}
+
 /** Whether a name or a host is that of a replica with `listen: false`. */
 export function isPortless(name: string): boolean {
   return PORTLESS.test(name);

@@ -21,6 +21,8 @@ export interface Setup {
   readonly hasSingleton?: boolean;
   /** Whether it also runs a step that never ends. */
   readonly hasStep?: boolean;
+  /** For how long it blocks each turn of its event loop. */
+  readonly blockedMs?: number;
 }
 
 interface Add extends Message<number> {
@@ -38,7 +40,7 @@ class Poller extends Actor<Add> {
   }
 }
 
-const { url, listen, isAlone, hasSingleton, hasStep }: Setup = JSON.parse(Deno.args[0]!);
+const { url, listen, isAlone, hasSingleton, hasStep, blockedMs }: Setup = JSON.parse(Deno.args[0]!);
 const say = (line: object): void => console.log(JSON.stringify(line));
 const failure = (error: { outcome?: string }): string => `${error.outcome}: ${error}`;
 await using parts = new AsyncDisposableStack();
@@ -65,6 +67,7 @@ async function serve(entities: Entities): Promise<void> {
   const add = (keys: string[]) =>
     Promise.all(keys.map((key) => entities.at(Counters, key).send({ type: "add" }).catch(failure)));
   say({ addr: entities.node?.addr });
+  if (blockedMs) setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockedMs), 1);
   for await (const line of toLines(Deno.stdin.readable)) {
     const command: string[] | "members" | "events" | { closeDuring: string[] } = JSON.parse(line);
     if (command === "events") say([...new Set(events)]);

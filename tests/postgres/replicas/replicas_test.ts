@@ -142,3 +142,14 @@ Deno.test({ name: "Each store has a key of its own, which is in no export", igno
   }
   assertNotEquals(keys[0], keys[1]);
 });
+
+Deno.test(
+  { name: "A replica starts beside one whose event loop is nearly always blocked", ignore: !isLong },
+  async () => {
+    await using database = await newDatabase();
+    await using busy = await Replica.start({ url: database.url, blockedMs: 800 });
+    await using replica = await Replica.start({ url: database.url });
+    assert((await replica.members()).includes(busy.addr!));
+    assert(!(await replica.events()).includes("strangers"));
+  },
+);
