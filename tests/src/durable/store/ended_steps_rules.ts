@@ -79,9 +79,12 @@ async function open(store: Database) {
 /** By the name of their test. `stored` returns everything that the database has, as text. */
 export const ENDED_STEPS_RULES: Record<string, (store: Database, stored: () => Promise<string>) => Promise<void>> = {
   "nothing of a deleted actor stays for the steps that have called it, however they ended": async (store, stored) => {
-    await using shop = await open(store);
     const ways = ["tell", "retried tell", "cancelled", "skipped", "terminated", "undo terminated", "rerun", "forked"];
-    await Promise.all(ways.map(shop.start));
+    {
+      await using earlier = await open(store);
+      await Promise.all(ways.map(earlier.start));
+    }
+    await using shop = await open(store);
     await shop.move("cancelled").cancel();
     await shop.move("skipped").skip("move");
     for (const how of ways.slice(4)) await shop.move(how).terminate();
