@@ -1,7 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { AttemptWaits } from "../../../../../src/durable/workflow/steps/attempt_waits.ts";
 import type { Task, TaskHost } from "../../../../../src/durable/workflow/steps/task.ts";
-import { Semaphore } from "../../../../../src/internal/waiting/semaphore.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 
 Deno.test("A resumed step waits for the claim if the lease has run out while its restart was stored", async () => {
@@ -11,7 +10,7 @@ Deno.test("A resumed step waits for the claim if the lease has run out while its
   const host = {
     blocked() {},
     admit() {},
-    home: { shard, attempts: { heldBack() {} }, plan: { permits: new Semaphore(1) } },
+    home: { shard, attempts: { heldBack() {} }, plan: { permits: { request() {} }, backlog: {} } },
   };
   const task = { tries: {}, note: () => void (unconfirmed = confirmed.promise) };
   let isCleared = false;
