@@ -18,6 +18,7 @@ import { deadLetters, recordAll, recordEvents } from "./support/record.ts";
 import { SeededRandom } from "../src/testing/mod.ts";
 import { storm } from "./support/storm.ts";
 import { act, boom, Scripted, Stage } from "./support/scripted.ts";
+import "./support/quiet.ts";
 
 Deno.test("A tell that was sent is on its way: whether it is handled, nobody says.", async () => {
   await using stage = new Stage();

@@ -8,11 +8,24 @@
 import type { SourceFile } from "../lint/shape.ts";
 import { readSources, ROOT } from "../lint/source_tree.ts";
 
-/** The test files of each folder in these share an isolate. The other tests mostly wait for processes. */
-const SHARED = ["tests/src/", "tests/remote/", "tests/cluster/", "tests/sim/"];
-
-/** The folder of a file. Those below `tests/src/durable/actor/` and the like are small, and count as their parent. */
-const FOLDER = /^(?:[^/]+\/){1,4}/;
+/**
+ * The suites, whose test files share an isolate, by folder. The first match counts. The other tests mostly wait for
+ * processes, and `test.include` in `deno.json` lists them.
+ */
+const SUITES = Object.entries({
+  "tests/src/durable/workflow/": "workflows",
+  "tests/src/durable/queue/": "queues",
+  "tests/src/durable/sharding/": "sharding",
+  "tests/src/durable/": "durable",
+  "tests/src/testing/": "testing",
+  "tests/src/values/": "values",
+  "tests/src/web/": "web",
+  "tests/src/": "actors",
+  "tests/remote/": "remote",
+  "tests/cluster/observer/": "observer",
+  "tests/cluster/": "cluster",
+  "tests/sim/": "simulations",
+});
 
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";
@@ -28,11 +41,17 @@ interface ModuleOptions {
 
 /** Returns modules that run every test of `tests/` once, except in `excluded`. They are written to `directory`. */
 export async function testModules(directory: string, excluded: readonly string[]): Promise<string[]> {
-  const groups = Map.groupBy(
-    await testFiles(excluded),
-    ({ path, text }) => isIn(path, SHARED) && !text.startsWith(OWN_ISOLATE) ? FOLDER.exec(path)![0] : path,
-  );
+  const groups = Map.groupBy(await testFiles(excluded), (file) => suiteOf(file) ?? file.path);
   return (await Promise.all(groups.entries().map(([name, group]) => byPermissions(directory, name, group)))).flat();
+}
+
+/** The paths of the test files by suite, as the gate groups them. Those that are in no suite are under `undefined`. */
+export async function testSuites(excluded: readonly string[]): Promise<Map<string | undefined, string[]>> {
+  const groups = Map.groupBy(await testFiles(excluded), (file) => {
+    const suite = suiteOf(file);
+    return suite !== undefined && DECLARATION.test(file.text) ? `${suite}_io` : suite;
+  });
+  return new Map(groups.entries().map(([name, files]) => [name, files.map(({ path }) => path)]));
 }
 
 /** Returns `count` modules that run every test of `folder` once, except in `excluded`. Writes them to `directory`. */
@@ -53,6 +72,12 @@ export async function benchModules(directory: string): Promise<string[]> {
 export async function declaringModule(directory: string, excluded: readonly string[]): Promise<string> {
   const files = (await testFiles(excluded)).filter(({ text }) => DECLARATION.test(text));
   return await combine(`${directory}/declaring.ts`, files.map(({ path }) => path));
+}
+
+function suiteOf({ path, text }: SourceFile): string | undefined {
+  const [folder, suite] = SUITES.find(([folder]) => path.startsWith(folder)) ?? [];
+  if (folder === undefined || !text.startsWith(OWN_ISOLATE)) return suite;
+  return `${suite}_${path.slice(folder.length, -"_test.ts".length).replaceAll("/", "_")}`;
 }
 
 async function testFiles(excluded: readonly string[]): Promise<SourceFile[]> {

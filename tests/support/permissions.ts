@@ -1,7 +1,7 @@
 /**
  * Lets plain `deno test` skip what it has no permission for, and count it.
  *
- * Each file runs in an isolate of its own. Without a permission, only `localStorage` can carry a count to the last one.
+ * Each suite runs in an isolate of its own. Without a permission, only `localStorage` can carry a count to the last one.
  *
  * @module
  */
@@ -11,15 +11,18 @@ export type Permission = "net" | "read" | "write" | "run";
 
 const KEY = `skipped by ${Deno.pid}: `;
 
+const { test } = Deno;
+let skipped = 0;
+
 /**
  * Declares what the tests of this file need; call it after the imports. If a permission is missing, they are skipped,
  * except for those with `permissions: "none"`. Returns whether all are granted.
  */
 export function needs(...names: Permission[]): boolean {
   const flags = missingFlags(names);
+  // An earlier file of the same suite may have needed other permissions.
+  Object.assign(Deno, { test });
   if (flags === "") return true;
-  const { test } = Deno;
-  let skipped = 0;
   const register = (...parts: unknown[]): void => {
     const definition = definitionOf(parts);
     if (definition.permissions === "none") return test(definition);

@@ -27,6 +27,7 @@ import { errorOf } from "../../remote/faults.ts";
 import { DurableActor, type Entities, entity } from "../../src/durable/mod.ts";
 import { collect, Site } from "../src/web/site.ts";
 import { describe } from "./samples.ts";
+import "../support/quiet.ts";
 
 let constructed = 0;
 class Token {}
