@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { NoActorError } from "../cluster/mod.ts";
+import { ClusterNode, NoActorError } from "../cluster/mod.ts";
+import { Simulation } from "../cluster/testing/mod.ts";
 import { ActorSystem, type ContextOf, MethodActor, SupervisorStrategy } from "../mod.ts";
 import { ConnectionPool, LocalNode, RemoteClient, RemoteServer } from "../remote/mod.ts";
 import { Cluster } from "./support/cluster_nodes.ts";
@@ -91,3 +92,14 @@ Deno.test(
     );
   },
 );
+
+Deno.test("a simulated process serves as options without a warning", { permissions: "none" }, async () => {
+  using log = recordLog();
+  await new Simulation({ seed: 1 }).start("a", async (process) => {
+    await using _system = new ActorSystem(process);
+    await using _node = new ClusterNode("a", process.addr, { ...process, preset: "local" });
+    await using _server = await RemoteServer.bind("a:1", process);
+    await using _client = await RemoteClient.connect("a:1", process);
+  });
+  assertEquals(log.records, []);
+});

@@ -6,6 +6,9 @@
 import type { ActorSystemOptions, ShutdownOptions, SpawnOptions, SystemStopOptions } from "../../options.ts";
 import { type KnownOptions, optionNames } from "./check_options.ts";
 
+/** A process of a `Simulation` is passed as the options of systems, nodes, clients and servers. It has these fields. */
+export const PROCESS_FIELDS: readonly string[] = ["host", "addr", "clock", "random", "transport", "reach"];
+
 /** The options of `new ActorSystem()`. */
 export const SYSTEM_OPTIONS: KnownOptions = {
   call: "new ActorSystem()",
@@ -16,6 +19,7 @@ export const SYSTEM_OPTIONS: KnownOptions = {
     "stopOrder",
     "surviveUnhandledRejections",
   ),
+  unlisted: PROCESS_FIELDS,
 };
 
 /** The options of a new actor. */
