@@ -1,7 +1,7 @@
 /**
  * Lets plain `deno test` skip what it has no permission for, and count it.
  *
- * Each suite runs in an isolate of its own. Without a permission, only `localStorage` can carry a count to the last one.
+ * Each suite has its own isolate. Without a permission, only `localStorage` can carry a count to the last one.
  *
  * @module
  */
