@@ -172,6 +172,8 @@ export interface ShownHistoryEntry {
 /** `workflow.json`: the fields of `status()` and `history()`. */
 export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "otherErrors"> {
   readonly kind: string;
+  /** Set if it has the version "0", and the newest workflow of its kind has another. */
+  readonly hasNewerVersion?: true | undefined;
   readonly step?: string | undefined;
   readonly done: number;
   readonly tries?: number | undefined;
