@@ -35,3 +35,7 @@ Deno.test("many workflows that each fail briefly do not add up, and do not hide 
 Deno.test("a workflow stops counting when it is paused", async () => {
   assertEquals(await watched((now) => [now > 5 ? row(0, "paused") : row(0)]), [5, 2]);
 });
+
+Deno.test("a workflow that begins to fail among the followed ones does not inherit their time", async () => {
+  assertEquals(await watched((now) => now < 15 ? [row(1), row(3)] : [row(2)]), [14, 2]);
+});
