@@ -7,7 +7,7 @@ Deno.test("the manual quotes the agent", async () => {
   const read = async (path: string) =>
     (await Deno.readTextFile(new URL(`../../examples/${path}`, import.meta.url))).replace(/\s+/g, " ");
   const sources = await Promise.all(["agent/answers.ts", "agent/ask_model.ts", "agent/page.ts"].map(read));
-  for (const [, code] of (await read("guide/ai.md")).matchAll(/```ts ignore(.*?)```/g)) {
+  for (const [, code] of (await read("guide/web/agent_with_tools.md")).matchAll(/```ts ignore(.*?)```/g)) {
     assertStringIncludes(sources.join(), code!);
   }
 });

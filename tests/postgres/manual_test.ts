@@ -7,7 +7,7 @@ import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
 import { readSources, readText } from "../../.tools/lint/source_tree.ts";
 import { newDatabase } from "./clients.ts";
 
-const PAGES = ["examples/guide/caller.md", "examples/guide/transactions.md"];
+const PAGES = ["examples/guide/sql/start_from_a_transaction.md", "examples/guide/sql/transaction_steps.md"];
 
 const examples = (await readSources(".ts")).filter(({ path }) => path.startsWith("src/")).flatMap(databaseSnippetsOf);
 
@@ -59,7 +59,7 @@ Deno.test("the other examples that need PostgreSQL run", async (t) => {
 
 Deno.test("the recipe for a mirror writes the latest state, and replaces no newer row", async () => {
   await using database = await newDatabase();
-  const [, recipe] = /## A mirror[^]*?```ts ignore\n([^]*?)```/.exec(await readText("examples/guide/recipes.md"))!;
+  const [, recipe] = /## A mirror[^]*?```ts ignore\n([^]*?)```/.exec(await readText("examples/guide/workflows/recipes.md"))!;
   const program = `${recipe!.replace(/import \{ sql \}.*/, "")}
     import postgres from "postgres";
     import { ask, Entities, entity } from "@cinema/cinema/durable";

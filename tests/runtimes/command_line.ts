@@ -15,7 +15,7 @@ const RESULT = '{ text: "\\u001b[2J", total: Money("250"), at: Date("1970-01-01T
 
 /** Runs the first steps of the manual, and then each command against a service and its database. */
 export async function testCommandLine(project: Project, postgresUrl: string | undefined): Promise<void> {
-  const page = await read("examples/guide/command_line.md");
+  const page = await read("examples/guide/production/command_line.md");
   const command = COMMANDS[project.runtime.name];
   assertEquals(page.includes(command), true);
   const sh = (script: string) => project.sh(`cinema() { ${command} "$@"; }\n${script}`);

@@ -42,7 +42,7 @@ const MIDDLEWARE =
 /** The blocks that begin with the name of a file, for a server on this port. */
 async function filesOfManual(port: number): Promise<Record<string, string>> {
   const pages = await Promise.all(
-    ["frameworks", "react_svelte"].map((page) => read(`examples/guide/${page}.md`)),
+    ["web/inside_your_server", "web/react_and_svelte"].map((page) => read(`examples/guide/${page}.md`)),
   );
   const files = ["ts ignore", "tsx ignore", "svelte"].flatMap((language) => blocks(pages.join("\n"), language));
   return Object.fromEntries(files.flatMap((code) => {

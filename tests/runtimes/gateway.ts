@@ -1,4 +1,4 @@
-// The chat of examples/guide/http.md, word for word, with real schemas and the server of each runtime.
+// The chat of examples/guide/web/live_pages.md, word for word, with real schemas and the server of each runtime.
 
 import { assertEquals } from "@std/assert";
 import { blocks, read } from "./pages.ts";
@@ -26,7 +26,7 @@ export async function testGateway(project: Project): Promise<void> {
   const { port } = listener.addr;
   listener.close();
   const url = `http://127.0.0.1:${port}/api`;
-  const files = blocks(await read("examples/guide/http.md"), "ts ignore").flatMap((code) => {
+  const files = blocks(await read("examples/guide/web/live_pages.md"), "ts ignore").flatMap((code) => {
     const local = code.replace("port: 8000", `port: ${port}, hostname: "127.0.0.1"`).replace('"/api"', `"${url}"`)
       .replace("listen(8000)", `listen(${port}, "127.0.0.1")`);
     return /^\/\/ (\w+\.ts)/.exec(code)?.slice(1).map((file) => [file, local]) ?? [];

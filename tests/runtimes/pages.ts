@@ -21,7 +21,7 @@ export const HELLO: string = blocks(readme, "ts")[0]!;
 export const GREETING: string = /^deno run hello\.ts +# prints: (.*)$/m.exec(readme)![1]!;
 
 /** A durable counter in `data/counters.db`, which prints one more with each run. */
-export const COUNTER: string = blocks(await read("examples/guide/durable.md"), "ts")[0]!;
+export const COUNTER: string = blocks(await read("examples/guide/durable_actors/durable_actors.md"), "ts")[0]!;
 
 /** The commands under a heading of the page on installing. */
 export function commands(heading: string): string {

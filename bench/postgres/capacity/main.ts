@@ -1,5 +1,5 @@
 /**
- * The costs that `examples/guide/capacity.md` lists: on disk, and in the CPU time, the write-ahead log, the statements
+ * The costs that `examples/guide/production/capacity.md` lists: on disk, and in the CPU time, the write-ahead log, the statements
  * and the connections of a PostgreSQL server. All parts but `disk` need Linux.
  *
  *     deno task bench capacity [count = 5000] [disk] [work] [replicas] [rows]

@@ -12,7 +12,7 @@ const Orders = workflow("order", (_: void, { sleep }) => sleep(3_600_000));
 
 /** What the command of `versions.md` lists, and the version that `show` prints for the first workflow. */
 async function versionsIn(cinema: Cinema) {
-  const [, command] = /^cinema (.*?) \|/m.exec(await Deno.readTextFile("examples/guide/versions.md"))!;
+  const [, command] = /^cinema (.*?) \|/m.exec(await Deno.readTextFile("examples/guide/workflows/versions.md"))!;
   const listed = (await json(cinema(command!))).map(({ version = "0" }) => version);
   return { listed, shown: /Version +(.*)/.exec(await ok(cinema("show order 0")))?.[1] };
 }

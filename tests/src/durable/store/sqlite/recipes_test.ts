@@ -9,7 +9,7 @@ import { Program } from "../../../../support/program.ts";
 
 needs("read", "write", "run");
 
-const PAGE = "examples/guide/sqlite_transactions.md";
+const PAGE = "examples/guide/sql/transactions_on_sqlite.md";
 
 /** Where the process kills itself: after a commit of one file, before the other knows of it. Or the test does. */
 const MOMENTS = ["placed", "forwarded", "booked", "undone", "any"];

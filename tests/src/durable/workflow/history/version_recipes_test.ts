@@ -20,7 +20,7 @@ const Bills = workflow<object, string>("bill");
 
 /** Imports a snippet of the page. */
 async function recipe(name: "insert" | "optional" | "schema" | "rename") {
-  const path = "examples/guide/versions.md";
+  const path = "examples/guide/workflows/versions.md";
   const snippets = snippetsOf({ path, text: await Deno.readTextFile(path) });
   const { code } = snippets[["insert", "optional", "schema", "rename"].indexOf(name)]!;
   const resolved = code.replace("@cinema/cinema/durable", import.meta.resolve("../../../../../src/durable/mod.ts"));
