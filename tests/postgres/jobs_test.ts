@@ -6,6 +6,7 @@ import { Entities, type StepDefaults } from "@cinema/cinema/durable";
 import { assertAheadContinues } from "../src/durable/workflow/fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
+import { assertStandstillContinues } from "../src/durable/workflow/fixtures/standstill.ts";
 import { hang, Jobs } from "../src/durable/workflow/jobs.ts";
 import { resultOf, withBooks } from "./books.ts";
 import { inStore } from "./clients.ts";
@@ -17,6 +18,8 @@ Deno.test("A stored queue with a concurrency continues", () =>
   inStore(({ store }) => assertConcurrencyContinues(store)));
 
 Deno.test("Stored jobs that were admitted ahead continue", () => inStore(({ store }) => assertAheadContinues(store)));
+
+Deno.test("Stored jobs that stood aside continue", () => inStore(({ store }) => assertStandstillContinues(store)));
 
 Deno.test("A plain close lets no waiting step begin, although its shards close one after the other", () =>
   inStore(async ({ store }) => {

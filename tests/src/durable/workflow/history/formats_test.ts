@@ -14,6 +14,7 @@ import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
 import { hang, live } from "../jobs.ts";
+import { assertStandstillContinues } from "../fixtures/standstill.ts";
 
 needs("read", "write");
 
@@ -43,6 +44,12 @@ Deno.test("failed jobs keep the names of their failed steps", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertFailedStepsStay(store);
+  }));
+
+Deno.test("jobs that stood aside or were interrupted continue", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertStandstillContinues(store);
   }));
 
 Deno.test("jobs that were admitted ahead continue, and a pause keeps its end", () =>
