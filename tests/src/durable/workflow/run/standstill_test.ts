@@ -12,6 +12,9 @@ import { QUEUE_KIND, type QueueMessage } from "../../../../../src/durable/queue/
 import { ASIDE } from "../../../../../src/durable/queue/work.ts";
 import { assignShards } from "../../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
+import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { SeededRandom } from "../../../../../src/testing/mod.ts";
+import { isLong } from "../../../../support/long.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { upTo } from "../../workers.ts";
@@ -234,4 +237,32 @@ Deno.test("a job that has returned from standing aside keeps its slot if the ear
   assertEquals(await runningAfter(standAside), 0);
   assertEquals(await runningAfter({ type: "rebook", ...job }), 1);
   assertEquals(await runningAfter(standAside), 1);
+});
+
+Deno.test("through random deployments, each step runs once within the limits, and no slot is lost", async (t) => {
+  for (const seed of upTo(isLong ? 60 : 2)) {
+    await t.step(`seed ${seed}`, async () => {
+      const random = new SeededRandom(seed);
+      const oneOf = <T>(...choices: T[]): T => choices[Math.floor(random.next() * choices.length)]!;
+      const more = oneOf<object>({}, {}, { groupLimit: 1 }, { groupLimit: 2 }, { rate: { count: 20, per: 1_000 } });
+      const queue = { [oneOf("concurrency", "limit")]: 5, group, ...more };
+      await using fleet = new Fleet({ queue, maxSteps: oneOf(2, 100), timeout: 60_000 });
+      WorkflowBacklog.isForced = oneOf(true, false);
+      using _ = { [Symbol.dispose]: () => void (WorkflowBacklog.isForced = false) };
+      const replicas = [await fleet.replica("a"), await fleet.replica("b")];
+      const keys = upTo(80).map(String);
+      for (const [n, key] of keys.entries()) {
+        await fleet.add(replicas[1]!, [key], [n % 10 === 0 ? oneOf(900, 5_000) : 30, 30], oneOf(..."abcdefgh"));
+        if (n % 20 !== 12) continue;
+        replicas.push(await fleet.replica(key));
+        fleet.link(key).slowMs = oneOf(0, 5);
+        await fleet.clock.advance(oneOf(100, 1_000, 6_000));
+        replicas.shift()!.close({ timeout: 60_000 });
+      }
+      await fleet.clock.advance(60_000);
+      await fleet.assertDone(replicas[1]!, keys);
+      assertEquals(fleet.began.toSorted(), [...keys, ...keys].sort());
+      assertLessOrEqual(fleet.most, 5);
+    });
+  }
 });
