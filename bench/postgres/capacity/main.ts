@@ -1,6 +1,6 @@
 /**
- * The costs that `examples/guide/production/capacity.md` lists: on disk, and in the CPU time, the write-ahead log, the statements
- * and the connections of a PostgreSQL server. All parts but `disk` need Linux.
+ * The costs that `examples/guide/production/capacity.md` lists: on disk, and in the CPU time, the write-ahead log,
+ * the statements and the connections of a PostgreSQL server. All parts but `disk` need Linux.
  *
  *     deno task bench capacity [count = 5000] [disk] [work] [replicas] [rows]
  *

@@ -87,7 +87,9 @@ async function assertPromtoolPasses(rules: string, tests: object[]): Promise<voi
   assert(success, "promtool has printed the differences");
 }
 
-const manual = await Deno.readTextFile(new URL("../../../examples/guide/production/logs_metrics_and_traces.md", import.meta.url));
+const manual = await Deno.readTextFile(
+  new URL("../../../examples/guide/production/logs_metrics_and_traces.md", import.meta.url),
+);
 const rules = manual.match(/^groups:[^`]+/m)![0];
 const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
 

@@ -1,4 +1,4 @@
-// The two recipes of `sqlite_transactions.md`, as the page has them, in a process that is killed again and again.
+// The two recipes of `transactions_on_sqlite.md`, as the page has them, in a process that is killed again and again.
 
 import { assert, assertEquals } from "@std/assert";
 import { snippetsOf } from "../../../../../.tools/gate/snippets.ts";
