@@ -9,7 +9,8 @@
 
 import { assertEquals } from "@std/assert";
 import { PostgresStore, SqliteStore } from "@cinema/cinema/durable";
-import { PAGE_LENGTH, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX } from "../../src/durable/common/limits.ts";
+import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
+import { ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX } from "../../src/durable/collection/limits.ts";
 import { encodeKey, END } from "../../src/durable/store/row_keys.ts";
 import type { ExclusiveStore } from "../../src/durable/store/store.ts";
 import { engineOf, inFolder, sharedStoreOf, turn, Writer } from "../src/durable/engines.ts";

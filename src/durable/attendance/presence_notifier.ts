@@ -14,9 +14,10 @@ import type { AnyMessage } from "../../message.ts";
 import { MailboxClosedError, MailboxFullError, UnhandledMessageError } from "../../message_errors.ts";
 import { markConditional } from "../actor/messages/delivery.ts";
 import { NotStoredError, StoreLostError } from "../common/errors.ts";
-import { NOTICE_RETRY, PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../common/limits.ts";
+import { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../common/limits.ts";
 import { shortId } from "../feed/short_id.ts";
 import type { Turn } from "../store/turn.ts";
+import { NOTICE_RETRY } from "./limits.ts";
 import { RoundResults } from "./round_results.ts";
 import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
 

@@ -9,11 +9,11 @@ import { textOf } from "../../internal/data/error_text.ts";
 import type { Runtime } from "../../internal/life/runtime.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
-import { NOTICE_RETRY } from "../common/limits.ts";
 import type { Attendance } from "../host/features.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
+import { NOTICE_RETRY } from "./limits.ts";
 import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
 import type { NoticeCheck, TabReport } from "./tabs.ts";
 

@@ -6,8 +6,8 @@
  * @module
  */
 
-import { CLOSED_TAB_MS, LATE_EXPIRY_MS, UNREPORTED_TAB_MS } from "../common/limits.ts";
 import type { Operation } from "../host/routes.ts";
+import { CLOSED_TAB_MS, LATE_EXPIRY_MS, UNREPORTED_TAB_MS } from "./limits.ts";
 
 /** A client that is present at an actor. */
 export interface Tab {

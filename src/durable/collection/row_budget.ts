@@ -4,7 +4,7 @@
  */
 
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
-import { HELD_ROWS_LENGTH_MAX, LARGE_LOADINGS_MAX, LOADINGS_MAX } from "../common/limits.ts";
+import { HELD_ROWS_LENGTH_MAX, LARGE_LOADINGS_MAX, LOADINGS_MAX } from "./limits.ts";
 
 /** The cache of an actor. */
 export interface Droppable {

@@ -3,22 +3,20 @@
  * @module
  */
 
+import { LOADS_ADVISED, PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
+import { END, NEXT } from "../store/row_keys.ts";
+import type { CollectionRow, Span } from "../store/rows.ts";
+import type { ShardStore } from "../store/store.ts";
+import type { KnownRows } from "./known_rows.ts";
 import {
-  LOADS_ADVISED,
   LOADS_MAX,
-  PAGE_LENGTH,
-  PAGE_ROWS,
   READ_AHEAD_LENGTH_MAX,
   READ_AHEAD_ROWS,
   REREAD_ROWS_MAX,
   ROWS_LENGTH_MAX,
   SMALL_LOAD_LENGTH,
   UNSETTLED_RUNS_MAX,
-} from "../common/limits.ts";
-import { END, NEXT } from "../store/row_keys.ts";
-import type { CollectionRow, Span } from "../store/rows.ts";
-import type { ShardStore } from "../store/store.ts";
-import type { KnownRows } from "./known_rows.ts";
+} from "./limits.ts";
 import type { RowBudget } from "./row_budget.ts";
 import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
 

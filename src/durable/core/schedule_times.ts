@@ -6,10 +6,11 @@
 import type { ScheduleTimes } from "../../internal/reporting/instrument.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
-import { METRICS_WAIT_MS, SCHEDULES_MEASURED_MAX } from "../common/limits.ts";
+import { METRICS_WAIT_MS } from "../common/limits.ts";
 import { scheduleRef } from "../schedule/ref.ts";
 import { workflow } from "../workflow/api/declare.ts";
 import type { EntitiesCore } from "./core.ts";
+import { SCHEDULES_MEASURED_MAX } from "./limits.ts";
 
 /** The first schedules by name of each of these kinds of workflow. Those that do not answer soon are left out. */
 export async function scheduleTimes(core: EntitiesCore, kinds: readonly string[]): Promise<readonly ScheduleTimes[]> {

@@ -4,7 +4,8 @@
  */
 
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { PRESENCE_GRACE_MS, PRESENCE_LENGTH_MAX } from "../common/limits.ts";
+import { PRESENCE_LENGTH_MAX } from "../common/limits.ts";
+import { PRESENCE_GRACE_MS } from "./limits.ts";
 import type { Interest } from "./protocol.ts";
 import type { Sink } from "./reader.ts";
 import { type Entries, type Entry, PresenceList, type RosterChange } from "./presence_list.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { BACKFILLS_MAX } from "../common/limits.ts";
+import { BACKFILLS_MAX } from "./limits.ts";
 import type { Shard } from "./shard.ts";
 
 /** Reads the keys of all shards that come after a given one. Without `next`, they are the last. */

@@ -3,9 +3,10 @@
  * @module
  */
 
-import { DELIVERIES_PER_ACTOR, PAGE_LENGTH, QUEUED_DELIVERIES_MAX } from "../common/limits.ts";
+import { PAGE_LENGTH } from "../common/limits.ts";
 import type { TellRow } from "../store/turn.ts";
 import type { Pending } from "./delivery_retries.ts";
+import { DELIVERIES_PER_ACTOR, QUEUED_DELIVERIES_MAX } from "./limits.ts";
 
 /** A tell that this process is delivering. */
 export interface PendingTell extends Pending<TellRow> {

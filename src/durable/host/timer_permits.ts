@@ -6,8 +6,8 @@
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { warn } from "../../log.ts";
-import { TIMERS_MAX } from "../common/limits.ts";
 import { kindOf } from "../store/turn.ts";
+import { TIMERS_MAX } from "./limits.ts";
 
 /** Ms for which the permits are watched once a timer has to wait. A burst of quick handlers is not worth a warning. */
 const WATCH_MS = 5_000;

@@ -4,7 +4,7 @@
  */
 
 import { keepDistinct } from "../../internal/data/short_text.ts";
-import { QUEUE_ID_LENGTH_MAX } from "../common/limits.ts";
+import { QUEUE_ID_LENGTH_MAX } from "./limits.ts";
 import type { JobRequest } from "./messages.ts";
 import type { ReadyWork, Work } from "./work.ts";
 

@@ -5,11 +5,11 @@
 
 import { ignore } from "../../internal/waiting/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
-import { HURRIED_MAX, QUEUE_LAG_MS } from "../common/limits.ts";
 import type { TellPacer } from "../host/features.ts";
 import type { Operation, OperationRoutes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import { HURRIED_MAX, QUEUE_LAG_MS } from "./limits.ts";
 import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
 import { SlotDesk } from "./slot_desk.ts";
 

@@ -13,7 +13,6 @@ import { ignore } from "../../internal/waiting/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { ActorSystem, runtimeOf } from "../../system.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
-import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "../common/limits.ts";
 import type { EntitiesCore, EntitiesOptions, ProjectionArgs } from "../core/core.ts";
 import type { CloseDeadline } from "../host/close_deadline.ts";
 import type { Projection } from "../host/projection.ts";
@@ -21,6 +20,7 @@ import { type OpenOptions, openParts } from "../opening/parts.ts";
 import type { Where } from "../opening/where.ts";
 import { forgetSubclasses } from "../value/rejections.ts";
 import { withOwnClasses } from "./crossing.ts";
+import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "./limits.ts";
 
 /** Opens a core on parts that are open already. */
 export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<EntitiesCore>;

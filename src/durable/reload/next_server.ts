@@ -9,9 +9,9 @@ import { CinemaError } from "../../errors.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import { warn } from "../../log.ts";
-import { RELOAD_HOSTING_MS } from "../common/limits.ts";
 import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
+import { RELOAD_HOSTING_MS } from "./limits.ts";
 import type { OpenStore, SharedOpenStore } from "./open_store.ts";
 
 /**

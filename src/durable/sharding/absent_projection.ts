@@ -5,8 +5,8 @@
 
 import { CinemaError } from "../../errors.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
-import { PROJECTION_ABSENT_MS } from "../common/limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
+import { PROJECTION_ABSENT_MS } from "./limits.ts";
 import { projectionRequest } from "./owns_requests.ts";
 import type { Peers } from "./peers.ts";
 

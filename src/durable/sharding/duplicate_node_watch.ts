@@ -7,8 +7,9 @@
 import type { Clock } from "../../clock.ts";
 import type { Semaphore } from "../../internal/waiting/semaphore.ts";
 import type { DurableEvent } from "../common/events.ts";
-import { DUPLICATE_BEATS_MIN, LEASE_MS } from "../common/limits.ts";
+import { LEASE_MS } from "../common/limits.ts";
 import type { Lease } from "../store/shared_store.ts";
+import { DUPLICATE_BEATS_MIN } from "./limits.ts";
 
 /** A time in which heartbeats that this process has not sent renew its lease. */
 interface Overlap {

@@ -5,8 +5,8 @@
  */
 
 import { hash } from "../../internal/data/rendezvous.ts";
-import { MOVING_SHARE, STABLE_MS } from "../common/limits.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
+import { MOVING_SHARE, STABLE_MS } from "./limits.ts";
 
 /** How much more than its share a node may get, so that a change of the nodes moves few shards. */
 const SLACK = 1.25;

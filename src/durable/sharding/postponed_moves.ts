@@ -6,9 +6,9 @@
 import type { Clock } from "../../clock.ts";
 import { addNew } from "../../internal/data/add_new.ts";
 import { writeLog } from "../../log.ts";
-import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "../common/limits.ts";
 import { nameSteps } from "../host/event_loop.ts";
 import type { ShardWorkflows } from "../host/features.ts";
+import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "./limits.ts";
 
 const STAGES = [
   { afterMs: STUCK_SHARD_MS, level: "info" },

@@ -12,9 +12,10 @@ import { STOP_TIMEOUT_MS } from "../../limits.ts";
 import type { DurableEvent } from "../common/events.ts";
 import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../host/projection.ts";
 import type { Shard } from "../host/shard.ts";
-import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX, RETRY } from "../common/limits.ts";
+import { RETRY } from "../common/limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import { AbsentProjection } from "./absent_projection.ts";
+import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX } from "./limits.ts";
 import type { Peers } from "./peers.ts";
 
 /** The pauses between two looks at the cursor of a shard that is not on this node. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { TRUCE } from "../common/limits.ts";
+import { TRUCE } from "./limits.ts";
 
 /**
  * What a node may do with its shards.

@@ -5,9 +5,9 @@
 
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import type { TellLookup } from "../actor/entity_host.ts";
-import { TELLS_REMEMBERED_MAX } from "../common/limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import { idOf, keyOf, kindOf, type TellId } from "../store/turn.ts";
+import { TELLS_REMEMBERED_MAX } from "./limits.ts";
 
 /**
  * Looks up whether a tell to this shard is still unhandled. A tell is delivered again when its delivery times out or a

@@ -12,8 +12,9 @@ import type { Cell } from "../../../internal/life/cell.ts";
 import type { PendingAsk } from "../../../internal/sending/ask.ts";
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../limits.ts";
-import { COMMITS_AHEAD_MIN, OVERLOAD } from "../../common/limits.ts";
+import { OVERLOAD } from "../../common/limits.ts";
 import type { Gate } from "../gate.ts";
+import { COMMITS_AHEAD_MIN } from "../limits.ts";
 import { CommitQueue } from "./commit_queue.ts";
 import { AskOverload } from "./overload.ts";
 

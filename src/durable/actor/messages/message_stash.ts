@@ -5,7 +5,7 @@
 
 import type { LateReply } from "../../../late_reply.ts";
 import type { AnyMessage } from "../../../message.ts";
-import { DEFERRED_MAX } from "../../common/limits.ts";
+import { DEFERRED_MAX } from "../limits.ts";
 import { type Delivery, isUnawaited } from "./delivery.ts";
 import type { EntityHost } from "../entity_host.ts";
 import { notStoredError } from "../turn/turn_errors.ts";

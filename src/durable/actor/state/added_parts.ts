@@ -4,9 +4,9 @@
  */
 
 import { checkArray } from "../../../values/array_fields.ts";
-import { SCANNED_LENGTH_MAX } from "../../common/limits.ts";
 import { isKept } from "../../value/plain_copy.ts";
 import { hasTags } from "../../value/storable.ts";
+import { SCANNED_LENGTH_MAX } from "../limits.ts";
 
 /** The objects of a state, in the order of a walk through it. None is listed twice. */
 export type Parts = readonly object[];

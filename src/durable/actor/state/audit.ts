@@ -5,10 +5,11 @@
  */
 
 import { hash } from "../../../internal/data/rendezvous.ts";
-import { AUDITED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../../common/limits.ts";
+import { SMALL_STATE_LENGTH } from "../../common/limits.ts";
 import { differences, type Path, pathText } from "../../value/paths.ts";
 import { copyOf, decode, type Fields, isFields, partsOf, textIfStorable, uncheckedText } from "../../value/storable.ts";
 import { applyEvent, type PersistedEvent } from "../durable_actor.ts";
+import { AUDITED_LENGTH_MAX } from "../limits.ts";
 import type { InitialState } from "./initial_state.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
 

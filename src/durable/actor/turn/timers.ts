@@ -5,8 +5,8 @@
 
 import { type Due, Heap, isDueBefore } from "../../../internal/data/heap.ts";
 import type { Mailbox } from "../../../mailbox.ts";
-import { TIMERS_PER_ACTOR_MAX } from "../../common/limits.ts";
 import { AT_START, type TimerRow, type Turn } from "../../store/turn.ts";
+import { TIMERS_PER_ACTOR_MAX } from "../limits.ts";
 
 interface Queued extends Due {
   readonly timer: TimerRow;

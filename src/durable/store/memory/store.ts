@@ -5,7 +5,7 @@
 
 import type { Clock } from "../../../clock.ts";
 import { checkNumber } from "../../../internal/options/check_number.ts";
-import { SHARDS } from "../../common/limits.ts";
+import { SHARDS } from "../limits.ts";
 import type { Backend, Store } from "../store.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 import { SharedMemory } from "./shared.ts";

@@ -6,11 +6,11 @@
  * @module
  */
 
-import { BRANCHES_MAX } from "../../common/limits.ts";
 import { causesOf, describe } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { asRejection, isFailure } from "../history/refusal.ts";
+import { BRANCHES_MAX } from "../limits.ts";
 import { Branch, type Completed, hasAsyncContext } from "./branch.ts";
 import { BranchGroup, type GroupCall, type GroupHost, type GroupOutcome } from "./branch_group.ts";
 import type { LeftoverCommands } from "./leftovers.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { FAILED_RUNS } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
+import { FAILED_RUNS } from "../limits.ts";
 import type { FailedRun } from "./history.ts";
 import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";
 import { textOfRefusal } from "./refusal.ts";

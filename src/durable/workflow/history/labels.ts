@@ -5,9 +5,9 @@
  */
 
 import { ignore } from "../../../internal/waiting/ignore.ts";
-import { SHOWN_LENGTH_MAX, TAG_NAME_LENGTH_MAX, TAG_VALUE_LENGTH_MAX, TAGS_MAX } from "../../common/limits.ts";
 import { encode } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
+import { SHOWN_LENGTH_MAX, TAG_NAME_LENGTH_MAX, TAG_VALUE_LENGTH_MAX, TAGS_MAX } from "../limits.ts";
 
 /** The tags of a workflow, by name. */
 export type Tags = Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { RUN_ERROR_LENGTH_MAX, RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../../common/limits.ts";
+import { RUN_ERROR_LENGTH_MAX } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
 import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHED } from "../../store/runs.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
@@ -11,6 +11,7 @@ import type { Hold } from "../history/history.ts";
 import { type HistoryView, holdOf, isPaused, outcomeOf } from "../history/lifecycle.ts";
 import { textOfRefusal } from "../history/refusal.ts";
 import { statusKindOf } from "../history/status.ts";
+import { RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../limits.ts";
 import type { ListedWorkflow } from "./list.ts";
 
 /** Something that is true of a workflow beside its status, and that it can be found by. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { WAITS_MAX } from "../../common/limits.ts";
+import { WAITS_MAX } from "../limits.ts";
 
 /** A call of a combinator of `Promise`. */
 export interface Contest {

@@ -8,12 +8,13 @@ import type { Message } from "../../../message.ts";
 import { DurableActor } from "../../actor/durable_actor.ts";
 import { HostedKind } from "../../actor/hosted_kind.ts";
 import type { TurnContext } from "../../actor/turn/turn_context.ts";
-import { KEY_LENGTH_MAX, OUTPUT_KEPT_MS } from "../../common/limits.ts";
+import { KEY_LENGTH_MAX } from "../../common/limits.ts";
 import type { BuiltIn } from "../../host/built_ins.ts";
 import { OUTPUT_KIND, streamOf } from "../../store/turn.ts";
 import type { StepResult } from "../history/commands.ts";
 import type { WriteToken } from "../history/history.ts";
 import type { WorkflowEnded } from "../history/watcher.ts";
+import { OUTPUT_KEPT_MS } from "../limits.ts";
 
 /** The kind of all outputs. The key of one is the stream of its workflow. */
 export const OUTPUTS: BuiltIn = {

@@ -5,7 +5,6 @@
 
 import type { Clock } from "../../../clock.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
-import { RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
 import type { Shard } from "../../host/shard.ts";
 import { keyOf } from "../../store/turn.ts";
@@ -15,6 +14,7 @@ import { holdOf, phaseOf } from "../history/lifecycle.ts";
 import { statusOf } from "../history/status.ts";
 import type { Summary } from "../history/summary.ts";
 import type { RunIndex } from "../index/run_index.ts";
+import { RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../limits.ts";
 import type { Parking } from "./parking.ts";
 import type { Run } from "./run.ts";
 

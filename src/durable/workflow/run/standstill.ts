@@ -16,7 +16,7 @@
 
 import type { ClockTimer } from "../../../clock.ts";
 import { addNew } from "../../../internal/data/add_new.ts";
-import { STANDSTILL } from "../../common/limits.ts";
+import { STANDSTILL } from "../limits.ts";
 import type { StepsHost } from "../steps/steps_host.ts";
 
 /** What a {@linkcode ShardStandstill} does to the workflows of its shard. */

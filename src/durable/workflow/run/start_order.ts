@@ -7,12 +7,12 @@
 import { waitAtMost } from "../../../internal/waiting/delay.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { AnyMessage } from "../../../message.ts";
-import { QUEUE_JOIN_MS } from "../../common/limits.ts";
 import type { TellPacer } from "../../host/features.ts";
 import type { OperationRoutes } from "../../host/routes.ts";
 import type { Shard } from "../../host/shard.ts";
 import { kindOf } from "../../store/turn.ts";
 import type { Call, Start, Watch } from "../journal/requests.ts";
+import { QUEUE_JOIN_MS } from "../limits.ts";
 import { workflowsIn } from "./workflows.ts";
 
 /** The starts of one sender for one kind that are on their way. */

@@ -4,7 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../../clock.ts";
-import { STEP_TIMEOUT_MS } from "../../common/limits.ts";
+import { STEP_TIMEOUT_MS } from "../limits.ts";
 
 interface Reporter {
   report(error: Error): void;

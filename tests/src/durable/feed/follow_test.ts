@@ -12,7 +12,7 @@ import {
 import { Actor, ActorSystem, type Context, type Message, MessageRefusedError } from "../../../../mod.ts";
 import type { EventBatch } from "../../../../src/durable/feed/cache.ts";
 import { feedsOf, type FeedSubscriptions } from "../../../../src/durable/feed/feed_subscriptions.ts";
-import { FOLLOW_CACHE_LENGTH_MAX } from "../../../../src/durable/common/limits.ts";
+import { FOLLOW_CACHE_LENGTH_MAX } from "../../../../src/durable/feed/limits.ts";
 import {
   Collection,
   DurableActor,

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { DELIVERIES_MAX, RETRIES_LENGTH_MAX } from "../../../../src/durable/common/limits.ts";
+import { DELIVERIES_MAX } from "../../../../src/durable/common/limits.ts";
+import { RETRIES_LENGTH_MAX } from "../../../../src/durable/host/limits.ts";
 import { entity, MemoryStore, NotStoredError, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { engineOf, onlyShared, sharedStoreOf } from "../engines.ts";

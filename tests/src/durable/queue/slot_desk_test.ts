@@ -1,7 +1,7 @@
 // Who gets a pass from the desk of a queue, and who is recalled.
 
 import { assertEquals } from "@std/assert";
-import { AHEAD } from "../../../../src/durable/common/limits.ts";
+import { AHEAD } from "../../../../src/durable/queue/limits.ts";
 import type { JobRequest } from "../../../../src/durable/queue/messages.ts";
 import { SlotDesk } from "../../../../src/durable/queue/slot_desk.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";

@@ -1,7 +1,6 @@
 // The option `concurrency`. The properties mix it with all other options, and with kills.
 
 import { assertEquals, assertLess, assertThrows } from "@std/assert";
-import { ADMISSIONS_PER_TURN_MAX, PLACE_KEPT_MAX, STEPS_MAX } from "../../../../src/durable/common/limits.ts";
 import {
   DurableActor,
   type DurableContext,
@@ -11,7 +10,9 @@ import {
   type QueueOptions,
   workflow,
 } from "../../../../src/durable/mod.ts";
+import { ADMISSIONS_PER_TURN_MAX } from "../../../../src/durable/queue/limits.ts";
 import { QUEUE_KIND } from "../../../../src/durable/queue/messages.ts";
+import { PLACE_KEPT_MAX, STEPS_MAX } from "../../../../src/durable/workflow/limits.ts";
 import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";

@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
 import { DurableActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
-import { LAST_BATCH_MS } from "../../../../src/durable/common/limits.ts";
+import { LAST_BATCH_MS } from "../../../../src/durable/sharding/limits.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { Delay } from "../../../../src/internal/waiting/delay.ts";
 import { Nodes } from "./nodes.ts";

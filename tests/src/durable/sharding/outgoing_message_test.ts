@@ -3,7 +3,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, MailboxClosedError, type Message } from "../../../../mod.ts";
 import { type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
-import { TRIED_KEPT_MS, TRIED_MAX } from "../../../../src/durable/common/limits.ts";
+import { TRIED_KEPT_MS } from "../../../../src/durable/common/limits.ts";
+import { TRIED_MAX } from "../../../../src/durable/sharding/limits.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Note extends Message {

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { STABLE_MS } from "../../../../src/durable/common/limits.ts";
+import { STABLE_MS } from "../../../../src/durable/sharding/limits.ts";
 import {
   assignByVersion,
   assignShards,

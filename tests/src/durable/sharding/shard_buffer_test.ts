@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { IN_FLIGHT_WAIT_MS } from "../../../../src/durable/common/limits.ts";
+import { IN_FLIGHT_WAIT_MS } from "../../../../src/durable/sharding/limits.ts";
 import { type DeliveryResult, type Outgoing, ShardBuffer } from "../../../../src/durable/sharding/shard_buffer.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 

@@ -4,7 +4,7 @@
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ActorSystem, registerClass } from "../../../../mod.ts";
-import { TURNS_PER_SEARCH } from "../../../../src/durable/common/limits.ts";
+import { TURNS_PER_SEARCH } from "../../../../src/durable/actor/limits.ts";
 import { Collection, DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 
 type Turn = (state: any, rows: Collection<string, any>) => unknown;

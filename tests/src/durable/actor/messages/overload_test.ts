@@ -1,8 +1,10 @@
 import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
 import { ask, AskTimeoutError, MailboxFullError } from "../../../../../mod.ts";
 import { ASKS_MAX } from "../../../../../remote/limits.ts";
-import { CROWD, CROWDED_IDLE_MS, REMOTE_ASKS_MAX, TOLD_ACTORS_MAX } from "../../../../../src/durable/common/limits.ts";
+import { TOLD_ACTORS_MAX } from "../../../../../src/durable/actor/limits.ts";
+import { CROWD, CROWDED_IDLE_MS } from "../../../../../src/durable/host/limits.ts";
 import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { REMOTE_ASKS_MAX } from "../../../../../src/durable/sharding/limits.ts";
 import { ManualClock, SeededRandom } from "../../../../../src/testing/mod.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 import { note, Process, Scripts } from "../../scripted.ts";

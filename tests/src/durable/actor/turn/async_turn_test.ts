@@ -11,7 +11,7 @@ import {
 } from "@std/assert";
 import { ActorFailedError, ActorSystem, HandlerTimeoutError, type Message, Rejection } from "../../../../../mod.ts";
 import { systemClock } from "../../../../../src/clock.ts";
-import { HELD_ROWS_LENGTH_MAX, RECENT_ROWS_LENGTH_MAX } from "../../../../../src/durable/common/limits.ts";
+import { HELD_ROWS_LENGTH_MAX, RECENT_ROWS_LENGTH_MAX } from "../../../../../src/durable/collection/limits.ts";
 import {
   Collection,
   DurableActor,

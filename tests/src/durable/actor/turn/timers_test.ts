@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorFailedError } from "../../../../../mod.ts";
 import { DueTimers } from "../../../../../src/durable/host/due_timers.ts";
-import { RETRIES_LENGTH_MAX, TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/common/limits.ts";
+import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts";
+import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
 import { ActorHeldError, MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";

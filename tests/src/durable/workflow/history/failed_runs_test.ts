@@ -2,8 +2,8 @@
 
 import { assertEquals, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
-import { FAILED_RUNS, HISTORY_KEPT_MS } from "../../../../../src/durable/common/limits.ts";
 import { Entities, SqliteStore, workflow } from "../../../../../src/durable/mod.ts";
+import { FAILED_RUNS, HISTORY_KEPT_MS } from "../../../../../src/durable/workflow/limits.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";

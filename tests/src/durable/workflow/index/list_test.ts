@@ -2,8 +2,8 @@
 
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
-import { LISTED_RUNS_MAX } from "../../../../../src/durable/common/limits.ts";
 import { Entities, type ListOptions, MemoryStore, SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
+import { LISTED_RUNS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";

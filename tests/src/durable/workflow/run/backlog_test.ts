@@ -2,9 +2,9 @@
 
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../../mod.ts";
-import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../../src/durable/common/limits.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
+import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../../src/durable/workflow/limits.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";

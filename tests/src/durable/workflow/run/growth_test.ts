@@ -1,11 +1,11 @@
 // Long loops and wide fan-outs. These tests count work instead of timing it.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { WAITS_MAX } from "../../../../../src/durable/common/limits.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { backendOf } from "../../../../../src/durable/store/store.ts";
 import { History } from "../../../../../src/durable/workflow/history/history.ts";
 import { addOpen, isOpen, type Open, removeOpen, withWaits } from "../../../../../src/durable/workflow/history/open.ts";
+import { WAITS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
 import { live, test } from "../jobs.ts";

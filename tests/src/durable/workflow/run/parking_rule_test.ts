@@ -1,7 +1,7 @@
 // What a run does while it waits for its steps.
 
 import { assertEquals } from "@std/assert";
-import { PARKED_ENTRIES_MAX } from "../../../../../src/durable/common/limits.ts";
+import { PARKED_ENTRIES_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { decideParking } from "../../../../../src/durable/workflow/run/parking_rule.ts";
 
 /** The columns: a step runs, or all wait for a permit, a time, the queue or an operator. */

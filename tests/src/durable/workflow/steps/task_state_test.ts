@@ -1,9 +1,9 @@
 // What each occurrence does in each state of a step or an undo.
 
 import { assertEquals } from "@std/assert";
-import { CRASHES_MAX } from "../../../../../src/durable/common/limits.ts";
 import { HeldError } from "../../../../../src/durable/workflow/api/errors.ts";
 import type { AttemptRecord } from "../../../../../src/durable/workflow/history/attempt_record.ts";
+import { CRASHES_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import {
   firstState,
   nextState,

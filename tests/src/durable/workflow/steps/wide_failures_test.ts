@@ -1,11 +1,11 @@
 // Fan-outs in which more steps fail than may be awake at a time. `small_heap/` checks their memory.
 
 import { assert, assertEquals } from "@std/assert";
-import { AWAKE_RETRIES_MAX } from "../../../../../src/durable/common/limits.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { HistoryMatcher } from "../../../../../src/durable/workflow/code/matcher.ts";
 import { countBackoffs, earliestBackoff } from "../../../../../src/durable/workflow/history/backoffs.ts";
 import { History } from "../../../../../src/durable/workflow/history/history.ts";
+import { AWAKE_RETRIES_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
 import { type Code, live, test } from "../jobs.ts";
