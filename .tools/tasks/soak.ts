@@ -27,7 +27,7 @@ export const SOAKS: Choices = {
   },
   "queues": {
     description:
-      "Three processes on PostgreSQL work off 5,000 queued trees of workflows through kills, under a limit and a concurrency; arguments can change the number",
+      "Three processes on PostgreSQL work off 5,000 queued trees of workflows through kills, and jobs through three releases, under a limit and a concurrency; arguments can change the numbers",
     commands: [
       "run --quiet --allow-all .tools/postgres/with_server.ts --quiet --allow-all --config tests/postgres/deno.json tests/postgres/trees/soak.ts",
     ],

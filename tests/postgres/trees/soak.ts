@@ -1,9 +1,10 @@
 /**
  * Three processes on PostgreSQL work off queued trees of workflows while one after the other is killed, every second
  * time the one that has the queue. Each workflow must run once, and never more of them than the limits allow. It runs
- * with a `limit`, and then with a `concurrency`, under which each workflow is also retried and parked.
+ * with a `limit`, and then with a `concurrency`, under which each workflow is also retried and parked. Then
+ * `deployments.ts` replaces replicas under both options. A count of 0 leaves its part out.
  *
- *     deno task soak queues [trees]
+ *     deno task soak queues [trees] [releases]
  *
  * @module
  */
@@ -17,16 +18,19 @@ import { durableStoresOf } from "../../../src/durable/core/inspection.ts";
 import { QUEUE_KIND } from "../../../src/durable/queue/messages.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { toLines } from "../../support/to_lines.ts";
+import { soakDeployments } from "./deployments.ts";
 import { CHILDREN, GROUP_LIMIT, SLOTS, Trees } from "./trees.ts";
 
 const url = Deno.args.at(-1)!;
-const TREES = Deno.args.length > 1 ? Number(Deno.args[0]) : 5_000;
+const [TREES = 5_000, RELEASES = 3] = Deno.args.slice(0, -1).map(Number);
 const TENANTS = 8;
 const KILLS = 8;
 const LONGEST_MS = 2_700_000;
 const RUN = ["run", "--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
 
 const schema = `trees_${Date.now()}`;
+const inSchema = new URL(url);
+inSchema.searchParams.set("schema", schema);
 const sql = postgres(url, { onnotice: () => {} });
 const work = sql(`${schema}.work`);
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -123,7 +127,10 @@ async function cleanUp(): Promise<void> {
 }
 
 try {
-  for (const bound of ["limit", "concurrency"] as const) await soak(bound).finally(cleanUp);
+  for (const bound of ["limit", "concurrency"] as const) {
+    if (TREES > 0) await soak(bound).finally(cleanUp);
+    if (RELEASES > 0) await soakDeployments(inSchema.href, bound, RELEASES).finally(cleanUp);
+  }
 } finally {
   clearTimeout(deadline);
   await sql.end();

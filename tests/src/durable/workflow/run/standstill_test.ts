@@ -86,6 +86,7 @@ class Fleet extends Nodes {
 
   override async [Symbol.asyncDispose](): Promise<void> {
     using _ = this.#log;
+    WorkflowBacklog.isForced = false;
     await super[Symbol.asyncDispose]();
   }
 }
@@ -109,6 +110,7 @@ for (const queue of [{ concurrency: 3 }, { limit: 3 }, { groupLimit: 3 }, { conc
 
   Deno.test(`jobs that were waiting for maxSteps give up their slots of ${Object.keys(queue)} too`, async () => {
     await using fleet = new Fleet({ queue, timeout: 5_000, maxSteps: 1 });
+    WorkflowBacklog.isForced = "limit" in queue;
     const old = await fleet.replica("old");
     await fleet.add(old, [LONG], [20_000]);
     await fleet.add(old, [NEAR[0]!, NEAR[1]!, FAR[0]!], [20]);
@@ -146,6 +148,19 @@ Deno.test("a job between two steps frees its slot, and gets the next one after t
   await fleet.clock.advance(20_000);
   await fleet.assertDone(next, [NEAR[0]!]);
   assertEquals(fleet.most, 2);
+});
+
+Deno.test("a job that is admitted during a short close does not time out in the downtime", async () => {
+  await using fleet = new Fleet({ queue: { limit: 2 }, timeout: 5_000 });
+  const old = await fleet.replica("old");
+  await fleet.add(old, [LONG], [600]);
+  await fleet.add(old, [FAR[0]!, FAR[1]!], [300]);
+  await fleet.clock.advance(100);
+  await fleet.run(old.close({ timeout: 2_000 }));
+  await fleet.clock.advance(10_000);
+  const next = await fleet.replica("next");
+  await fleet.clock.advance(3_000);
+  await fleet.assertDone(next, [FAR[1]!]);
 });
 
 Deno.test("jobs keep their slots through a quick handover", async () => {
@@ -248,7 +263,6 @@ Deno.test("through random deployments, each step runs once within the limits, an
       const queue = { [oneOf("concurrency", "limit")]: 5, group, ...more };
       await using fleet = new Fleet({ queue, maxSteps: oneOf(2, 100), timeout: 60_000 });
       WorkflowBacklog.isForced = oneOf(true, false);
-      using _ = { [Symbol.dispose]: () => void (WorkflowBacklog.isForced = false) };
       const replicas = [await fleet.replica("a"), await fleet.replica("b")];
       const keys = upTo(80).map(String);
       for (const [n, key] of keys.entries()) {
