@@ -1,5 +1,8 @@
 /**
  * The messages of the chat's actors.
+ *
+ * This example mirrors the chat of Cinema for Rust, where each message is a type, so its classes extend `Actor`. A
+ * `MethodActor` would need no such declarations.
  * @module
  */
 

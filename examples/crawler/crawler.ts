@@ -7,14 +7,15 @@
  */
 
 import {
-  Actor,
   type ActorRef,
   type ActorSystem,
-  type Context,
+  type AddrOf,
+  type ContextOf,
+  MethodActor,
   SupervisorStrategy,
   type Terminated,
 } from "@cinema/cinema";
-import { Throttle, type Turn } from "./throttle.ts";
+import { Throttle } from "./throttle.ts";
 import { Visit, type Visited } from "./visit.ts";
 
 export interface CrawlOptions {
@@ -51,13 +52,14 @@ export async function crawl(system: ActorSystem, options: CrawlOptions): Promise
   return report;
 }
 
-class Crawler extends Actor<Visited> {
+/** Starts the visits, and collects what they find. */
+export class Crawler extends MethodActor {
   readonly #options: CrawlOptions;
   readonly #report: Report;
   readonly #known = new Set<string>();
   readonly #frontier: URL[] = [];
   readonly #visits = new Map<ActorRef<never>, URL>();
-  #throttle!: ActorRef<Turn>;
+  #throttle!: AddrOf<Throttle>;
 
   constructor(options: CrawlOptions, report: Report) {
     super();
@@ -65,7 +67,7 @@ class Crawler extends Actor<Visited> {
     this.#report = report;
   }
 
-  override started(ctx: Context<Visited>): void {
+  override started(ctx: ContextOf<Crawler>): void {
     const { start, requestsPerSecond } = this.#options;
     this.#throttle = ctx.spawnChild(() => new Throttle(requestsPerSecond), { strategy: SupervisorStrategy.escalate });
     this.#add(new URL(start));
@@ -85,7 +87,7 @@ class Crawler extends Actor<Visited> {
   }
 
   /** A visit has ended. Its result has already arrived. */
-  override terminated({ addr, reason, error }: Terminated, ctx: Context<Visited>): void {
+  override terminated({ addr, reason, error }: Terminated, ctx: ContextOf<Crawler>): void {
     const url = this.#visits.get(addr);
     if (url === undefined) return;
     this.#visits.delete(addr);
@@ -107,7 +109,7 @@ class Crawler extends Actor<Visited> {
     }
   }
 
-  #visitMore(ctx: Context<Visited>): void {
+  #visitMore(ctx: ContextOf<Crawler>): void {
     while (this.#visits.size < this.#options.concurrency) {
       const url = this.#frontier.shift();
       if (url === undefined) break;
@@ -116,7 +118,7 @@ class Crawler extends Actor<Visited> {
     if (this.#visits.size === 0) ctx.stop();
   }
 
-  #visit(url: URL, ctx: Context<Visited>): void {
+  #visit(url: URL, ctx: ContextOf<Crawler>): void {
     const { retries, timeoutMs } = this.#options;
     const [throttle, crawler] = [this.#throttle, ctx.address];
     const visit = ctx.spawnChild(() => new Visit({ url, timeoutMs, throttle, crawler }), {

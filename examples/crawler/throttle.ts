@@ -3,18 +3,10 @@
  * @module
  */
 
-import { Actor, type Context, LateReply, type Message } from "@cinema/cinema";
-
-/** A visit asks to send a request. The reply comes when it may. */
-export interface Turn extends Message {
-  type: "turn";
-}
-interface Tick extends Message {
-  type: "tick";
-}
+import { type ContextOf, LateReply, MethodActor } from "@cinema/cinema";
 
 /** Admits requests at an even rate. Unused turns are not saved up. */
-export class Throttle extends Actor<Turn | Tick> {
+export class Throttle extends MethodActor {
   readonly #requestsPerSecond: number;
   #queue: LateReply[] = []; // at most one entry for each visit
 
@@ -23,10 +15,11 @@ export class Throttle extends Actor<Turn | Tick> {
     this.#requestsPerSecond = requestsPerSecond;
   }
 
-  override started(ctx: Context<Turn | Tick>): void {
+  override started(ctx: ContextOf<Throttle>): void {
     ctx.runInterval(1_000 / this.#requestsPerSecond, { type: "tick" });
   }
 
+  /** A visit asks to send a request. The reply comes when it may. */
   turn(): LateReply {
     const reply = new LateReply(); // resolved by a later tick, so that this handler does not block
     this.#queue.push(reply);

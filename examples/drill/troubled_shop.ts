@@ -3,10 +3,10 @@
  * @module
  */
 
-import { type ActorSystem, type Message, Rejection } from "@cinema/cinema";
+import { type ActorSystem, ask, type Message, Rejection } from "@cinema/cinema";
 import {
-  DurableActor,
-  type DurableContext,
+  type DurableContextOf,
+  DurableMethodActor,
   Entities,
   entity,
   type Projection,
@@ -26,22 +26,26 @@ interface Order {
 interface Paid extends Message {
   readonly type: "paid";
 }
-interface Restock extends Message {
-  readonly type: "restock";
+interface DeliveryNote {
   readonly sku: string;
   readonly count: number;
 }
-interface Rename extends Message {
-  readonly type: "rename";
-  readonly name: string;
-}
 
+/** Its code needs the shop's tax rates, so the shop passes it to `host`. */
 const Orders = workflow<Order, { invoice: string; charge: string }, Paid>("order");
-const Parcels = workflow<{ address: string }, string>("parcel");
-const Reports = workflow<{ to: string }>("report");
-const Stocks = entity<Restock>("stock");
-const Suppliers = entity<Restock>("supplier");
-const Customers = entity<Rename>("customer");
+const Parcels = workflow("parcel", async ({ address }: { address: string }, { key, step }) => {
+  await step("pack", () => ({ grams: 1_200 }));
+  return await step("print label", () => {
+    if (address !== BAD_ADDRESS) return `DHL-${key}`;
+    throw new Error(`The carrier cannot deliver to "${address}": there is no such street`);
+  }, { abortOnCancel: true });
+});
+const Reports = workflow("report", async ({ to }: { to: string }, { step }) => {
+  await step("send", () => `Sent to ${to}`);
+});
+const Stocks = entity<Stock>("stock");
+const Suppliers = entity<Supplier>("supplier");
+const Customers = entity<Customer>("customer");
 
 /** The number of every card, which the page must never show. */
 export const CARD = "4111111111111111";
@@ -59,17 +63,17 @@ export const BRIEFING =
 
 Leave everything else alone: some orders rightly wait for a bank transfer.`;
 
-class Stock extends DurableActor<Restock, { count: number }> {
-  restock({ count }: Restock): void {
+class Stock extends DurableMethodActor<{ count: number }> {
+  restock({ count }: DeliveryNote): void {
     if (count < 0) throw new RangeError(`Cannot restock ${count} pieces: the count must be positive`);
     this.state.count += count;
   }
 }
 
-class Supplier extends DurableActor<Restock, { notes: number }> {
-  restock(note: Restock, ctx: DurableContext<Restock>): void {
+class Supplier extends DurableMethodActor<{ notes: number }> {
+  restock(note: DeliveryNote, ctx: DurableContextOf<Supplier>): void {
     this.state.notes++;
-    ctx.tell(Stocks, note.sku, note);
+    ctx.tell(Stocks, note.sku, { type: "restock", ...note });
   }
 }
 
@@ -80,8 +84,8 @@ class Profile {
   }
 }
 
-class Customer extends DurableActor<Rename, Profile> {
-  rename({ name }: Rename): void {
+class Customer extends DurableMethodActor<Profile> {
+  rename({ name }: { name: string }): void {
     this.persist({ type: "renamed", name });
   }
 }
@@ -110,16 +114,8 @@ export class TroubledShop implements AsyncDisposable {
     const untaxed = Array.from({ length: HELD_ORDERS }, (_, i) => keyOf(Math.floor(orders / 5) + 1 + i * 4));
     this.troubled = { untaxed, captured: at(0.47), undeliverable: at(0.83) };
     entities.host(Orders, (order, ctx) => this.#placeOrder(order, ctx), { strict: true });
-    entities.host(Parcels, async ({ address }, { key, step }) => {
-      await step("pack", () => ({ grams: 1_200 }));
-      return await step("print label", () => {
-        if (address !== BAD_ADDRESS) return `DHL-${key}`;
-        throw new Error(`The carrier cannot deliver to "${address}": there is no such street`);
-      }, { abortOnCancel: true });
-    }, { strict: true, queue: { limit: 20 } });
-    entities.host(Reports, async ({ to }, { step }) => void await step("send", () => `Sent to ${to}`), {
-      strict: true,
-    });
+    entities.host(Parcels, { queue: { concurrency: 20 } });
+    entities.host(Reports);
     entities.host(Stocks, () => new Stock({ count: 0 }));
     entities.host(Suppliers, () => new Supplier({ notes: 0 }));
     entities.host(Customers, () => new Customer(new Profile()));
@@ -198,11 +194,11 @@ export class TroubledShop implements AsyncDisposable {
   async #fill(): Promise<void> {
     const { entities } = this;
     for (let i = 0; i < CUSTOMERS; i++) {
-      await entities.at(Customers, `c-${i}`).send({ type: "rename", name: `Customer ${i}` });
-      if (i === 77) await entities.at(Customers, "c-77").send({ type: "rename", name: "Lorem ipsum ".repeat(30) });
+      await ask(entities.at(Customers, `c-${i}`)).rename({ name: `Customer ${i}` });
+      if (i === 77) await ask(entities.at(Customers, "c-77")).rename({ name: "Lorem ipsum ".repeat(30) });
     }
-    for (const sku of SKUS) await entities.at(Suppliers, "acme").send({ type: "restock", sku, count: 50 });
-    await entities.at(Suppliers, "globex").send({ type: "restock", sku: "kettle", count: -9_999 });
+    for (const sku of SKUS) await ask(entities.at(Suppliers, "acme")).restock({ sku, count: 50 });
+    await ask(entities.at(Suppliers, "globex")).restock({ sku: "kettle", count: -9_999 });
     const daily = entities.schedule(Reports, "daily sales");
     await daily.set({ cron: "30 6 * * *", timeZone: "Europe/Berlin", input: { to: "sales" } });
     await daily.trigger();

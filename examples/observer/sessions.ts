@@ -3,18 +3,10 @@
  * @module
  */
 
-import { Actor, type ActorSystem, type Addr, type Context, type Message } from "@cinema/cinema";
+import { type ActorSystem, type AddrOf, type ContextOf, MethodActor, tell } from "@cinema/cinema";
 
-interface Touch extends Message {
-  readonly type: "touch";
-}
-
-class Session extends Actor<Touch> {
+class Session extends MethodActor {
   touch(): void {}
-}
-
-interface Visit extends Message {
-  readonly type: "visit";
 }
 
 /** The interval between actions, in ms. */
@@ -24,27 +16,27 @@ const SESSIONS = 12;
 /** After this many visits a session ends, and another one begins. */
 const TURNOVER = 8;
 
-class Sessions extends Actor<Visit> {
-  #sessions: Addr<Touch>[] = [];
+class Sessions extends MethodActor {
+  #sessions: AddrOf<Session>[] = [];
   #visits = 0;
   #number = 0;
 
-  override started(ctx: Context<Visit>): void {
+  override started(ctx: ContextOf<Sessions>): void {
     for (let i = 0; i < SESSIONS; i++) this.#begin(ctx);
     ctx.runInterval(VISIT_MS, { type: "visit" });
   }
 
-  visit(_: Visit, ctx: Context<Visit>): void {
-    for (const session of this.#sessions) if (Math.random() < 0.4) session.doSend({ type: "touch" });
+  visit(_: object, ctx: ContextOf<Sessions>): void {
+    for (const session of this.#sessions) if (Math.random() < 0.4) tell(session).touch();
     if (++this.#visits % TURNOVER !== 0) return;
     const oldest = this.#sessions.shift()!;
     ctx.stopChild(oldest);
     this.#begin(ctx);
     // This message is sent to a session that is ending, so it becomes a dead letter.
-    oldest.doSend({ type: "touch" });
+    tell(oldest).touch();
   }
 
-  #begin(ctx: Context<Visit>): void {
+  #begin(ctx: ContextOf<Sessions>): void {
     this.#sessions.push(ctx.spawnChild(() => new Session(), { name: `session-${++this.#number}` }));
   }
 }

@@ -3,21 +3,12 @@
  * @module
  */
 
-import { Actor, type ActorSystem, type Addr, type Context, type Message, SupervisorStrategy } from "@cinema/cinema";
+import { type ActorSystem, type AddrOf, type ContextOf, MethodActor, SupervisorStrategy } from "@cinema/cinema";
 
-interface Resize extends Message {
-  readonly type: "resize";
-  readonly width: number;
-}
-
-class Resizer extends Actor<Resize> {
-  resize({ width }: Resize): void {
+class Resizer extends MethodActor {
+  resize({ width }: { width: number }): void {
     if (width === 0) throw new TypeError("Cannot resize a picture without a width");
   }
-}
-
-interface Paint extends Message {
-  readonly type: "paint";
 }
 
 /** The interval between pictures, in ms. */
@@ -25,11 +16,11 @@ const PAINT_MS = 50;
 /** One in this many pictures has no width. */
 const BROKEN_EVERY = 20_000;
 
-class Studio extends Actor<Paint> {
-  #workers: readonly Addr<Resize>[] = [];
+class Studio extends MethodActor {
+  #workers: readonly AddrOf<Resizer>[] = [];
   #pictures = 0;
 
-  override started(ctx: Context<Paint>): void {
+  override started(ctx: ContextOf<Studio>): void {
     const strategy = SupervisorStrategy.restart(100, 60_000);
     this.#workers = [1, 2, 3, 4].map((n) => ctx.spawnChild(() => new Resizer(), { name: `resizer-${n}`, strategy }));
     ctx.runInterval(PAINT_MS, { type: "paint" });

@@ -3,24 +3,18 @@
  * @module
  */
 
-import { Actor, type Message } from "@cinema/cinema";
-import { json, type Protocol, protocol } from "@cinema/cinema/remote";
+import { ask, MethodActor } from "@cinema/cinema";
+import { protocol } from "@cinema/cinema/remote";
 import { type ThreadModule, threadModule, type Threads } from "@cinema/cinema/threads";
 
-/** Counts the solutions of some jobs. A job is the columns of the queens in the first rows. */
-interface Solve extends Message<number> {
-  readonly type: "solve";
-  readonly size: number;
-  readonly jobs: number[][];
-}
-
-const SolveProtocol: Protocol<Solve> = protocol({ solve: { name: "queens.Solve", request: json(), reply: json() } });
-
-class Solver extends Actor<Solve> {
-  solve({ size, jobs }: Solve): number {
+class Solver extends MethodActor {
+  /** Counts the solutions of some jobs. A job is the columns of the queens in the first rows. */
+  solve({ size, jobs }: { size: number; jobs: number[][] }): number {
     return jobs.reduce((total, columns) => total + solutions(size, columns), 0);
   }
 }
+
+const SolveProtocol = protocol(Solver, ["solve"]);
 
 /** One solver in each thread. */
 export const Solvers: ThreadModule = threadModule(import.meta.url, ({ system, node }) => {
@@ -42,7 +36,7 @@ export async function solutionsIn(threads: Threads, size: number): Promise<numbe
     while (left.length > 0) {
       // Large batches first need few messages. Small ones at the end let all threads finish together.
       const jobs = left.splice(0, Math.ceil(left.length / (2 * threads.count)));
-      const found = await solvers.send({ type: "solve", size, jobs }, { timeout: 120_000 });
+      const found = await ask(solvers).solve({ size, jobs }, { timeout: 120_000 });
       total += found;
     }
   }));

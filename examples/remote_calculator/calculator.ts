@@ -1,6 +1,9 @@
 /**
  * A calculator actor. It does not know whether its callers are in the same process.
  *
+ * It extends `Actor` and not `MethodActor`, because it mirrors the calculator of Cinema for Rust, whose messages come
+ * from a protobuf schema.
+ *
  * @module
  */
 

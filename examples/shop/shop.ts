@@ -135,7 +135,7 @@ export function hostShop(entities: Entities, ship: Ship): void {
   const shipping = (order: Order, { step }: StrictContext<Order>) =>
     step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
   // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.
-  entities.host(workflow(Parcels.name, shipping), { queue: { limit: 10, group: ({ customer }) => customer } });
+  entities.host(workflow(Parcels.name, shipping), { queue: { concurrency: 10, group: ({ customer }) => customer } });
   // Orders that were started by the earlier version of this code ship without a child workflow.
   const shipsItself = async (order: Order, ctx: StrictContext<Order>) => {
     const cents = await takeAndCharge(order, ctx);

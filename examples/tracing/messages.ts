@@ -1,5 +1,6 @@
 /**
- * The message from the shop to the warehouse, and its wire format.
+ * The message from the shop to the warehouse, and its wire format. It is declared here, because the shop does not
+ * import the warehouse's code.
  *
  * @module
  */

@@ -1,6 +1,8 @@
 /**
  * The store: an actor with a map. It does not know that there is a cluster.
  *
+ * It extends `Actor` and not `MethodActor`, because its messages mirror those of the same example in Cinema for Rust.
+ *
  * @module
  */
 

@@ -3,11 +3,11 @@
  * @module
  */
 
-import { type ActorRef, ActorSystem, type Addr, MessageError } from "@cinema/cinema";
+import { ActorSystem, type AddrOf, ask, MessageError, type Methods } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import type { Cache, Session } from "../cache.ts";
 import { type SessionMessage, SessionProtocol } from "./messages.ts";
-import { Shard, type ShardMessage } from "./shard.ts";
+import { Shard } from "./shard.ts";
 
 const GROUP = "sessions";
 
@@ -23,7 +23,7 @@ export class MemoryCache implements Cache, AsyncDisposable {
   readonly #system = new ActorSystem();
   readonly #node: ClusterNode;
   readonly #client: ClusterClient;
-  readonly #shard: Addr<ShardMessage>;
+  readonly #shard: AddrOf<Shard>;
   #following: Promise<void> = Promise.resolve();
   #moving: Promise<number> = Promise.resolve(0);
 
@@ -59,16 +59,16 @@ export class MemoryCache implements Cache, AsyncDisposable {
   }
 
   put(key: string, session: Session, ttlMs: number): Promise<string | null> {
-    return this.#ask(key, (shard) => shard.send({ type: "put", key, session, ttlMs }));
+    return this.#ask(key, (shard) => shard.put({ key, session, ttlMs }));
   }
   get(key: string): Promise<Session | null> {
-    return this.#ask(key, (shard) => shard.send({ type: "get", key }));
+    return this.#ask(key, (shard) => shard.get({ key }));
   }
   touch(key: string, ttlMs: number): Promise<boolean> {
-    return this.#ask(key, (shard) => shard.send({ type: "touch", key, ttlMs }));
+    return this.#ask(key, (shard) => shard.touch({ key, ttlMs }));
   }
   delete(key: string): Promise<boolean> {
-    return this.#ask(key, (shard) => shard.send({ type: "delete", key }));
+    return this.#ask(key, (shard) => shard.delete({ key }));
   }
 
   /** Hands the sessions over to the remaining nodes, and leaves. Resolves with how many they have taken. */
@@ -86,8 +86,8 @@ export class MemoryCache implements Cache, AsyncDisposable {
   }
 
   /** Asks the shard of a key. Retries once if the message was not delivered, because its node is gone or leaving. */
-  async #ask<T>(key: string, send: (shard: ActorRef<SessionMessage>) => Promise<T>): Promise<T> {
-    const shard = this.#client.remoteAddr(GROUP, SessionProtocol, { key });
+  async #ask<T>(key: string, send: (shard: Methods<SessionMessage>) => Promise<T>): Promise<T> {
+    const shard = ask(this.#client.remoteAddr(GROUP, SessionProtocol, { key }));
     try {
       return await send(shard);
     } catch (error) {
@@ -105,9 +105,9 @@ export class MemoryCache implements Cache, AsyncDisposable {
   #moveToOthers(): Promise<number> {
     return this.#moving = this.#moving.then(async () => {
       const leaves = (key: string) => this.homeOf(key) !== this.#node.id;
-      const moving = await this.#shard.send({ type: "release", leaves });
-      const asks = moving.map((one) => this.#ask(one.key, (shard) => shard.send({ type: "adopt", ...one })));
-      return (await Promise.allSettled(asks)).filter((ask) => ask.status === "fulfilled" && ask.value).length;
+      const moving = await ask(this.#shard).release({ leaves });
+      const asks = moving.map((one) => this.#ask(one.key, (shard) => shard.adopt(one)));
+      return (await Promise.allSettled(asks)).filter((reply) => reply.status === "fulfilled" && reply.value).length;
     });
   }
 

@@ -3,40 +3,12 @@
  * @module
  */
 
-import type { Message } from "@cinema/cinema";
+import type { MessagesOf } from "@cinema/cinema";
 import { json, type Protocol, protocol } from "@cinema/cinema/remote";
-import type { Session } from "../cache.ts";
+import type { Shard } from "./shard.ts";
 
-/** A session that moves to another shard. It carries its remaining time, because clocks may differ. */
-export interface MovingSession {
-  readonly key: string;
-  readonly session: Session;
-  readonly ttlMs: number;
-}
-
-/** Keeps a session for `ttlMs`. The reply is the key of a session that was evicted for it. */
-export interface Put extends Message<string | null>, MovingSession {
-  type: "put";
-}
-export interface Get extends Message<Session | null> {
-  type: "get";
-  key: string;
-}
-/** Extends a session to `ttlMs` from now. The reply is `false` if there is none. */
-export interface Touch extends Message<boolean> {
-  type: "touch";
-  key: string;
-  ttlMs: number;
-}
-export interface Delete extends Message<boolean> {
-  type: "delete";
-  key: string;
-}
-/** Takes over a session from another shard. The reply is `false` if a newer session has its key. */
-export interface Adopt extends Message<boolean>, MovingSession {
-  type: "adopt";
-}
-export type SessionMessage = Put | Get | Touch | Delete | Adopt;
+/** What other nodes may ask of a shard. Only its own process can expire or release sessions. */
+export type SessionMessage = Exclude<MessagesOf<Shard>, { type: "expire" | "release" }>;
 
 export const SessionProtocol: Protocol<SessionMessage> = protocol({
   put: { name: "session.Put", request: json(), reply: json() },

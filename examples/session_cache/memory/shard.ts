@@ -3,21 +3,15 @@
  * @module
  */
 
-import { Actor, type Context, type Message, type TimerHandle } from "@cinema/cinema";
+import { type ContextOf, MethodActor, type TimerHandle } from "@cinema/cinema";
 import type { Session } from "../cache.ts";
-import type { Adopt, Delete, Get, MovingSession, Put, SessionMessage, Touch } from "./messages.ts";
 
-/** A session has expired. Like `Release` it has no codec, so only this process can send it. */
-interface Expire extends Message {
-  type: "expire";
-  key: string;
+/** A session on its way to a shard. It carries its remaining time, because clocks may differ. */
+interface MovingSession {
+  readonly key: string;
+  readonly session: Session;
+  readonly ttlMs: number;
 }
-/** Removes and returns the sessions that `leaves` selects. */
-interface Release extends Message<MovingSession[]> {
-  type: "release";
-  leaves: (key: string) => boolean;
-}
-export type ShardMessage = SessionMessage | Expire | Release;
 
 interface Entry {
   readonly session: Session;
@@ -25,7 +19,7 @@ interface Entry {
   readonly timer: TimerHandle;
 }
 
-export class Shard extends Actor<ShardMessage> {
+export class Shard extends MethodActor {
   readonly #sessionsMax: number;
   /** The sessions by key, from the least to the most recently used. */
   readonly #entries = new Map<string, Entry>();
@@ -35,12 +29,13 @@ export class Shard extends Actor<ShardMessage> {
     this.#sessionsMax = sessionsMax;
   }
 
-  put({ key, session, ttlMs }: Put, ctx: Context<ShardMessage>): string | null {
+  /** Keeps a session for `ttlMs`. Returns the key of a session that was evicted for it. */
+  put({ key, session, ttlMs }: MovingSession, ctx: ContextOf<Shard>): string | null {
     this.#keep({ key, session, ttlMs }, ctx);
     return this.#makeRoom();
   }
 
-  get({ key }: Get): Session | null {
+  get({ key }: { key: string }): Session | null {
     const entry = this.#entries.get(key);
     if (entry === undefined) return null;
     this.#entries.delete(key); // inserted again below, as the most recently used
@@ -48,35 +43,38 @@ export class Shard extends Actor<ShardMessage> {
     return entry.session;
   }
 
-  touch({ key, ttlMs }: Touch, ctx: Context<ShardMessage>): boolean {
+  /** Extends a session to `ttlMs` from now. Returns `false` if there is none. */
+  touch({ key, ttlMs }: { key: string; ttlMs: number }, ctx: ContextOf<Shard>): boolean {
     const entry = this.#entries.get(key);
     if (entry !== undefined) this.#keep({ key, session: entry.session, ttlMs }, ctx);
     return entry !== undefined;
   }
 
-  delete({ key }: Delete): boolean {
+  delete({ key }: { key: string }): boolean {
     return this.#drop(key);
   }
 
-  adopt({ key, session, ttlMs }: Adopt, ctx: Context<ShardMessage>): boolean {
+  /** Takes over a session from another shard. Returns `false` if a newer session has its key. */
+  adopt({ key, session, ttlMs }: MovingSession, ctx: ContextOf<Shard>): boolean {
     if (this.#entries.has(key)) return false; // a new session was created here before the old one arrived
     this.#keep({ key, session, ttlMs }, ctx);
     this.#makeRoom();
     return true;
   }
 
-  expire({ key }: Expire): void {
+  expire({ key }: { key: string }): void {
     this.#drop(key);
   }
 
-  release({ leaves }: Release, ctx: Context<ShardMessage>): MovingSession[] {
+  /** Removes and returns the sessions that `leaves` selects. */
+  release({ leaves }: { leaves: (key: string) => boolean }, ctx: ContextOf<Shard>): MovingSession[] {
     const moving = Array.from(this.#entries).filter(([key]) => leaves(key));
     for (const [key] of moving) this.#drop(key);
     const now = ctx.system.clock.now();
     return moving.map(([key, { session, expiresAt }]) => ({ key, session, ttlMs: Math.max(0, expiresAt - now) }));
   }
 
-  #keep({ key, session, ttlMs }: MovingSession, ctx: Context<ShardMessage>): void {
+  #keep({ key, session, ttlMs }: MovingSession, ctx: ContextOf<Shard>): void {
     this.#drop(key);
     const timer = ctx.runLater(ttlMs, { type: "expire", key });
     this.#entries.set(key, { session, expiresAt: ctx.system.clock.now() + ttlMs, timer });
