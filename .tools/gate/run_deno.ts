@@ -9,8 +9,8 @@ export interface Result {
   readonly output: string;
 }
 
-/** The longest a step may take: beyond it, something hangs. */
-const STEP_LIMIT_MS = 900_000;
+/** The longest a step may take: beyond it, something hangs. On a busy machine the tests take over ten minutes. */
+const STEP_LIMIT_MS = 1_800_000;
 
 /** How long to wait for the rest of the output when the command is over but a child of its own keeps the pipe open. */
 const DRAIN_LIMIT_MS = 2_000;

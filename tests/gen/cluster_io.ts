@@ -7,6 +7,7 @@ await import("../cluster/cli/rerun_test.ts");
 await import("../cluster/cli/restore_test.ts");
 await import("../cluster/cli/service_test.ts");
 await import("../cluster/cli/sqlite_test.ts");
+await import("../cluster/cli/versions_test.ts");
 await import("../cluster/compat/peering_test.ts");
 await import("../cluster/guarantees_test.ts");
 await import("../cluster/node/actor_watches_memory_test.ts");

@@ -5,6 +5,7 @@ import type { Incarnation } from "../../src/internal/life/incarnation.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Timer } from "../../src/timers.ts";
 import { act, boom, type Do, Stage } from "../support/scripted.ts";
+import { cpuMs } from "../support/patience.ts";
 
 /** Lets `addr` do something with its context, and gives what came of it. */
 function inside<T>(addr: Addr<Do>, run: (ctx: Context<Do>) => T): Promise<T> {
@@ -245,13 +246,13 @@ Deno.test("any number of sleeps of one actor cost the same each, and none is lef
   const { clock, system } = stage;
   const addr = await stage.spawn("a");
   const msFor = async (count: number): Promise<number> => {
-    const start = performance.now();
+    const start = cpuMs();
     const slept = addr.send(act((ctx) => Promise.all(Array.from({ length: count }, () => ctx.sleep(10)))));
     await clock.advance(10);
     await slept;
-    return performance.now() - start;
+    return cpuMs() - start;
   };
-  // In proportion it takes 10 times as long; with a cost that grows with their number, 100 times. A busy machine or
+  // In proportion it takes 10 times as long; with a cost that grows with their number, 100 times. The compiler or
   // the garbage collector can slow down any one round, but a cost that grows slows down all of them.
   await msFor(2_000);
   let [few, many] = [0, Infinity];

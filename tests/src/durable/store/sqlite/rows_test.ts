@@ -41,9 +41,9 @@ Deno.test("Cleared rows are removed in steps that a later process resumes, and c
         rowsTurn("k/kept", "x", [[encodeKey("secret"), null], [encodeKey(1), '"public"']]),
         turn("k/workflow", { isDeleted: true }),
       );
-      // The process ends after the first step: a write for expired answers, a read, and a write for rows.
+      // The process ends after the first step: a read and a write for expired answers, a read, and a write for rows.
       let calls = 0;
-      writer.engine.onIo!(() => ++calls === 3 && store.close());
+      writer.engine.onIo!(() => ++calls === 4 && store.close());
       await assertRejects(() => writer.engine.tidy(0));
     }
     assertEquals(itemsIn(path), 1.5 * PAGE_ROWS + 2);
