@@ -21,3 +21,15 @@ Deno.test("A resumed step waits for the claim if the lease has run out while its
   confirmed.resolve();
   await cleared;
 });
+
+Deno.test("A step that is parked while it waits asks for no permit afterwards", async () => {
+  const clock = new ManualClock();
+  let requests = 0;
+  const plan = { permits: { request: () => void requests++ }, backlog: { fillsHeap: true } };
+  const home = { clock, plan, shard: { unconfirmed() {} }, attempts: { heldBack() {} } };
+  const task = { isOver: false };
+  const host = { home, mayBeParked: true, blocked() {}, admit() {}, waits: () => task.isOver = true };
+  new AttemptWaits(host as unknown as TaskHost, task as Task).acquire();
+  await clock.settle();
+  assertEquals(requests, 0);
+});
