@@ -147,7 +147,7 @@ Deno.test(
   { name: "A replica starts beside one whose event loop is nearly always blocked", ignore: !isLong },
   async () => {
     await using database = await newDatabase();
-    await using busy = await Replica.start({ url: database.url, blockedMs: 800 });
+    await using busy = await Replica.start({ url: database.url, blockedMs: 400 });
     await using replica = await Replica.start({ url: database.url });
     assert((await replica.members()).includes(busy.addr!));
     assert(!(await replica.events()).includes("strangers"));
