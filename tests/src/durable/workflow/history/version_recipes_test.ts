@@ -45,13 +45,13 @@ class Releases extends Nodes {
 
 Deno.test("one function serves the workflows from before and after an inserted step, also in a rollback", async () => {
   const { placeOrder } = await recipe("insert");
-  const Orders = workflow<void, void>("order");
+  const Orders = workflow<{ address: string }, void>("order");
   await using releases = new Releases();
   const firstSteps = [];
   for (const [n, [version, older]] of [[0], [1, 0], [0, 1]].entries()) {
     const options = { version: `${version}`, older: older === undefined ? {} : { [older]: placeOrder(older) } };
     const entities = await releases.deploy((on) => on.host(Orders, placeOrder(version), options));
-    await releases.run(entities.at(Orders, `${n}`).start());
+    await releases.run(entities.at(Orders, `${n}`).start({ address: "Main Street 1" }));
     if (n === 0) continue;
     const previous = entities.at(Orders, `${n - 1}`);
     await releases.run(previous.result());
