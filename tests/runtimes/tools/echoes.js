@@ -15,6 +15,6 @@ class Reporter extends Actor {
 }
 
 export const Echoes = threadModule(import.meta.url, ({ system, node, data }) => {
-  node.register("echo", system.spawn(() => new Echo()), EchoProtocol);
+  node.register("echo", system.spawn(() => new Echo()), EchoProtocol, { group: true });
   system.spawn(() => new Reporter(data));
 });
