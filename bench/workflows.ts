@@ -10,7 +10,7 @@ import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/c
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
 import { migrationFrom } from "../src/durable/store/sqlite/formats.ts";
 import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/store/sqlite/statements.ts";
-import type { Prepared } from "../src/durable/store/sqlite/worker/pages.ts";
+import { type Prepared, prepareRows } from "../src/durable/store/sqlite/worker/pages.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
 import { summarize } from "./summary.ts";
 
@@ -27,8 +27,7 @@ const folder = await Deno.makeTempDir();
 
 const database = new DatabaseSync(`${folder}/raw.db`);
 for (const sql of [...migrationFrom(0), "pragma synchronous = full", ...SETTINGS]) database.exec(sql);
-const statements = STATEMENTS.map((sql) => database.prepare(sql) as unknown as Prepared);
-for (const prepared of statements) prepared.setReturnArrays(true);
+const statements = STATEMENTS.map((sql) => prepareRows(database, sql));
 let [rows, commits, runs] = [0, 0, 0];
 
 function statement(name: Statement): Prepared {

@@ -25,8 +25,8 @@ export interface Step {
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
 const TEST_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-write", "--allow-run"];
 
-/** The gate checks the types of these. `deno task test:slow types` also checks the tests and the benchmarks. */
-const SOURCE = ["mod.ts", "src/", "remote/", "cluster/", "examples/", ".tools/", "tests/types/"];
+/** The gate checks the types of these. `deno task test:slow types` also checks the tests and the other benchmarks. */
+const SOURCE = ["mod.ts", "src/", "remote/", "cluster/", "examples/", ".tools/", "tests/types/", "bench/*_bench.ts"];
 
 /** These need the types of a browser. One run checks both, because each run checks the library again. */
 const FOR_BROWSERS = ["examples/web/", "cluster/observer/page/script/main.js"];
