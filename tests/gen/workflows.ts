@@ -49,6 +49,7 @@ await import("../src/durable/workflow/run/parking_rule_test.ts");
 await import("../src/durable/workflow/run/parking_test.ts");
 await import("../src/durable/workflow/run/reactions_test.ts");
 await import("../src/durable/workflow/run/reports_test.ts");
+await import("../src/durable/workflow/run/slot_state_test.ts");
 await import("../src/durable/workflow/run/standstill_test.ts");
 await import("../src/durable/workflow/run/variables_test.ts");
 await import("../src/durable/workflow/run/waking_test.ts");
