@@ -8,7 +8,7 @@ export const DEFAULT_BENCHMARKS =
 export const BENCHMARKS: Choices = {
   "guard": {
     description: "The benchmarks here and at the commit that is named, in turns; prints what differs beyond the noise",
-    commands: ["run --quiet --allow-run --allow-read --allow-write bench/guard/main.ts"],
+    commands: ["run --quiet --allow-all bench/guard/main.ts"],
   },
   "start": {
     description:

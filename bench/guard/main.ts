@@ -4,18 +4,20 @@
  *
  *     deno task bench guard main                      # every comparison of `deno task bench`, and the Savina programs
  *     deno task bench guard main ask sieve            # those whose file has one of these words in its path
+ *     deno task bench guard main package --cpu        # the built package on Deno, Node.js and Bun, on both databases
  *     deno task bench guard main tell --rounds=30     # at most 30 rounds instead of 12, to see smaller differences
  *     deno task bench guard main --cpu                # CPU time, for a busy machine; it does not see waiting
  *     deno task bench guard main --all                # also prints those that do not differ
  *
  * Each side runs its own `*_bench.ts`, since these import internal modules; they are matched by name. The Savina
- * programs and `cost_bench.ts` of this checkout run on both sides.
+ * programs, `cost_bench.ts` and `package_side.ts` of this checkout run on both sides.
  *
  * @module
  */
 
 import { checkOut } from "../../tests/support/check_out.ts";
 import { table } from "../peers/table.ts";
+import { PACKAGE_FILES, Packages, runtimesTable } from "./packages.ts";
 import { SideProcess } from "./side_process.ts";
 import { isSuspect, judge, ROUNDS_MIN, type Verdict } from "./verdict.ts";
 
@@ -51,6 +53,9 @@ Deno.addSignalListener("SIGINT", () => Deno.exit(130));
 let benchmarks: Benchmark[] = [];
 /** Why something is not compared. */
 const notes: string[] = [];
+/** The least CPU time of an operation of each benchmark in this checkout. */
+const cpuNs = new Map<string, number>();
+await using packages = new Packages();
 
 const programs = filesIn(today, "savina/cinema/", ".ts");
 const shared = [
@@ -68,9 +73,9 @@ const shared = [
 ];
 await checkOut(commit, earlier, shared.map((file) => `bench/${file}`)).catch(({ message }) => refuse(message));
 
-const own = chosen([...filesIn(today, "", "_bench.ts"), ...programs]);
+const own = chosen([...filesIn(today, "", "_bench.ts"), ...programs, ...PACKAGE_FILES]);
 if (own.length === 0) refuse(`Cannot find a file of benchmarks with ${words.join(" or ")} in its path`);
-let files = inBoth(own, chosen([...filesIn(earlier, "", "_bench.ts"), ...programs]));
+let files = inBoth(own, chosen([...filesIn(earlier, "", "_bench.ts"), ...programs, ...PACKAGE_FILES]));
 for (let round = 1; round <= roundsMax && files.length > 0; round++) {
   console.error(`${seconds().padStart(4)} s  round ${round}, files: ${files.length}`);
   for (const file of files) await runRound(file, round);
@@ -80,8 +85,10 @@ report();
 
 /** Starts a process on each side, and adds a ratio to each benchmark of the file that is still open. */
 async function runRound(file: string, round: number): Promise<void> {
-  await using here = new SideProcess(today, file);
-  await using there = new SideProcess(earlier, file);
+  const start = (checkout: string) =>
+    PACKAGE_FILES.includes(file) ? packages.start(checkout, file) : SideProcess.ofSources(checkout, file);
+  await using here = await start(today);
+  await using there = await start(earlier);
   try {
     const [own, theirs] = await Promise.all([here.names, there.names]);
     if (round === 1) { for (const name of inBoth(own, theirs)) benchmarks.push({ file, name, ratios: [] }); }
@@ -89,6 +96,7 @@ async function runRound(file: string, round: number): Promise<void> {
       // Who goes first changes with the round.
       ratios.push(round % 2 === 0 ? await ratioOf(name, here, there) : 1 / await ratioOf(name, there, here));
     }
+    for (const [name, ns] of here.leastCpuNs) cpuNs.set(name, Math.min(ns, cpuNs.get(name) ?? Infinity));
   } catch (error) {
     if (!here.hasFailed && !there.hasFailed) throw error;
     notes.push(`Fails ${here.hasFailed ? "here" : `at ${commit}`}: ${file}`);
@@ -126,6 +134,8 @@ function report(): void {
     cells: [ratio.toFixed(2), `${(error * 100).toFixed(1)} %`, `${rounds}`, outcome],
   }));
   if (lines.length > 0) console.log(`${table([`times ${commit}`, "standard error", "rounds", ""], lines)}\n`);
+  const runtimes = runtimesTable(cpuNs);
+  if (runtimes !== undefined) console.log(`The CPU time of this checkout's package:\n\n${runtimes}\n`);
   for (const note of notes) console.log(note);
   console.log(
     `${count("slower")} slower, ${count("faster")} faster, ${count("same")} the same, ` +

@@ -2,7 +2,7 @@ import { linesOf } from "../peers/lines.ts";
 
 const FLAGS = ["--quiet", "--v8-flags=--expose-gc", "--allow-net", "--allow-run", "--allow-read", "--allow-write"];
 
-/** A running `side.ts`, which has loaded one file of benchmarks in one checkout. */
+/** A running `side.ts` or `package_side.ts`, which has loaded one file of benchmarks in one checkout. */
 export class SideProcess implements AsyncDisposable {
   readonly #child: Deno.ChildProcess;
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
@@ -11,10 +11,16 @@ export class SideProcess implements AsyncDisposable {
   readonly names: Promise<string[]>;
   /** Whether it has ended instead of answering. It has printed why. */
   hasFailed = false;
+  /** The least CPU time in ns that an operation of each benchmark has taken. */
+  readonly leastCpuNs: Map<string, number> = new Map();
 
-  constructor(checkout: string, file: string) {
-    const args = ["run", ...FLAGS, "bench/guard/side.ts", file];
-    this.#child = new Deno.Command(Deno.execPath(), { args, cwd: checkout, stdin: "piped", stdout: "piped" }).spawn();
+  /** Starts `side.ts` on the sources of a checkout. */
+  static ofSources(checkout: string, file: string): SideProcess {
+    return new SideProcess(Deno.execPath(), { args: ["run", ...FLAGS, "bench/guard/side.ts", file], cwd: checkout });
+  }
+
+  constructor(program: string, options: Deno.CommandOptions) {
+    this.#child = new Deno.Command(program, { ...options, stdin: "piped", stdout: "piped" }).spawn();
     this.#input = this.#child.stdin.getWriter();
     this.#output = linesOf(this.#child.stdout)[Symbol.asyncIterator]();
     this.names = this.#next();
@@ -23,7 +29,9 @@ export class SideProcess implements AsyncDisposable {
   /** Runs a benchmark once, and returns the time of an operation: on the clock, and in all threads of the process. */
   async run(name: string): Promise<{ ns: number; cpuNs: number }> {
     await this.#input.write(new TextEncoder().encode(`${name}\n`));
-    return await this.#next();
+    const times = await this.#next<{ ns: number; cpuNs: number }>();
+    this.leastCpuNs.set(name, Math.min(times.cpuNs, this.leastCpuNs.get(name) ?? Infinity));
+    return times;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -24,6 +24,7 @@ export const SUITES: readonly string[] = [
   "tests/src/durable/store/store_test.ts",
   "tests/src/durable/store/sqlite/locks_test.ts",
   "tests/src/durable/store/sqlite/reads_test.ts",
+  "tests/src/durable/store/sqlite/statements_test.ts",
   "tests/src/durable/store/sqlite/transfer_test.ts",
   "tests/src/durable/workflow/code/globals_test.ts",
   "tests/src/durable/workflow/code/replayed_time_and_chance_test.ts",
