@@ -21,5 +21,6 @@ await import("../src/durable/sharding/recovering_test.ts");
 await import("../src/durable/sharding/running_steps_test.ts");
 await import("../src/durable/sharding/shard_buffer_test.ts");
 await import("../src/durable/sharding/shard_loans_test.ts");
+await import("../src/durable/sharding/sticky_shards_test.ts");
 await import("../src/durable/sharding/truce_terms_test.ts");
 await import("../src/durable/sharding/truce_test.ts");

@@ -169,6 +169,24 @@ export const SPARE_SEATS = { most: 1_000, inFullHeap: 100 } as const;
 /** Attempts after which a workflow that was parked makes room again, so that endless ones starve no others. */
 export const SEAT_ATTEMPTS_MAX = 20;
 
+/**
+ * Ms by which failed retries may get ahead of other attempts while new jobs wait. Without it, a few quick failures at
+ * the start of a backlog would let all new jobs begin.
+ */
+export const RETRY_CREDIT_MS = 10_000;
+
+/**
+ * After so many steps have failed in a row, a worker borrows no shard for as long as it has been failing, within these
+ * bounds. A broken worker fails at once, so it always has room.
+ */
+export const BORROWING_PAUSE = { failures: 3, minMs: 2_000, maxMs: 600_000 } as const;
+
+/**
+ * A job keeps its worker through waits of up to `waitMs` each, and `totalMs` in all. Longer and endless ones would stop
+ * all loans. A shard remembers the latest `jobsMax` of these jobs, since one is enough to keep it in place.
+ */
+export const STICKY = { waitMs: 60_000, totalMs: 300_000, jobsMax: 1_000 } as const;
+
 /** The longest history that is parked for a permit or a retry. To replay a longer one each time would cost too much. */
 export const PARKED_ENTRIES_MAX = 1_000;
 

@@ -136,6 +136,19 @@ Deno.test("the jobs of a mutex keep their order beside a closing replica, and ot
   assertEquals(fleet.began, [LONG, FAR[1], NEAR[0], FAR[0]]);
 });
 
+Deno.test("a job that stands aside keeps its slot under a limit of 1, so that no later one overtakes it", async () => {
+  await using fleet = new Fleet({ queue: { limit: 1 } });
+  const entities = await fleet.replica("only");
+  await fleet.add(entities, [LONG], [5_000]);
+  await fleet.add(entities, [FAR[0]!], [20]);
+  const listed = await fleet.run(Array.fromAsync(entities.list(Jobs)));
+  const job = { key: LONG, startedAt: Number(listed.find(({ key }) => key === LONG)!.startedAt), postponements: 1 };
+  const queue = entities.at({ name: QUEUE_KIND } as ReturnType<typeof entity<QueueMessage>>, Jobs.name);
+  await fleet.run(queue.send({ type: "changeWork", ...job, work: ASIDE }));
+  await fleet.clock.advance(1_000);
+  assertEquals(fleet.began, [LONG]);
+});
+
 Deno.test("a job between two steps frees its slot, and gets the next one after the move", async () => {
   await using fleet = new Fleet({ queue: { concurrency: 2, group }, timeout: 8_000 });
   const old = await fleet.replica("old");

@@ -8,6 +8,7 @@ Deno.test("A resumed step waits for the claim if the lease has run out while its
   let unconfirmed: Promise<void> | undefined;
   const shard = { unconfirmed: () => unconfirmed };
   const host = {
+    attempts: 1,
     blocked() {},
     admit() {},
     home: { shard, attempts: { heldBack() {} }, plan: { permits: { request() {} }, backlog: {} } },

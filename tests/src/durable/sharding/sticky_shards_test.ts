@@ -1,0 +1,123 @@
+// A job that has finished a step keeps its worker through short waits. In virtual time.
+
+import { assertEquals } from "@std/assert";
+import type { StrictContext } from "../../../../src/durable/mod.ts";
+import { assignShards } from "../../../../src/durable/sharding/placement.ts";
+import { shardOf } from "../../../../src/durable/store/shard_of.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { type Job, Jobs, SHARDS, upTo, Workers } from "./simulated_workers.ts";
+
+/** Whether the second shard of "a" is lent when a job of it has to wait for a permit. */
+async function isLent(sim: Workers): Promise<boolean> {
+  await sim.begin([sim.keysOn("a", "video")[0]!], { ms: 1_000 });
+  await sim.begin([sim.keysOn("a", "clip")[1]!], { ms: 1 });
+  await sim.advance(900);
+  return sim.loans > 0;
+}
+
+const download = ({ step }: StrictContext<Job>) => step("download", () => {});
+const WAITS: Record<string, [isKept: boolean, code: (ctx: StrictContext<Job>) => Promise<unknown>]> = {
+  "sleeps for a minute after a step": [true, (ctx) => download(ctx).then(() => ctx.sleep(60_000))],
+  "waits for a message after a step": [true, (ctx) => download(ctx).then(() => ctx.receive("go" as never))],
+  "sleeps for longer": [false, (ctx) => download(ctx).then(() => ctx.sleep(62_000))],
+  "sleeps before its first step": [false, (ctx) => ctx.sleep(9_000)],
+  "has ended after a short sleep": [false, (ctx) => download(ctx).then(() => ctx.sleep(100))],
+  "is in a long back-off": [false, ({ step }) => step("try", () => JSON.parse(""), { backoff: () => 90_000 })],
+};
+for (const [what, [isKept, code]] of Object.entries(WAITS)) {
+  Deno.test(`a shard is ${isKept ? "not lent" : "lent"} if one of its jobs ${what}`, async () => {
+    const options = { special: (_: Job, ctx: StrictContext<Job>) => code(ctx) };
+    const sim = await Workers.with({ a: options, b: options });
+    await sim.begin([sim.keysOn("a", "special")[1]!], { ms: 0 });
+    await sim.advance(1_500);
+    assertEquals(await isLent(sim), !isKept);
+  });
+}
+
+Deno.test("a job that is woken just within a minute keeps its worker while it waits for a permit", async () => {
+  const special = async (_: Job, ctx: StrictContext<Job>) => {
+    await download(ctx);
+    await ctx.receive("go" as never);
+    await ctx.step("upload", () => {});
+  };
+  const sim = await Workers.with({ a: { special }, b: { special } });
+  const job = sim.keysOn("a", "special")[1]!;
+  await sim.begin([job], { ms: 0 });
+  await sim.advance(59_000);
+  await sim.begin([sim.keysOn("a")[0]!], { ms: 3_000 });
+  await sim.run(sim.entities.get("a")!.at(Jobs, job).send({ type: "go" } as never));
+  await sim.finish([job], 4_000);
+  assertEquals(sim.loans, 0);
+});
+
+Deno.test("a borrowed shard stays through the sleep of its job, and then goes back", async () => {
+  const sim = await Workers.with({ a: {}, b: {} });
+  const [video, clip] = sim.keysOn("a") as [string, string];
+  await sim.begin([video], { ms: 1_000 });
+  await sim.begin([clip], { ms: 100, steps: 2, sleepMs: 5_000 });
+  await sim.finish([clip], 6_000);
+  await sim.advance(2_000);
+  const next = sim.keysOn("a", "next")[1]!;
+  await sim.begin([next], { ms: 1 });
+  await sim.finish([next], 200);
+  assertEquals([sim.hostsOf(clip), sim.hostsOf(next)], [["b", "b"], ["a"]]);
+});
+
+Deno.test("only the first return of a job from a sleep goes before new jobs", async () => {
+  const sim = await Workers.with({ a: {}, b: {} });
+  const [poller, ...others] = sim.keysOn("a").slice(0, 5) as [string];
+  await sim.begin(sim.keysOn("b").slice(0, 1), { ms: 60_000 });
+  await sim.begin([poller], { ms: 100, steps: 3, sleepMs: 500 });
+  await sim.begin(others, { ms: 1_000 });
+  await sim.finish([poller], 6_000);
+  const order = sim.attempts.filter(({ host }) => host === "a").map(({ key }) => key === poller ? "P" : "n");
+  assertEquals(order.join(""), "PnPnnnP");
+});
+
+const placeOf = (key: string, hosts: string[]) => assignShards("job", SHARDS, hosts)[shardOf(key, SHARDS)]!;
+
+Deno.test("sleeping jobs move to a worker that joins, and never to one that was there before", async () => {
+  const sim = await Workers.with({
+    a: { maxSteps: 99 },
+    b: { maxSteps: 99 },
+    c: { maxSteps: 99 },
+    d: { maxSteps: 99 },
+  });
+  const before = [...sim.entities.keys()];
+  const keys = before.flatMap((host) => sim.keysOn(host));
+  // Bounded loads make some newcomer shift a shard from one earlier worker to another.
+  const isShifted = (key: string, by: string) => ![by, placeOf(key, before)].includes(placeOf(key, [...before, by]));
+  const later = upTo(99).map((n) => `e${n}`).find((host) => keys.some((key) => isShifted(key, host)))!;
+  await sim.begin(keys, { ms: 1, steps: 2, sleepMs: 12_000 });
+  await sim.add(later, { maxSteps: 99 });
+  await sim.finish(keys, 13_000);
+  const expected = (key: string) => placeOf(key, [...before, later]) === later ? later : placeOf(key, before);
+  assertEquals(keys.map((key) => sim.hostsOf(key)[1]), keys.map(expected));
+});
+
+Deno.test("a worker that closes hands its sleeping jobs over, and counts as new when it comes back", async () => {
+  using _ = recordLog();
+  const sim = await Workers.with({ a: {}, b: {} });
+  const [video, clip] = sim.keysOn("b") as [string, string];
+  await sim.begin([video], { ms: 1_000, steps: 2, sleepMs: 2_000 });
+  await sim.begin([clip], { ms: 1, steps: 2, sleepMs: 20_000 });
+  await sim.advance(1_500);
+  await sim.run(sim.entities.get("b")!.close({ timeout: 5_000 }), 1_000);
+  await sim.finish([video], 3_000);
+  sim.crash("b");
+  await sim.add("b", {});
+  await sim.finish([clip], 20_000);
+  assertEquals([sim.hostsOf(video), sim.hostsOf(clip)], [["b", "a"], ["a", "b"]]);
+});
+
+Deno.test("a borrower that closes hands its sleeping job over while another of its steps still runs", async () => {
+  const sim = await Workers.with({ a: {}, b: { maxSteps: 2 } });
+  const [video, clip] = sim.keysOn("a") as [string, string];
+  await sim.begin([sim.keysOn("b")[0]!], { ms: 9_000 });
+  await sim.begin([video], { ms: 1_000 });
+  await sim.begin([clip], { ms: 1, steps: 2, sleepMs: 2_000 });
+  await sim.advance(1_000);
+  sim.entities.get("b")!.close({ timeout: 20_000 });
+  await sim.finish([clip], 2_000);
+  assertEquals(sim.hostsOf(clip), ["b", "a"]);
+});

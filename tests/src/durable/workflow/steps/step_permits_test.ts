@@ -1,0 +1,77 @@
+// Who gets the next permit, and when a worker borrows.
+
+import { assertEquals } from "@std/assert";
+import { type PermitRank, StepPermits } from "../../../../../src/durable/workflow/steps/step_permits.ts";
+
+const PURE = { permissions: "none" } as const;
+
+function permitsOf({ isShared = true, isBehind = false } = {}): StepPermits {
+  const permits = new StepPermits(1, { eventLoop: { slices: { steps: { isBehind } } } } as never);
+  if (isShared) permits.shareWith(() => {});
+  return permits;
+}
+
+/** The initials of the ranks in the order of their permits. All attempts of a rank take `ms`, and retries may fail. */
+async function orderOf(permits: StepPermits, ranks: PermitRank[], { retryMs = 1, newMs = 1, fails = true } = {}) {
+  let order = "";
+  permits.request("new");
+  const attempts = ranks.map(async (rank) => {
+    await permits.request(rank)!.granted;
+    order += rank[0];
+    const isRetry = rank === "retry";
+    permits.count({ beganAt: 0, endedAt: isRetry ? retryMs : newMs, isRetry, hasFailed: isRetry && fails });
+    permits.release();
+  });
+  assertEquals([permits.waiting, permits.size], [ranks.length, ranks.length + 1]);
+  permits.release();
+  await Promise.all(attempts);
+  assertEquals(permits.size, 0);
+  return order;
+}
+
+const MIXED = [...new Array(6).fill("new"), ...new Array(6).fill("retry")];
+
+Deno.test("among workers, begun jobs go first and then retries; a single worker keeps the order", PURE, async () => {
+  assertEquals(await orderOf(permitsOf(), ["new", "retry", "begun"]), "brn");
+  assertEquals(await orderOf(permitsOf({ isShared: false }), ["new", "retry", "begun"]), "nrb");
+});
+
+Deno.test("retries that fail slowly get half of the time while new jobs wait", PURE, async () => {
+  assertEquals(await orderOf(permitsOf(), MIXED, { retryMs: 8_000, newMs: 4_000 }), "rrnnrnnrnnrr");
+});
+
+Deno.test("retries that fail at once, or succeed, all go before new jobs", PURE, async () => {
+  assertEquals(await orderOf(permitsOf(), MIXED, { retryMs: 50 }), "rrrrrrnnnnnn");
+  assertEquals(await orderOf(permitsOf(), MIXED, { retryMs: 60_000, fails: false }), "rrrrrrnnnnnn");
+});
+
+Deno.test("neither a good hour nor a bad one without new jobs decides the next backlog", PURE, async () => {
+  const permits = permitsOf();
+  await orderOf(permits, ["retry", "retry"], { retryMs: 3_600_000 });
+  assertEquals(await orderOf(permits, ["new", "retry"]), "rn");
+  const ranks: PermitRank[] = ["begun", "new", "retry", "retry"];
+  assertEquals(await orderOf(permits, ranks, { newMs: 3_600_000, retryMs: 20_000 }), "brnr");
+});
+
+Deno.test("a retry that has left gets no permit", PURE, () => {
+  const permits = permitsOf();
+  permits.request("new");
+  assertEquals(permits.leave(permits.request("retry")!), true);
+  permits.release();
+  assertEquals(permits.size, 0);
+});
+
+Deno.test("a worker pauses borrowing for as long as its steps have been failing in a row", PURE, () => {
+  const permits = permitsOf();
+  const end = (endedAt: number, { isRetry = false, hasFailed = true } = {}) => {
+    permits.count({ beganAt: endedAt, endedAt, isRetry, hasFailed });
+    return permits.pausedUntil;
+  };
+  assertEquals([end(0), end(10), end(20, { isRetry: true })], [-Infinity, -Infinity, -Infinity]);
+  assertEquals([end(30), end(9_000), end(3_600_000)], [2_030, 18_000, 4_200_000]);
+  assertEquals(end(3_600_001, { isRetry: true, hasFailed: false }), -Infinity);
+});
+
+Deno.test("a worker that is behind on its time slices has no room for a loan", PURE, () => {
+  assertEquals([permitsOf().room, permitsOf({ isBehind: true }).room], [1, 0]);
+});

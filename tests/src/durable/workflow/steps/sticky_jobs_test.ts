@@ -1,0 +1,57 @@
+// For how long a waiting job keeps its shard in place.
+
+import { assertEquals } from "@std/assert";
+import { STICKY } from "../../../../../src/durable/workflow/limits.ts";
+import { StickyJobs } from "../../../../../src/durable/workflow/steps/sticky_jobs.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+
+function stickyTest(name: string, test: (jobs: StickyJobs, clock: ManualClock) => Promise<void> | void): void {
+  const clock = new ManualClock();
+  Deno.test(name, { permissions: "none" }, () => test(new StickyJobs(clock), clock));
+}
+
+stickyTest("a job keeps its shard through five minutes of waits, however long its steps take", async (jobs, clock) => {
+  const kept: boolean[] = [];
+  for (let round = 0; round < 7; round++) {
+    jobs.waits("job", { ms: 59_000, hasWorked: true });
+    await clock.advance(59_000);
+    kept.push(jobs.keepShard);
+    jobs.woken("job");
+    jobs.works("job");
+    await clock.advance(600_000);
+  }
+  assertEquals(kept, [true, true, true, true, true, false, false]);
+});
+
+stickyTest("waits without a step between them add up, and a long one ends them", async (jobs, clock) => {
+  jobs.waits("job", { ms: 50_000, hasWorked: true });
+  const kept: boolean[] = [];
+  for (let round = 0; round < 6; round++) {
+    await clock.advance(50_000);
+    jobs.waits("job", { ms: 50_000, hasWorked: false });
+    kept.push(jobs.keepShard);
+  }
+  jobs.waits("other", { ms: 1, hasWorked: true });
+  jobs.waits("other", { ms: 60_001, hasWorked: true });
+  assertEquals([...kept, jobs.keepShard], [true, true, true, true, true, false, false]);
+});
+
+stickyTest("a wait without a deadline keeps a shard for a minute, and then counts as long", async (jobs, clock) => {
+  jobs.waits("job", { ms: undefined, hasWorked: true });
+  await clock.advance(59_999);
+  const kept = [jobs.keepShard];
+  await clock.advance(1);
+  kept.push(jobs.keepShard);
+  await clock.advance(86_400_000);
+  jobs.woken("job");
+  assertEquals(jobs.isOnFirstReturn("job"), false);
+  jobs.works("job");
+  jobs.waits("job", { ms: 1_000, hasWorked: true });
+  assertEquals([...kept, jobs.keepShard], [true, false, true]);
+});
+
+stickyTest("a shard remembers only the latest of many waiting jobs", (jobs) => {
+  const keys = Array.from({ length: 20 * STICKY.jobsMax }, (_, n) => String(n));
+  for (const key of keys) jobs.waits(key, { ms: undefined, hasWorked: true });
+  assertEquals(keys.filter((key) => jobs.isOnFirstReturn(key)), keys.slice(-STICKY.jobsMax));
+});
