@@ -70,6 +70,7 @@ await import("../src/stop_order_test.ts");
 await import("../src/streams_test.ts");
 await import("../src/supervision_test.ts");
 await import("../src/system_test.ts");
+await import("../src/thenables_test.ts");
 await import("../src/timers_test.ts");
 await import("../src/told_failures_test.ts");
 await import("../src/traced_model_test.ts");

@@ -6,5 +6,6 @@ await import("../src/internal/life/failure_test.ts");
 await import("../src/internal/running/scheduler_test.ts");
 await import("../src/log_test.ts");
 await import("../src/mailbox_stream_test.ts");
+await import("../src/restart_listener_test.ts");
 await import("../src/two_copies_test.ts");
 await import("../src/unheard_test.ts");

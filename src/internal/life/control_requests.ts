@@ -44,6 +44,8 @@ export class Suspension {
   readonly revived: PromiseWithResolvers<void> = Promise.withResolvers();
   /** Resolves with whether the next incarnation started. */
   readonly started: PromiseWithResolvers<boolean> = Promise.withResolvers();
+  /** Set if the group waits for the release of cancelled streams, in place of a back-off. */
+  released: Promise<void> | undefined;
 
   /** Releases the group when the actor ends instead of restarting. */
   cancel(): void {
@@ -70,6 +72,8 @@ export class ControlRequests {
   suspension: Suspension | undefined;
   /** Whether a handler did not settle in time: the incarnation cannot continue. */
   isAbandoned = false;
+  /** Whether the end of the last incarnation has cancelled a stream, its own or a descendant's. */
+  hasCancelledStream = false;
   /** Ends the wait for a back-off or for a group restart, while there is one. */
   cutShort: (() => void) | undefined;
   #history: RestartHistory | undefined;

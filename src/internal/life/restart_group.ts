@@ -8,6 +8,7 @@ import type { ChildrenPolicy } from "../../supervision.ts";
 import type { Cell } from "./cell.ts";
 import type { Children } from "./children.ts";
 import { Delay } from "../waiting/delay.ts";
+import { hasCancelledStream, waitForRelease } from "./stream_release.ts";
 
 /** One failure that restarts a group. */
 interface Request {
@@ -68,6 +69,13 @@ export class RestartGroup {
       const backoff = new Delay(this.#clock, backoffMs);
       this.#interrupt = backoff.end;
       await backoff.over;
+    } else if (!this.#isCancelled && members.some(hasCancelledStream)) {
+      const released = waitForRelease(this.#clock);
+      for (const member of members) {
+        const suspension = member.loop.control?.suspension;
+        if (suspension !== undefined) suspension.released = released;
+      }
+      await released;
     }
     for (const member of members) {
       if (this.#isCancelled) return;

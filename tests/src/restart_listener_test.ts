@@ -1,0 +1,110 @@
+// A restarted actor listens on its predecessor's port, and no other restart or stop waits for that.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem, type Addr, type Clock, type SpawnOptions, SupervisorStrategy, systemClock } from "../../mod.ts";
+import { needs } from "../support/permissions.ts";
+import { act, boom, type Child, type Do, parentOf, type Script, Scripted } from "../support/scripted.ts";
+
+needs("net");
+
+const hostname = "127.0.0.1";
+const strategy = SupervisorStrategy.restart(3, 10_000);
+const restartsOf = (addr: Addr<Do>) => addr.send(act((ctx) => ctx.restarts));
+const fail = (addr: Addr<Do>) => addr.send(act(boom)).catch((error) => error);
+const pause = () => new Promise((resolve) => setTimeout(resolve, 10));
+
+/** A top-level actor, and the name of the one that fails. */
+type Tree = [Script, SpawnOptions<Do>, failing: string];
+type ParentOf = (children: Record<string, Child>) => Script;
+
+const TREES: Record<string, (script: Script, parent: ParentOf) => Tree> = {
+  "its own failure": (script) => [script, { strategy }, "top"],
+  "a back-off": (script) => [script, { strategy: SupervisorStrategy.restart(3, 10_000, { backoff: 1 }) }, "top"],
+  "the failure of its grandparent": (script, parent) => [
+    parent({ middle: { script: parent({ server: { script } }) } }),
+    { strategy },
+    "top",
+  ],
+  "an escalation": (script, parent) => [
+    parent({ server: { script, strategy: SupervisorStrategy.escalate } }),
+    { strategy },
+    "server",
+  ],
+  "the failure of a sibling": (script, parent) => [
+    parent({ server: { script, strategy }, sibling: { strategy } }),
+    { children: "one-for-all" },
+    "sibling",
+  ],
+  "the failure of its parent's sibling": (script, parent) => [
+    parent({ sibling: { strategy }, middle: { script: parent({ server: { script } }), strategy } }),
+    { children: "rest-for-one" },
+    "sibling",
+  ],
+};
+
+/** Spawns a tree around `script`, and returns its actors by name. */
+async function plant(system: ActorSystem, tree: string, script: Script): Promise<[Map<string, Addr<Do>>, string]> {
+  const addrs = new Map<string, Addr<Do>>();
+  const [top, options, failing] = TREES[tree]!(script, (children) => parentOf([], addrs, children));
+  addrs.set("top", system.spawn(() => new Scripted(top), options));
+  await pause();
+  return [addrs, failing];
+}
+
+for (const tree of Object.keys(TREES)) {
+  Deno.test(`a server listens on its port again after ${tree}`, async () => {
+    await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+    const listened = Promise.withResolvers<void>();
+    let port = 0;
+    const [addrs, failing] = await plant(system, tree, {
+      started(ctx) {
+        try {
+          const listener = Deno.listen({ hostname, port });
+          if (port !== 0) listened.resolve();
+          port = listener.addr.port;
+          ctx.addStream(listener, { item: (conn) => new Blob(["Hello"]).stream().pipeTo(conn.writable) });
+        } catch (error) {
+          listened.reject(error);
+        }
+      },
+    });
+    await Promise.all([fail(addrs.get(failing)!), listened.promise]);
+    assertEquals(await new Response((await Deno.connect({ hostname, port })).readable).text(), "Hello");
+  });
+}
+
+const STREAMING: Script = { started: (ctx) => void ctx.addStream(new ReadableStream(), { item: () => {} }) };
+
+for (const tree of ["its own failure", "the failure of a sibling"]) {
+  Deno.test(`a drain that follows ${tree} at once still handles the queue`, { permissions: "none" }, async () => {
+    const system = new ActorSystem();
+    const [addrs, failing] = await plant(system, tree, STREAMING);
+    const server = addrs.get("server") ?? addrs.get("top")!;
+    await fail(addrs.get(failing)!);
+    await systemClock.yield();
+    const queued = restartsOf(server);
+    await system.shutdown({ drain: true });
+    assertEquals(await queued, 1);
+  });
+}
+
+Deno.test("only a restart that has cancelled a stream waits for the event loop", { permissions: "none" }, async () => {
+  let yields = 0;
+  // The time stands still, so that no time slice ends.
+  const clock: Clock = { ...systemClock, now: () => 0, yield: () => (yields++, systemClock.yield()) };
+  const yieldsOf = async (work: () => Promise<unknown>) => {
+    await pause();
+    yields = 0;
+    await work();
+    return yields;
+  };
+  await using system = new ActorSystem({ clock });
+  const once: Script = { started: (ctx, self) => ctx.restarts === 0 && STREAMING.started!(ctx, self) };
+  const addr = system.spawn(() => new Scripted(once), { strategy });
+  const restart = () => fail(addr).then(() => restartsOf(addr));
+  const [withStream, without] = [await yieldsOf(restart), await yieldsOf(restart)];
+  assertEquals(withStream - without, 2);
+
+  const [plain, streaming] = [{}, STREAMING].map((script) => system.spawn(() => new Scripted(script)));
+  assertEquals(await yieldsOf(() => system.stop(streaming!)), await yieldsOf(() => system.stop(plain!)));
+});
