@@ -490,6 +490,7 @@ async function checkedAsItShould(t: Deno.TestContext, consumer: Consumer): Promi
 longTest("the package works in projects that import it by name, and leaves nothing behind here", async (t) => {
   let folder: string;
   {
+    const { HELLO } = await import("./runtimes/pages.ts");
     await using consumer = await Consumer.create({
       "app/deno.json": project(STRICT),
       ...sources("app", entries),
@@ -497,6 +498,8 @@ longTest("the package works in projects that import it by name, and leaves nothi
       "app/wrong.ts": WRONG + MISTAKES.map(([code]) => code).join("\n"),
       "modules/deno.json": project(STRICT, { nodeModulesDir: "auto" }),
       ...sources("modules", ["./remote"]),
+      "loose/deno.json": project({ strict: false }),
+      "loose/hello.ts": `${HELLO}// @ts-expect-error\nawait greeter.greet({ name: 1 });`,
       "web/deno.json": project(WEB),
       ...sources("web", [".", "./testing", "./client"]),
     });
@@ -505,6 +508,9 @@ longTest("the package works in projects that import it by name, and leaves nothi
     await usedAsItShould(t, consumer);
     await checkedAsItShould(t, consumer);
     await checkedForBrowsers(t, consumer);
+    await t.step("the quick start compiles without strict, and a wrong argument does not", async () => {
+      assertEquals(await consumer.run("loose", "check", "--quiet", "hello.ts"), { code: 0, stdout: "", stderr: "" });
+    });
   }
   await assertRejects(() => Deno.stat(folder), Deno.errors.NotFound);
 });
