@@ -10,6 +10,7 @@ const RESULT = "1 2 hello";
 const PACKAGES = [
   "tsx@4.23.16",
   "jest@30.5.2",
+  "jest-environment-jsdom@30.5.2",
   "vitest@5.1.2",
   "sinon@22.1.0",
   "esbuild@0.28.2",
@@ -61,6 +62,20 @@ const FILES = {
   "after.jest.test.js": `${FAKES} import { jest } from "@jest/globals"; ${fakeTimersTest("jest", false)}`,
   "before.vitest.test.js": `${FAKES} import { test, vi } from "vitest"; ${fakeTimersTest("vi", true)}`,
   "after.vitest.test.js": `${FAKES} import { test, vi } from "vitest"; ${fakeTimersTest("vi", false)}`,
+  "jsdom.jest.test.js": `/** @jest-environment jsdom */
+    import { jest } from "@jest/globals";
+    import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+    class Counter extends MethodActor {
+      #total = 0;
+      add() { return ++this.#total; }
+    }
+    test.each(["useRealTimers", "useFakeTimers"])("asks use up many time slices, with %s", async (timers) => {
+      jest[timers]();
+      const system = new ActorSystem();
+      const counter = ask(system.spawn(() => new Counter()));
+      for (let n = 1; n <= 20_000; n++) if (await counter.add() !== n) throw new Error("Wrong total");
+      await system.shutdown();
+    }, 60_000);`,
   "sinon.js": `${FAKES} import sinon from "sinon"; let clock;
     await checkFakeTimers({
       install: () => clock = sinon.useFakeTimers(),
@@ -127,7 +142,7 @@ export async function testTools(t: Deno.TestContext, project: Project, database?
     }
   }
   await t.step("Sinon", async () => void await project.sh("node sinon.js before && node sinon.js after"));
-  // The name of a test file is a pattern, which also matches the tests of fake timers.
+  // The name of a test file is a pattern, which also matches the tests of fake timers and of jsdom.
   await t.step("Jest", async () => {
     await project.sh("NODE_OPTIONS=--experimental-vm-modules npx jest --transform={} jest.test.js");
   });
