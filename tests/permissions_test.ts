@@ -143,6 +143,25 @@ Deno.test("a node of a cluster needs the permission for its own address and for 
   assertStringIncludes(without.stderr, "BindError");
 });
 
+Deno.test("a node that may not connect to another logs that once, with the address and the flag", async () => {
+  const [own, other] = [freePort(), freePort()];
+  const text = `
+    import { ClusterNode } from "@cinema/cinema/cluster";
+    for (const id of ["one", "two"]) {
+      await using node = new ClusterNode(id, "127.0.0.1:${own}");
+      await node.join(["127.0.0.1:${other}"], { signal: AbortSignal.timeout(300) }).catch(() => {});
+    }`;
+  const linesWith = async (ports: number[]) => {
+    const { stderr } = await runText([`--allow-net=${ports.map((port) => `127.0.0.1:${port}`)}`], text);
+    return stderr.split("\n").filter((line) => line.includes("may not connect"));
+  };
+  assertEquals(await linesWith([own]), [
+    `This process may not connect to the node at 127.0.0.1:${other}, and may declare it down: ` +
+    "add that address to --allow-net",
+  ]);
+  assertEquals(await linesWith([own, other]), []);
+});
+
 for (const name of ["hello", "crud", "supervision", "streams", "timers", "job_queue"]) {
   Deno.test(`examples/${name}.ts runs without any permission`, async () => {
     const { code, stderr } = await runProgram(`examples/${name}.ts`);

@@ -29,6 +29,8 @@ export interface KeyedSendOptions extends SendOptions {
   readonly about?: About | undefined;
   /** The payload, if the message was encoded when its sender called, and has waited since. */
   readonly encoded?: Uint8Array | undefined;
+  /** The timeout in ms to name in errors, if the message has waited, and `timeout` is only the rest. */
+  readonly wholeTimeout?: number | undefined;
   /** Set by `writable()`, which must be notified if the message is lost or refused. */
   readonly streamed?: StreamedTell | undefined;
 }
@@ -43,6 +45,8 @@ export interface OutgoingMessage extends Extras {
   readonly codecs: MessageCodecs;
   /** The names of the message and of the actor. */
   readonly route: WireRoute;
+  /** See {@linkcode KeyedSendOptions.wholeTimeout}. */
+  readonly wholeTimeout?: number | undefined;
   /** The encoded message. */
   readonly payload: Uint8Array;
   /** See {@linkcode KeyedSendOptions.about}. */

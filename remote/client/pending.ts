@@ -150,7 +150,7 @@ export class PendingAsk extends PendingSend {
     this.close();
     if (envelope.fault !== undefined) {
       const fault = codecs.takesOnlyJson ? withoutValues(envelope.fault) : envelope.fault;
-      return this.#rejectWith(errorOf(fault, this.#about, this.timeoutMs));
+      return this.#rejectWith(errorOf(fault, this.#about, this.outgoing.wholeTimeout ?? this.timeoutMs));
     }
     if (this.#isRaw) return this.#resolve(envelope);
     if (envelope.isVoid && codecs.hasReply) warnOfMissingReply(this.outgoing);
@@ -179,7 +179,7 @@ export class PendingAsk extends PendingSend {
 
   override expire(): void {
     const outcome = this.#abandon(false);
-    const { timeoutMs } = this;
+    const timeoutMs = this.outgoing.wholeTimeout ?? this.timeoutMs;
     const queued = this.outgoing.target.waiting;
     const known = { timeoutMs, started: undefined, queued, busyMs: undefined, outcome };
     this.#fail(new AskTimeoutError({ ...this.#about, ...known }));

@@ -223,7 +223,7 @@ export class ClientAddr implements Loaded {
   #encode(
     message: AnyMessage,
     traceparent: string | undefined,
-    { key = this.#key ?? "", about, streamed, encoded }: KeyedSendOptions,
+    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout }: KeyedSendOptions,
     largeBytes: number = LARGE_BYTES,
   ): OutgoingMessage | MessageRefusedError {
     noteSend();
@@ -252,6 +252,7 @@ export class ClientAddr implements Loaded {
         traceparent: traceparent ?? "",
         key,
         about,
+        wholeTimeout,
         kept: streamed ?? message,
       };
     } catch (cause) {

@@ -1,5 +1,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { Actor, type ActorRef, ActorSystem, type Context, type Message, type Terminated } from "../../../mod.ts";
+import {
+  Actor,
+  type ActorRef,
+  ActorSystem,
+  AskTimeoutError,
+  type Context,
+  type Message,
+  type Terminated,
+} from "../../../mod.ts";
 import { ClusterClient, type ClusterNode, NoActorError } from "../../../cluster/mod.ts";
 import { HELD_MAX, HELD_MAX_MS, HELD_TRIES_MAX, MESH_MAX } from "../../../cluster/node/limits.ts";
 import { json, protocol } from "../../../remote/mod.ts";
@@ -195,6 +203,21 @@ Deno.test("a message waits for missing names no longer than its timeout, its sig
   await cluster.run(hasty, 110);
   await cluster.run(patient);
   assertEquals(cluster.clock.now() - began, HELD_MAX_MS);
+});
+
+Deno.test("an ask that has waited for its name times out with its whole timeout in the error", async () => {
+  await using cluster = new Cluster();
+  const [a, b] = await start(cluster, "a", "b");
+  b!.register("fresh", cluster.desk(), DeskProtocol);
+  let asked: Promise<AskTimeoutError> | undefined;
+  await runAt(b!, a!, () => {
+    cluster.hosts.hang("b", ["a"]);
+    const ask = () => cluster.at(a!, "fresh").send({ type: "wait", gate: "shut" }, { timeout: 2_000 });
+    asked = assertRejects(ask, AskTimeoutError, "within 2000 ms");
+    cluster.clock.schedule(300.5, () => cluster.hosts.resume("b", ["a"]));
+    cluster.clock.advance(400);
+  });
+  assertEquals((await cluster.run(asked!)).timeoutMs, 2_000);
 });
 
 Deno.test("a watcher waits for a member that is slow, until it answers or is down", async () => {
