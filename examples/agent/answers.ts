@@ -42,7 +42,7 @@ async function converse(chat: ModelMessage[], added: ModelMessage[], ctx: Contex
   for (let round = 1; round <= 10; round++) {
     const { messages, calls, isLast } = await ctx.step(`model ${round}`, (step) => {
       return askModel([...chat, ...added], step);
-    }, { tries: 3, abortOnCancel: true });
+    }, { tries: 3, timeout: 300_000, abortOnCancel: true });
     added.push(...messages);
     if (isLast) return added;
     // The model needs a result for each call, wherever the answer stops.

@@ -24,3 +24,21 @@ for (const [fault, [chunks, count]] of Object.entries(FAULTS)) {
     assert.match(JSON.stringify(added.at(-1)), /Whole/);
   });
 }
+
+Deno.test("a request that is still streaming is aborted before the model is asked again", async () => {
+  const signals: AbortSignal[] = [];
+  const abortedAtRetry: boolean[] = [];
+  const doStream = ({ abortSignal }: { abortSignal: AbortSignal }) => {
+    abortedAtRetry.push(...signals.map(({ aborted }) => aborted));
+    if (signals.push(abortSignal) > 1) return { stream: simulateReadableStream({ chunks: chunksOf("Whole") }) };
+    return {
+      stream: new ReadableStream({ start: (to) => FAULTS["an error"][0].forEach((chunk) => to.enqueue(chunk)) }),
+    };
+  };
+  Object.assign(model, { doStream });
+  await using entities = await Entities.open();
+  entities.host(Answers);
+  await entities.at(Answers, "1").start([{ role: "user", content: "Why?" }]);
+  await entities.at(Answers, "1").result();
+  assert.deepEqual(abortedAtRetry, [true]);
+});
