@@ -14,6 +14,12 @@ groups:
       - alert: StoreUnwritable # its disk is full, or it is read-only
         expr: cinema_durable_unwritable_stores > 0
         for: 1m
+      - alert: StoreBlocked
+        expr: cinema_durable_blocked_stores > 0
+        for: 2m
+        annotations:
+          summary: The database answers heartbeats, but other statements fail or wait, so jobs and calls stall.
+          description: Look in pg_stat_activity for a session that locks a table of the store, such as a VACUUM FULL.
       - alert: CommitsKeepFailing # also while smaller ones succeed
         expr: increase(cinema_durable_troubles_total{event="not-stored"}[5m]) > 0
         for: 15m

@@ -5,6 +5,7 @@ await import("../cluster/cli/backup_test.ts");
 await import("../cluster/cli/queues_test.ts");
 await import("../cluster/cli/rerun_test.ts");
 await import("../cluster/cli/restore_test.ts");
+await import("../cluster/cli/schedules_test.ts");
 await import("../cluster/cli/service_test.ts");
 await import("../cluster/cli/sqlite_test.ts");
 await import("../cluster/cli/versions_test.ts");

@@ -15,6 +15,7 @@ import {
   tempFolder,
   withEnv,
 } from "../cluster/cli/support.ts";
+import { assertRetires } from "../cluster/cli/retired_kind.ts";
 import { inStore, newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 function urlOf(schema: string): string {
@@ -122,3 +123,5 @@ Deno.test("The command line restores from SQLite into PostgreSQL and back, all o
     }
   }
 });
+
+Deno.test("A kind is retired on PostgreSQL as the manual says", () => assertRetires(urlOf(newSchema())));

@@ -1,6 +1,6 @@
 /**
  * The actions that need the option `admin`, because they give the application new work, or stop all work of a kind.
- * They use only the public calls of `Entities`, so they also reach nodes of earlier releases.
+ * They send only what the public calls of `Entities` send, so they also reach nodes of earlier releases.
  * @module
  */
 
@@ -9,7 +9,7 @@ import { CHECKS_INPUT, entity, excerptOf, internalsOf, workflow } from "../../..
 import { textOf, unixMs } from "../../../src/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
-import type { Census, ReachedKind } from "./census.ts";
+import { type Census, type ReachedKind, reachesQueue, unhostedError } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { RepairProgress } from "./documents.ts";
 import { quoted, RequestFields, RouteError, straySpaceIn, withHint } from "./query.ts";
@@ -30,6 +30,7 @@ const ADMIN_ACTIONS: ReadonlyMap<unknown, AdminAction> = new Map([
   ["start", start],
   ["send", send],
   ["backfill", backfill],
+  ["delete-schedule", deleteSchedule],
   ["pause-queue", changeQueue],
   ["resume-queue", changeQueue],
 ]);
@@ -61,7 +62,7 @@ export async function perform(body: Body, census: Census, shown: Disclosure): Pr
 
 async function start(body: Body, census: Census): Promise<RepairProgress> {
   const query = queryOf(body, "input");
-  const kind = await census.kind(query.required("kind"), "workflow");
+  const kind = await census.hostedKind(query.required("kind"), "workflow");
   const { key, idempotencyKey } = keysOf(query, kind);
   checkValue(body["input"], ["input"]);
   const ref = kind.view.entities.at(workflow<unknown>(kind.name), key, { idempotencyKey });
@@ -75,7 +76,7 @@ async function start(body: Body, census: Census): Promise<RepairProgress> {
 
 async function send(body: Body, census: Census, shown: Disclosure): Promise<RepairProgress> {
   const query = queryOf(body, "message");
-  const kind = await census.kind(query.required("kind"));
+  const kind = await census.hostedKind(query.required("kind"));
   const { key, idempotencyKey } = keysOf(query, kind);
   const message = messageOf(body["message"]);
   const record = recorder(kind, "send", key, {
@@ -99,11 +100,11 @@ async function send(body: Body, census: Census, shown: Disclosure): Promise<Repa
 
 async function backfill(body: Body, census: Census): Promise<RepairProgress> {
   const query = RequestFields.of(body, ["action", "kind", "schedule", "from", "to"]);
-  const kind = await census.kind(query.required("kind"), "workflow");
+  const kind = await census.scheduledKind(query.required("kind"));
   const [name, now] = [query.required("schedule"), unixMs()];
   query.required("from");
   const [from, to] = [query.time("from", now)!, query.time("to", now) ?? now];
-  const schedule = kind.view.entities.schedule(workflow<unknown>(kind.name), name);
+  const schedule = kind.view.schedule(kind.name, name);
   const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
   const record = recorder(kind, "backfill", name, { schedule: name, ...range });
   const keys = await schedule.backfill(from, to, TIMED).catch(record.failed).catch((error) => {
@@ -118,9 +119,22 @@ async function backfill(body: Body, census: Census): Promise<RepairProgress> {
   return { ...ONE_CHANGED, keys };
 }
 
+async function deleteSchedule(body: Body, census: Census): Promise<RepairProgress> {
+  const query = RequestFields.of(body, ["action", "kind", "schedule"]);
+  const [kind, name] = [await census.scheduledKind(query.required("kind")), query.required("schedule")];
+  const record = recorder(kind, "delete-schedule", name, { schedule: name });
+  if (!await kind.view.schedule(kind.name, name).delete(TIMED).catch(record.failed)) {
+    const message = `Cannot delete the schedule ${quoted(name)} of ${quoted(kind.name)}: it does not exist`;
+    throw new RouteError(409, withHint(message, straySpaceIn("name", name)));
+  }
+  record.done();
+  return ONE_CHANGED;
+}
+
 async function changeQueue(body: Body, census: Census): Promise<RepairProgress> {
   const query = RequestFields.of(body, ["action", "kind"]);
   const [action, kind] = [query.required("action"), await census.kind(query.required("kind"), "workflow")];
+  if (!reachesQueue(kind)) throw unhostedError(kind);
   const [{ entities }, pauses] = [kind.view, action === "pause-queue"];
   const changing = pauses ? entities.pauseQueue(kind, TIMED) : entities.resumeQueue(kind, TIMED);
   // The library itself reports a change that has succeeded.

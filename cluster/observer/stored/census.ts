@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { DurableStores, DurableView, Entities } from "../../../src/durable/spi.ts";
+import { type DurableStores, type DurableView, type Entities, QUEUE_KIND } from "../../../src/durable/spi.ts";
 import { type Clock, keepStart, textOf } from "../../../src/spi.ts";
 import { ERROR_CHARS_MAX, TROUBLES_READ_MAX } from "../limits.ts";
 import type { OtherNodes } from "../other_nodes.ts";
@@ -101,15 +101,37 @@ export class Census {
     return kind;
   }
 
+  /** Like {@linkcode Census.kind}, for a request that would wait in vain if no node hosts the kind any more. */
+  async hostedKind(name: string, type?: StoredKind["type"]): Promise<ReachedKind> {
+    const kind = await this.kind(name, type);
+    if (kind.view.isHosted(name)) return kind;
+    throw unhostedError(kind);
+  }
+
+  /** The kinds that have schedules in a store, whether or not a node hosts them. */
+  async scheduledKinds(): Promise<ReachedKind[]> {
+    const found = await Promise.all(
+      this.#stores.views.map(async (view) => (await view.scheduledKinds()).map((name) => workflowKind(name, view))),
+    );
+    return found.flat();
+  }
+
+  /** Like {@linkcode Census.kind}, for a kind of workflow that may be known only by its schedules. */
+  async scheduledKind(name: string): Promise<ReachedKind> {
+    return await this.kind(name, "workflow").catch(async (error) => {
+      const kind = (await this.scheduledKinds()).find((kind) => kind.name === name);
+      if (kind === undefined) throw error;
+      return kind;
+    });
+  }
+
   /** The kinds with unfinished workflows in a store, which no node that has reported hosts. */
   async unhostedKinds(): Promise<ReachedKind[]> {
     const { kinds } = await this.reports.get();
     const found = await Promise.all(this.#stores.views.map(async (view) => {
       const stored = await view.unfinishedKinds();
       const hosted = new Set([...view.kinds, ...view.isClustered ? kinds : []].map(({ name }) => name));
-      return stored.filter((name) => !hosted.has(name)).map((name): ReachedKind => {
-        return { name, type: "workflow", hasQueue: false, view };
-      });
+      return stored.filter((name) => !hosted.has(name)).map((name) => workflowKind(name, view));
     }));
     return found.flat();
   }
@@ -141,6 +163,21 @@ export class Census {
       gaps: [...new Set(all.flatMap(({ gaps = [] }) => gaps))],
     };
   }
+}
+
+/** The error for a request that only a host of the kind can answer. */
+export function unhostedError({ name }: ReachedKind): RouteError {
+  return new RouteError(503, `No node hosts the kind ${quoted(name)} now, so nothing was done: host it, and try again`);
+}
+
+/** Whether a node can answer for the queue of a kind. The queues of all kinds are actors of one built-in kind. */
+export function reachesQueue({ name, view }: ReachedKind): boolean {
+  return view.isHosted(name) || view.isHosted(QUEUE_KIND);
+}
+
+/** A kind of workflow of which only the store knows. */
+function workflowKind(name: string, view: DurableView<Entities>): ReachedKind {
+  return { name, type: "workflow", hasQueue: false, view };
 }
 
 function kindsOf({ kinds }: DurableView): StoredKind[] {

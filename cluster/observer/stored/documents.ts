@@ -297,6 +297,8 @@ export interface ScheduleRow {
   readonly waiting: number;
   readonly skipped: number;
   readonly input?: Excerpt | undefined;
+  /** Set if no node hosts its kind now, so that its runs wait. */
+  readonly isUnhosted?: true;
 }
 
 /** `schedules.json`. */

@@ -42,6 +42,9 @@ const STORE_ROUTES = ["workflows", "count", "workflow", "keys", "actors", "actor
   `${name}.json`
 );
 
+/** These routes ask a host of the kind, whereas the others read the store. */
+const HOST_ROUTES = ["workflow.json", "actor.json", "actors.json"];
+
 const READ_ONLY = "This observer is read-only: pass control: true to observer() to allow repairs, or admin: true to " +
   "also allow starting workflows and sending messages";
 
@@ -99,7 +102,9 @@ export class StoredRoutes implements Disposable {
       read: (kind: ReachedKind, query: RequestFields, shown: Disclosure) => Promise<object>,
     ) => {
       const query = new RequestFields(values, ["kind", ...names]);
-      return await read(await census.kind(query.required("kind"), type), query, disclosure);
+      const name = query.required("kind");
+      const kind = await (HOST_ROUTES.includes(segment) ? census.hostedKind(name, type) : census.kind(name, type));
+      return await read(kind, query, disclosure);
     };
     if (STORE_ROUTES.includes(segment) && !control && !disclosure.isOn) {
       throw new RouteError(

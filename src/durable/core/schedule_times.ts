@@ -1,16 +1,30 @@
 /**
- * The schedules that metrics show. A kind may have one for each user, so they are limited.
+ * The schedules that the observer and metrics show. A kind may have one for each user, so none reads them all.
  * @module
  */
 
 import type { ScheduleTimes } from "../../internal/reporting/instrument.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
-import { METRICS_WAIT_MS } from "../common/limits.ts";
-import { scheduleRef } from "../schedule/ref.ts";
-import { workflow } from "../workflow/api/declare.ts";
+import { METRICS_WAIT_MS, PAGE_ROWS } from "../common/limits.ts";
+import type { EntitiesHome } from "../host/entities_home.ts";
+import { SCHEDULES } from "../schedule/scheduler.ts";
+import { kindOf } from "../store/turn.ts";
 import type { EntitiesCore } from "./core.ts";
 import { SCHEDULES_MEASURED_MAX } from "./limits.ts";
+
+/** The kinds of which the store has schedules. */
+export async function scheduledKinds(home: EntitiesHome): Promise<readonly string[]> {
+  const kinds = new Set<string>();
+  let after: string | undefined;
+  while (true) {
+    const keys = await home.keys(SCHEDULES.name, { prefix: "", after, limit: PAGE_ROWS });
+    for (const key of keys) kinds.add(kindOf(key));
+    if (keys.length < PAGE_ROWS) return [...kinds];
+    // "0" is the character after "/", so this skips the other schedules of the last kind.
+    after = `${kindOf(keys.at(-1)!)}0`;
+  }
+}
 
 /** The first schedules by name of each of these kinds of workflow. Those that do not answer soon are left out. */
 export async function scheduleTimes(core: EntitiesCore, kinds: readonly string[]): Promise<readonly ScheduleTimes[]> {
@@ -19,8 +33,7 @@ export async function scheduleTimes(core: EntitiesCore, kinds: readonly string[]
   const read = async (kind: string): Promise<void> => {
     const names = await Array.fromAsync(core.schedules({ name: kind }, { limit: SCHEDULES_MEASURED_MAX }));
     await Promise.allSettled(names.map(async (name) => {
-      core.needSchedules(workflow<void>(kind));
-      const status = await scheduleRef(core.home, kind, name).status();
+      const status = await core.view.schedule(kind, name).status();
       if (status !== undefined) found.push({ kind, name, last: status.last?.scheduledAt, next: status.next });
     }));
   };

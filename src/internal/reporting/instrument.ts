@@ -118,29 +118,33 @@ export interface DurableCounts {
   /** The longest recent delay of a timer. */
   readonly eventLoopDelayMs: number;
   /** The kinds that this process hosts, each with its number of actors in memory and its counts of workflows. */
-  readonly kinds: Iterable<{
-    readonly name: string;
-    readonly loaded: number;
-    readonly held: number | undefined;
-    readonly unfinished?: number;
-    readonly waiting?: number;
-    readonly parked?: number;
-  }>;
+  readonly kinds: Iterable<KindCounts>;
   /** The queues that run on this node. */
-  queues(): Promise<
-    readonly {
-      readonly kind: string;
-      readonly running: number;
-      readonly idle?: number;
-      readonly waiting: number;
-      readonly oldestMs: number;
-    }[]
-  >;
+  queues(): Promise<readonly QueueCounts[]>;
   /** A limited number of the schedules of each kind that this process hosts. */
   schedules(): Promise<readonly ScheduleTimes[]>;
   /** The projections, once for each shard, with the age of the oldest event that waits. */
   readonly projections: readonly { readonly name: string; readonly behindMs: number }[];
   readonly troubles: TroubleFigures;
+}
+
+/** A hosted kind, as far as metrics need it. Only a kind of workflow has the counts after `loaded`. */
+export interface KindCounts {
+  readonly name: string;
+  readonly loaded: number;
+  readonly held: number | undefined;
+  readonly unfinished?: number;
+  readonly waiting?: number;
+  readonly parked?: number;
+}
+
+/** A queue, as far as metrics need it. */
+export interface QueueCounts {
+  readonly kind: string;
+  readonly running: number;
+  readonly idle?: number;
+  readonly waiting: number;
+  readonly oldestMs: number;
 }
 
 /** The name of a kind, and a figure of it. */
@@ -152,12 +156,16 @@ export interface TroubleFigures {
   readonly isSilent: boolean;
   /** Whether the latest commit has failed because the store could not write at all. */
   readonly isUnwritable: boolean;
+  /** Whether statements fail or get no answer although the store is neither silent nor unwritable, as under a lock. */
+  readonly isBlocked: boolean;
   /** Seconds for which one workflow, on any node, has been failing at every call of this method. */
   failingWorkflows(): Promise<readonly KindFigure[]>;
   /** Seconds since the oldest failing timer was due, or the oldest failing tell was sent, by the receiver's kind. */
   failingDeliveries(): readonly KindFigure[];
   /** 1 for each kind whose starts, tells or unfinished workflows no node takes. */
   unservedKinds(): Promise<readonly KindFigure[]>;
+  /** 1 for each kind that no node hosts, and that has overdue timers, such as those of its `keep`. */
+  overdueKinds(): Promise<readonly KindFigure[]>;
 }
 
 /** The scheduled times of the last and the next run of a schedule, in ms since 1970. */

@@ -2,6 +2,7 @@
 
 import { SpanStatusCode } from "@opentelemetry/api";
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { observer } from "../../../cluster/observer/mod.ts";
 import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
 import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import {
@@ -17,6 +18,7 @@ import {
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { add, live, Plain } from "../../src/durable/accounts.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
+import { get } from "../../support/observer.ts";
 import { MemoryTelemetry } from "../../support/otel.ts";
 
 const Orders: Workflow<number, unknown> = workflow<number, unknown>("order");
@@ -256,4 +258,39 @@ Deno.test("stores with the same kind have one series of its queue and schedule, 
   assertEquals(await otel.awaitedMetric("cinema.queue.waiting"), { order: [3] });
   assertEquals(await otel.awaitedMetric("cinema.queue.oldest_age"), { order: [20] });
   assertEquals(Object.values(await otel.awaitedMetric("cinema.schedule.next_run")), [[3_600]]);
+});
+
+Deno.test("a queue that has left the process is reported as empty, because an SDK may repeat its last value", async () => {
+  using otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  const waiting = async () => Object.values(await otel.awaitedMetric("cinema.queue.waiting"));
+  {
+    await using entities = await Entities.open(new ActorSystem({ clock: new ManualClock() }), {
+      store: new MemoryStore(),
+    });
+    entities.host(Orders, () => Promise.resolve(), { queue: {} });
+    await entities.pauseQueue(Orders);
+    await entities.at(Orders, "1").start(1);
+    while ((await entities.queue(Orders)).waiting === 0);
+    assertEquals(await waiting(), [[1]]);
+  }
+  assertEquals(await waiting(), [[0]]);
+});
+
+Deno.test("both exporters report the earliest time of a schedule that two stores have", async () => {
+  using otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  await using system = new ActorSystem({ clock: new ManualClock() });
+  await using stack = new AsyncDisposableStack();
+  const times: number[] = [];
+  for (const cron of ["* * * * * *", "@yearly"]) {
+    const entities = stack.use(await Entities.open(system, { store: new MemoryStore() }));
+    entities.host(Orders, () => Promise.resolve());
+    await entities.schedule(Orders, "run").set({ cron, input: 1 });
+    times.push((await entities.schedule(Orders, "run").status())!.next! / 1_000);
+  }
+  using page = observer(system, { history: false });
+  const scraped = /^cinema_schedule_next_run\S+ (\S+)/m.exec(await (await get(page, "/metrics")).text())![1];
+  const observed = Object.values(await otel.awaitedMetric("cinema.schedule.next_run")).flat();
+  assertEquals([Number(scraped), ...observed], [times[0], times[0]]);
 });

@@ -239,6 +239,8 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.failing_workflow_age": "s",
     "cinema.durable.failing_delivery_age": "s",
     "cinema.durable.unserved_kinds": "{kind}",
+    "cinema.durable.overdue_kinds": "{kind}",
+    "cinema.durable.blocked_stores": "{store}",
     "cinema.projection.lag": "s",
     "cinema.durable.silent_stores": "{store}",
     "cinema.durable.unwritable_stores": "{store}",
@@ -334,7 +336,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 30);
+  assertEquals(otel.callbacks, 32);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

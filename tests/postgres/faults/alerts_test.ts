@@ -1,6 +1,7 @@
 // The gauges behind the alerts, on real databases. `test:slow alerts` runs the rules on them for hours.
 
 import { assertEquals, assertRejects } from "@std/assert";
+import postgres from "postgres";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
@@ -48,12 +49,31 @@ Deno.test("a server that reports a full disk, or is down, shows until it works a
   await server.value("create trigger no_room before insert on cinema.run execute function no_room()");
   await assertRejects(() => entities.at(Jobs, "a").start());
   assertEquals(await gauge(entities, "durable_unwritable_stores"), 1);
+  assertEquals(await gauge(entities, "durable_blocked_stores"), 0);
   await server.value("drop function no_room cascade");
   await entities.at(Jobs, "a").start();
   assertEquals(await gauge(entities, "durable_unwritable_stores"), 0);
 
   await server.stop();
   await until("It is silent", async () => await gauge(entities, "durable_silent_stores") === 1);
+  assertEquals(await gauge(entities, "durable_blocked_stores"), 0);
   await server.run();
   await until("It answers", async () => await gauge(entities, "durable_silent_stores") === 0);
+});
+
+Deno.test("a locked table shows until the lock ends, although the lease is renewed", async () => {
+  using _log = recordLog();
+  await using server = await PostgresServer.start();
+  await using entities = await Entities.open(server.url);
+  entities.host(Jobs);
+  await entities.at(Jobs, "a").start();
+  assertEquals(await gauge(entities, "durable_blocked_stores"), 0);
+  const sql = postgres(server.url, { max: 1 });
+  await sql.unsafe("begin; lock table cinema.event");
+  const started = entities.at(Jobs, "b").start(undefined, { timeout: 60_000 });
+  await until("It is blocked", async () => await gauge(entities, "durable_blocked_stores") === 1);
+  assertEquals(await gauge(entities, "durable_silent_stores"), 0);
+  await sql.end();
+  await started;
+  await until("It works", async () => await gauge(entities, "durable_blocked_stores") === 0);
 });

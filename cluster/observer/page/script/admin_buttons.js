@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * The buttons that need the option `admin`: start a workflow, send it a message, backfill, and pause a queue.
+ * The buttons that need the option `admin`: start a workflow, send it a message, backfill or delete a schedule, and
+ * pause a queue.
  * @module
  */
 
@@ -76,6 +77,23 @@ export function backfillButton(kind, schedule) {
       news: (_, { keys = [] }) => `Backfilling ${schedule}: the range has ${plural(keys.length, "scheduled time")}`,
     });
   return actionButton("Backfill", open);
+}
+
+/**
+ * @param {string} kind
+ * @param {string} schedule
+ */
+export function deleteScheduleButton(kind, schedule) {
+  const open = () =>
+    confirmRepair({
+      verb: "Delete",
+      subject: `the schedule ${schedule}`,
+      effect: "No further runs start. Runs that have started continue. Only your application can set it again.",
+      body: { action: "delete-schedule", kind, schedule },
+      isFinal: true,
+      news: () => `Deleted the schedule ${schedule}`,
+    });
+  return actionButton("Delete", open);
 }
 
 const QUEUE_CHANGES = {

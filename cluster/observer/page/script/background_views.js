@@ -8,7 +8,7 @@
 /** @import { StoredView } from "./parts.js" */
 
 import { addressOf, addressWith } from "./address.js";
-import { backfillButton, queueButton } from "./admin_buttons.js";
+import { backfillButton, deleteScheduleButton, queueButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, duration } from "./format.js";
 import {
@@ -86,7 +86,7 @@ export async function schedulesView(query, known) {
   const empty = nothingFound("There are no schedules.", hint);
   const table = listing(schedules, { keyOf: ({ kind, name }) => `${kind}/${name}`, empty }, {
     "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
-    "Workflow": ({ kind }) => kind,
+    "Workflow": ({ kind, isUnhosted }) => isUnhosted ? [kind, " ", box("span", "soft", "no node hosts it")] : kind,
     "Status": ({ isPaused }) => badge(isPaused ? "paused" : "active"),
     "Cron": ({ cron, timeZone }) => [box("code", "", cron), " ", box("span", "soft", timeZone)],
     "Next run": ({ next }) => when(next, known.at),
@@ -109,6 +109,7 @@ export async function schedulesView(query, known) {
           known.control && scheduleButton(isPaused ? "resume" : "pause", kind, name),
           known.control && scheduleButton("trigger", kind, name),
           known.admin && backfillButton(kind, name),
+          known.admin && deleteScheduleButton(kind, name),
         )),
   });
   const pages = [

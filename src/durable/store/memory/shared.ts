@@ -100,6 +100,14 @@ export class SharedMemory implements SharedStore {
     return tallyOf(await this.findRuns(range, [status]), range);
   }
 
+  async overdueKinds(): Promise<readonly string[]> {
+    const free = [...this.#shards.values()].filter(({ owned: { owner } }) =>
+      owner === undefined || !this.#lives(owner)
+    );
+    const due = await Promise.all(free.map((shard) => shard.dueTimers(this.#now(), undefined)));
+    return [...new Set(free.filter((_, at) => due[at]!.length > 0).map(({ owned }) => owned.kind))];
+  }
+
   async unfinishedKinds(): Promise<readonly string[]> {
     return [...new Set((await Promise.all(this.#shards.values().map((shard) => shard.unfinishedKinds()))).flat())];
   }
