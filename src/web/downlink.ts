@@ -11,6 +11,7 @@
 import type { Clock, ClockTimer } from "../spi.ts";
 import { LAST_PART, PART, PART_LENGTH } from "./browser/wire.ts";
 import type { GatewayConnection } from "./connections.ts";
+import type { FrameText } from "./framed_value.ts";
 import {
   ANNOUNCED_LENGTH,
   DRAIN_POLL_MS,
@@ -57,7 +58,7 @@ export class Downlink {
   /** While the socket is full, this timer polls for room. */
   #poll: ClockTimer | undefined;
   /** The frames and requests for receipts that wait behind a long frame, which is the first. */
-  readonly #queue: (string | (() => void))[] = [];
+  readonly #queue: (FrameText | (() => void))[] = [];
   /** How many characters of that frame have been sent. */
   #offset = 0;
   /** The characters of the frames behind it. */
@@ -118,8 +119,8 @@ export class Downlink {
   }
 
   /** Writes the frames of subscriptions in order. The parts of a long one leave only as fast as they are confirmed. */
-  enqueue(text: string): void {
-    if (this.#queue.length === 0 && !this.#needsParts(text)) return this.#sendWhole(text);
+  enqueue(text: FrameText): void {
+    if (this.#queue.length === 0 && !this.#needsParts(text)) return this.#sendWhole(text.slice(0));
     this.#push(text);
     this.#drain();
   }
@@ -175,18 +176,18 @@ export class Downlink {
     }
   }
 
-  #needsParts(text: string): boolean {
+  #needsParts(text: FrameText): boolean {
     return this.hasReceipts && text.length > Math.min(this.#stride, WHOLE_MAX);
   }
 
-  #push(frame: string): void {
+  #push(frame: FrameText): void {
     if (this.#queue.push(frame) > 1) this.#queuedLength += frame.length;
   }
 
   /** Sends from the queue until the window is used up and a receipt is owed, which will continue it. */
   #drain(): void {
     for (let next; (next = this.#queue[0]) !== undefined; this.#sendNext()) {
-      const isPart = typeof next === "string" && next.length > PART_LENGTH;
+      const isPart = typeof next !== "function" && next.length > PART_LENGTH;
       if (isPart && this.#owed.length > 0 && this.#unconfirmed >= 2 * PART_LENGTH + this.#recentNow()) return;
     }
   }
@@ -194,16 +195,18 @@ export class Downlink {
   /** Sends one part of the first entry of the queue, or all of it if it is short. */
   #sendNext(): void {
     const [next, start] = [this.#queue[0]!, this.#offset];
-    if (typeof next === "string" && next.length - start > PART_LENGTH) {
+    if (typeof next !== "function" && next.length - start > PART_LENGTH) {
       // No part ends within a surrogate pair.
-      const end = this.#offset = start + PART_LENGTH + Number(next.codePointAt(start + PART_LENGTH - 1)! > 0xffff);
+      const splitsPair = next.slice(start + PART_LENGTH - 1, start + PART_LENGTH + 1).codePointAt(0)! > 0xffff;
+      const end = this.#offset = start + PART_LENGTH + Number(splitsPair);
       return this.#sendPart(next.slice(start, end));
     }
     this.#queue.shift();
-    if (typeof this.#queue[0] === "string") this.#queuedLength -= this.#queue[0].length;
+    const [behind] = this.#queue;
+    if (behind !== undefined && typeof behind !== "function") this.#queuedLength -= behind.length;
     this.#offset = 0;
-    if (typeof next === "string") this.#sendWhole(start === 0 ? next : LAST_PART + next.slice(start));
-    else this.#sendPart("", next);
+    if (typeof next === "function") this.#sendPart("", next);
+    else this.#sendWhole((start === 0 ? "" : LAST_PART) + next.slice(start));
   }
 
   #sendWhole(message: string): void {
