@@ -75,6 +75,9 @@ export const WATCHED_FIELDS_MAX = 100;
 /** Answers to idempotency keys that a loaded actor remembers; older ones are looked up in the store. */
 export const ANSWERS_REMEMBERED_MAX = 1_000;
 
+/** Characters up to which the text of such an answer stays in memory too. */
+export const CACHED_ANSWER_LENGTH_MAX = 2_048;
+
 /** Characters in the name of a timer: enough for an id. It shares an entry of an index with the key of its actor. */
 export const TIMER_NAME_LENGTH_MAX = 200;
 

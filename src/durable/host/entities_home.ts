@@ -15,6 +15,7 @@ import type { BuiltIns } from "./built_ins.ts";
 import type { CloseDeadline } from "./close_deadline.ts";
 import type { EventLoop } from "./event_loop.ts";
 import type { Features, Hosting } from "./features.ts";
+import type { LoadPacer } from "./load_pacer.ts";
 import type { NonDurableKind } from "./non_durable_kind.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
 import type { DeliveryFailed } from "./delivery_retries.ts";
@@ -35,6 +36,7 @@ export interface HomeContext {
   /** The version of a message that is stored now for an actor of a kind. */
   readonly messageVersion: (kind: string) => number;
   readonly workload: LoadShedder;
+  readonly loads: LoadPacer;
   readonly eventLoop: EventLoop;
   readonly deadline: CloseDeadline;
   /** The home closes them once its actors have stopped. */

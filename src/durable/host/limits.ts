@@ -14,6 +14,18 @@ export const CROWD = { most: 50_000, inFullHeap: 1_000 } as const;
 /** See {@linkcode CROWD}. */
 export const CROWDED_IDLE_MS = 1_000;
 
+/** The share of the heap from which memory is low. V8 collects garbage before that while under 60 % is alive. */
+export const LOW_MEMORY_SHARE = 0.8;
+
+/**
+ * Bytes of the heap's limit for each character of `bulkLength()`, which makes that 8 M in a heap of 256 MB. As text
+ * they take 7 % of the heap, and even as empty objects they fit into it.
+ */
+export const HEAP_BYTES_PER_BULK_CHARACTER = 32;
+
+/** Busy actors of one size class after which the search for idle ones ends, so that each growth costs little. */
+export const BUSY_ACTORS_SKIPPED_MAX = 256;
+
 /** How many of `DELIVERIES_MAX` one actor can take, so that a slow one leaves room. The rest is its surplus. */
 export const DELIVERIES_PER_ACTOR = 16;
 

@@ -4,6 +4,8 @@
  * @module
  */
 
+import type { Cell } from "./cell.ts";
+
 /** The last part of its id, in place of its class and number. Unlike a name it may have any characters. */
 export const LABEL: unique symbol = Symbol("label");
 
@@ -12,6 +14,9 @@ export const CLASS_NAME: unique symbol = Symbol("class name");
 
 /** Called after each turn that does not answer an ask: that of a tell, a timer or a stream. */
 export const AFTER_TURN: unique symbol = Symbol("after turn");
+
+/** Asked when an actor's `idleTimeout` has passed. If it returns true, the actor stays for another timeout. */
+export const IS_NEEDED: unique symbol = Symbol("is needed");
 
 /** Set if the actor's host resends messages that were refused as `"closed"` to the next actor, so none is lost. */
 export const IS_RESENT_TO: unique symbol = Symbol("is resent to");
@@ -27,6 +32,7 @@ export interface Described {
   readonly [LABEL]?: string;
   readonly [CLASS_NAME]?: string;
   readonly [AFTER_TURN]?: () => void;
+  readonly [IS_NEEDED]?: (cell: Cell) => boolean;
   readonly [IS_RESENT_TO]?: true;
   readonly [REPORTS_LATE_ERRORS]?: true;
 }

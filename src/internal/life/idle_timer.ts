@@ -7,7 +7,7 @@ import type { ClockTimer } from "../../clock.ts";
 import type { Wrapper } from "../sending/envelope.ts";
 import { openAsksOf } from "../sending/ask.ts";
 import type { Cell } from "./cell.ts";
-import { AFTER_TURN } from "./described.ts";
+import { AFTER_TURN, IS_NEEDED } from "./described.ts";
 
 /** Messages do not reset the timer. They only record the time, which the timer checks when it fires. */
 export class IdleTimer {
@@ -51,6 +51,7 @@ export class IdleTimer {
     const leftMs = this.#idleSince + this.#timeoutMs - cell.runtime.clock.now();
     if (isBusy(cell)) this.#arm(this.#timeoutMs);
     else if (leftMs > 0) this.#arm(leftMs);
+    else if (cell.options[IS_NEEDED]?.(cell)) this.#arm(this.#timeoutMs);
     else stopIfIdle(cell);
   }
 }

@@ -1,0 +1,34 @@
+/**
+ * Names the workflows whose histories may outgrow the heap. A process that runs out of memory cannot say why.
+ * @module
+ */
+
+import { lineOf } from "../../internal/data/short_text.ts";
+import { warn } from "../../log.ts";
+import { VALUE_LENGTH_MAX } from "../common/limits.ts";
+import { bulkLength } from "./memory_pressure.ts";
+
+const TEXTS: Readonly<Record<"growing" | "loading", (size: string) => string>> = {
+  growing: (size) =>
+    `Its history has reached ${size} characters, and must fit into the heap at every restart. Let steps return only ` +
+    "what is new or where it is stored, or continue with again()",
+  loading: (size) =>
+    `Its history is being loaded, and has ${size} characters or more. If the process now runs out of memory, start it ` +
+    "with a larger heap until this workflow has ended, or you have terminated and deleted it",
+};
+
+/** Logs a warning if a history that grows, or is loaded, `from` one length `to` another becomes large or doubles. */
+export function warnOfLargeHistory(
+  stream: string,
+  activity: keyof typeof TEXTS,
+  { from, to }: { readonly from: number; readonly to: number },
+): void {
+  const large = Math.min(VALUE_LENGTH_MAX, bulkLength());
+  const doublingsOf = (length: number): number => Math.floor(Math.log2(length / large));
+  if (to < large || doublingsOf(to) <= doublingsOf(from)) return;
+  warn(
+    "large-history",
+    `/${stream}`,
+    `${lineOf(`/${stream}`, 200)}: ${TEXTS[activity](`${Math.round(to / 2 ** 20)} M`)}`,
+  );
+}

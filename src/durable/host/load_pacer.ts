@@ -1,0 +1,132 @@
+/**
+ * Limits how much data of large actors a process reads from its store at a time.
+ *
+ * Nobody knows the size of an actor before it is read. So a load reads first, and if it finds more than there is room
+ * for, it drops the rows and queues. While loads queue, further ones of a large kind join them without reading, so few
+ * actors are read twice. Small actors never wait here.
+ *
+ * A load waits only for the store, and never for a step or a handler, which may need another load.
+ * @module
+ */
+
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
+import type { PacedLoad } from "../actor/entity_host.ts";
+import { LARGE_LENGTH } from "../common/limits.ts";
+import type { Loaded } from "../store/store.ts";
+import { type EventRow, kindOf } from "../store/turn.ts";
+import { warnOfLargeHistory } from "./large_history.ts";
+import { bulkLength, largeActors } from "./memory_pressure.ts";
+import type { Shard } from "./shard.ts";
+
+/** The loads that share a limit. */
+class LoadLane {
+  /** The characters that the loads have read, or are about to. */
+  readonly window: Semaphore = new Semaphore(bulkLength());
+  /** Histories may outgrow the window page by page. Only one of them then reads on. */
+  readonly overdraft: Semaphore = new Semaphore(1);
+  /** The size of the last large actor of each kind. */
+  readonly lengths: Map<string, number> = new Map();
+}
+
+/** Paces the loads from one store. Asks with a timeout have their own lane, so that a backlog does not delay them. */
+export class LoadPacer {
+  readonly #lanes: Map<boolean, LoadLane> = new Map();
+
+  /** See `EntityHost.beginLoad`. */
+  begin(shard: Shard, stream: string, isAsked: boolean, onRead: (length: number) => void): PacedLoad {
+    let lane = this.#lanes.get(isAsked);
+    if (lane === undefined) this.#lanes.set(isAsked, lane = new LoadLane());
+    return new Load(lane, shard, stream, onRead);
+  }
+}
+
+/** The reads of one actor's load. */
+class Load implements PacedLoad {
+  readonly #lane: LoadLane;
+  readonly #shard: Shard;
+  readonly #stream: string;
+  readonly #onRead: (length: number) => void;
+  /** The characters that it has read, and those that it holds of the window. */
+  #length = 0;
+  #held = 0;
+  #hasOverdraft = false;
+
+  constructor(lane: LoadLane, shard: Shard, stream: string, onRead: (length: number) => void) {
+    this.#lane = lane;
+    this.#shard = shard;
+    this.#stream = stream;
+    this.#onRead = onRead;
+  }
+
+  async first(): Promise<Loaded> {
+    const { window, lengths } = this.#lane;
+    let expected = window.waiting > 0 ? lengths.get(kindOf(this.#stream)) : undefined;
+    for (;; expected = this.#length) {
+      if (expected !== undefined) await this.#reserve(expected);
+      let loaded: Loaded | undefined = await this.#shard.store.load(this.#stream);
+      const length = this.#length = lengthOfLoaded(loaded);
+      if (length < LARGE_LENGTH) return loaded;
+      lengths.set(kindOf(this.#stream), length);
+      if (length <= 2 * this.#held || window.taken - this.#held < window.permits) {
+        this.#hold(length);
+        this.#report(0);
+        return loaded;
+      }
+      // A suspended function keeps its variables alive.
+      loaded = undefined;
+    }
+  }
+
+  async eventsAfter(stream: string, seq: number): Promise<readonly EventRow[]> {
+    const { window, overdraft } = this.#lane;
+    if (!this.#hasOverdraft && window.taken >= 2 * window.permits) {
+      await overdraft.acquire();
+      this.#hasOverdraft = true;
+      this.#hold(0);
+    }
+    const page = await this.#shard.store.eventsAfter(stream, seq);
+    const before = this.#length;
+    this.#length += lengthOfTexts(page);
+    if (!this.#hasOverdraft) this.#hold(this.#length);
+    this.#report(before);
+    return page;
+  }
+
+  end(): void {
+    if (this.#hasOverdraft) this.#lane.overdraft.release();
+    if (this.#held === 0) return;
+    if (!largeActors.isMemoryLow) return this.#hold(0);
+    // An actor cannot be unloaded before its first turn is stored, so reads must not outrun the commits.
+    const { clock, gate } = this.#shard;
+    clock.yield().then(() => gate.idle()).then(() => this.#hold(0));
+  }
+
+  #report(before: number): void {
+    this.#onRead(this.#length);
+    if (!this.#shard.workflows.has(kindOf(this.#stream))) return;
+    warnOfLargeHistory(this.#stream, "loading", { from: before, to: this.#length });
+  }
+
+  async #reserve(length: number): Promise<void> {
+    this.#hold(0);
+    await this.#lane.window.enter(false, length)?.granted;
+    this.#held = length;
+    const { closed } = this.#shard.gate;
+    if (closed !== undefined) throw closed.cause;
+  }
+
+  #hold(length: number): void {
+    this.#lane.window.release(this.#held - length);
+    this.#held = length;
+  }
+}
+
+function lengthOfLoaded({ state, snapshot, events, timers }: Loaded): number {
+  return (state?.text.length ?? 0) + (snapshot?.text.length ?? 0) + lengthOfTexts(events) + lengthOfTexts(timers);
+}
+
+function lengthOfTexts(rows: readonly { readonly text: string }[]): number {
+  let length = 0;
+  for (const { text } of rows) length += text.length;
+  return length;
+}
