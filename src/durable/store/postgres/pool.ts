@@ -18,6 +18,8 @@ interface Succeeded {
   readonly fault?: undefined;
   /** Whether an earlier attempt may have had its effect too. */
   readonly isRepeated?: boolean;
+  /** When the attempt that has succeeded began. */
+  readonly sentAt?: number;
 }
 
 /** The result of something that has failed. */
