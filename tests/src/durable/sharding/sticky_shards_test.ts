@@ -76,23 +76,50 @@ Deno.test("only the first return of a job from a sleep goes before new jobs", as
 
 const placeOf = (key: string, hosts: string[]) => assignShards("job", SHARDS, hosts)[shardOf(key, SHARDS)]!;
 
-Deno.test("sleeping jobs move to a worker that joins, and never to one that was there before", async () => {
-  const sim = await Workers.with({
-    a: { maxSteps: 99 },
-    b: { maxSteps: 99 },
-    c: { maxSteps: 99 },
-    d: { maxSteps: 99 },
-  });
-  const before = [...sim.entities.keys()];
+/** Four workers, and one that will join later. Bounded loads then give the key `shifted` to another of the four. */
+async function fleetWithShift() {
+  const before = ["a", "b", "c", "d"];
+  const sim = await Workers.with(Object.fromEntries(before.map((host) => [host, { maxSteps: 99 }])));
   const keys = before.flatMap((host) => sim.keysOn(host));
-  // Bounded loads make some newcomer shift a shard from one earlier worker to another.
-  const isShifted = (key: string, by: string) => ![by, placeOf(key, before)].includes(placeOf(key, [...before, by]));
-  const later = upTo(99).map((n) => `e${n}`).find((host) => keys.some((key) => isShifted(key, host)))!;
+  const shiftedBy = (host: string) =>
+    keys.find((key) => ![host, placeOf(key, before)].includes(placeOf(key, [...before, host])));
+  const later = upTo(99).map((n) => `e${n}`).find(shiftedBy)!;
+  return { sim, before, keys, later, shifted: shiftedBy(later)! };
+}
+
+Deno.test("sleeping jobs move to a worker that joins, and never to one that was there before", async () => {
+  const { sim, before, keys, later } = await fleetWithShift();
   await sim.begin(keys, { ms: 1, steps: 2, sleepMs: 12_000 });
   await sim.add(later, { maxSteps: 99 });
   await sim.finish(keys, 13_000);
   const expected = (key: string) => placeOf(key, [...before, later]) === later ? later : placeOf(key, before);
   assertEquals(keys.map((key) => sim.hostsOf(key)[1]), keys.map(expected));
+});
+
+Deno.test("a move that waits for a step is called off if its shard then belongs to an earlier worker", async () => {
+  const { sim, before, later, shifted } = await fleetWithShift();
+  const brief = upTo(99).map((n) => `f${n}`).find((host) => placeOf(shifted, [...before, host]) === host)!;
+  await sim.begin([shifted], { ms: 10_000, steps: 2 });
+  await sim.add(brief, {});
+  await sim.advance(8_000);
+  await sim.add(later, {});
+  await sim.run(sim.entities.get(brief)!.close());
+  await sim.finish([shifted], 13_000);
+  assertEquals(new Set(sim.hostsOf(shifted)), new Set(placeOf(shifted, before)));
+});
+
+Deno.test("many shards with sleeping jobs do not keep another from going back", async () => {
+  const sim = await Workers.with({ a: {}, b: { maxSteps: 9 } });
+  const [video, ...sleepers] = sim.keysOn("a").slice(0, 9) as [string];
+  const [clip, next] = ["clip", "next"].map((prefix) => sim.keysOn("a", prefix)[9]!) as [string, string];
+  await sim.begin([video], { ms: 3_000 });
+  await sim.begin(sleepers, { ms: 1, steps: 2, sleepMs: 50_000 });
+  await sim.advance(1_500);
+  await sim.begin([clip], { ms: 1 });
+  await sim.advance(4_000);
+  await sim.begin([next], { ms: 1 });
+  await sim.finish([next], 200);
+  assertEquals([sim.hostsOf(clip), sim.hostsOf(next)], [["b"], ["a"]]);
 });
 
 Deno.test("a worker that closes hands its sleeping jobs over, and counts as new when it comes back", async () => {
