@@ -11,6 +11,7 @@ await import("../src/durable/sharding/entities_test.ts");
 await import("../src/durable/sharding/failover_test.ts");
 await import("../src/durable/sharding/guarantees_test.ts");
 await import("../src/durable/sharding/housekeeper_test.ts");
+await import("../src/durable/sharding/lazy_shard_test.ts");
 await import("../src/durable/sharding/leased_writer_test.ts");
 await import("../src/durable/sharding/loan_rule_test.ts");
 await import("../src/durable/sharding/order_test.ts");

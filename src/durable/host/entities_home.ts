@@ -56,8 +56,10 @@ export interface EntitiesHome extends OperationRoutes {
   readonly isShared: boolean;
   /** What the store keeps for all shards together; undefined without a store. */
   readonly store: (ProjectionStore & ReleaseStore & RunStore) | undefined;
-  /** The shards that this process has now. */
+  /** The shards that this process runs now. */
   readonly shards: readonly Shard[];
+  /** How many shards it has, if that can be more: a shard without work may be dormant. */
+  readonly shardCount?: number;
   /** Whether this node reaches neither the store nor a host of any kind, although other nodes had a lease. */
   readonly isCutOff?: boolean;
   /** The kinds whose rows in the inbox nobody takes. */

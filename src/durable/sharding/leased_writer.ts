@@ -20,6 +20,8 @@ export interface LeasedWriterOptions {
   readonly heartbeat: Heartbeat;
   readonly truce: OutageTruce;
   readonly clock: Clock;
+  /** Whether the lease has held since the shard was claimed. The default counts from now. */
+  readonly hasLeaseHeld?: () => boolean;
   /** The shard that writes through it. */
   readonly shard: () => Shard;
 }
@@ -33,7 +35,7 @@ export class LeasedWriter implements CommitWriter {
 
   constructor(options: LeasedWriterOptions) {
     this.#options = options;
-    this.#hasLeaseHeld = options.heartbeat.watchLease();
+    this.#hasLeaseHeld = options.hasLeaseHeld ?? options.heartbeat.watchLease();
   }
 
   commit(claim: Claim, batch: Batch): Promise<Commit> {

@@ -1,0 +1,204 @@
+// Shards of workflows that stay dormant until they have work, and what many kinds cost the placement. In virtual time.
+
+import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
+import { ClusterNode } from "../../../../cluster/mod.ts";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { ActorSystem, type Message } from "../../../../mod.ts";
+import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { DurableActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { ShardedKind } from "../../../../src/durable/sharding/sharded_kind.ts";
+import { WorkflowPlan } from "../../../../src/durable/workflow/run/plan.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { Nodes } from "./nodes.ts";
+import { RestartingStore } from "./restarting_store.ts";
+
+const SHARDS = 4;
+const KEYS = Array.from({ length: 20 }, (_, n) => `${n}`);
+
+type Note = Message & { type: "note" };
+const Notes = entity<Note>("note");
+const Jobs = workflow<"end" | "wait" | "tell", void>("job");
+
+function hostJobs(entities: Entities, options = {}): void {
+  entities.host(Jobs, async (does, { sleep, tell }) => {
+    if (does === "wait") await sleep(3_600_000);
+    if (does === "tell") await tell(Notes, "a", { type: "note" });
+  }, options);
+}
+
+/** Counts the calls of a method until it is disposed of. */
+function counting<T extends object>(owner: T, name: keyof T): Disposable & { count: number } {
+  const real = owner[name] as (...args: unknown[]) => unknown;
+  const calls = { count: 0, [Symbol.dispose]: () => void Object.assign(owner, { [name]: real }) };
+  Object.assign(owner, {
+    [name](...args: unknown[]) {
+      calls.count++;
+      return real.apply(this, args);
+    },
+  });
+  return calls;
+}
+
+/** Lets a first node use all shards, and close. The job "last" does what is given. */
+async function useAll(nodes: Nodes, last: "end" | "wait" | "tell", options = {}): Promise<void> {
+  const first = await nodes.start("first", (entities) => hostJobs(entities, options));
+  await nodes.run(
+    Promise.all([...KEYS.map((key) => first.at(Jobs, key).start("end")), first.at(Jobs, "last").start(last)]),
+  );
+  await nodes.clock.advance(1_000);
+  await nodes.run(first.close());
+}
+
+const viewOf = ({ system }: Entities) => durableStoresOf(system).views[0]!;
+const eventsOf = (nodes: Nodes, id: string, kind: string) =>
+  nodes.events.get(id)!.filter((it) => it.kind === kind).length;
+
+Deno.test("shards without work are owned, counted and handed over unopened, and a call opens one", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await useAll(nodes, "end");
+  using opened = counting(WorkflowPlan.prototype, "open");
+  const a = await nodes.start("a", (entities) => hostJobs(entities));
+  await nodes.clock.advance(3_000);
+  assertEquals([viewOf(a).shardCount, eventsOf(nodes, "a", "shard-taken")], [SHARDS, SHARDS]);
+  const b = await nodes.start("b", (entities) => hostJobs(entities));
+  await nodes.clock.advance(2_000);
+  await nodes.run(a.close());
+  await nodes.clock.advance(100);
+  assertEquals([viewOf(b).shardCount, opened.count], [SHARDS, 0]);
+  assertEquals([(await nodes.run(b.at(Jobs, "0").status())).kind, opened.count], ["done", 1]);
+});
+
+Deno.test("a dormant shard fires its timers on time", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  const endedAt = nodes.clock.now();
+  await useAll(nodes, "end", { keep: 30_500 });
+  using opened = counting(WorkflowPlan.prototype, "open");
+  const a = await nodes.start("a", (entities) => hostJobs(entities, { keep: 30_500 }));
+  await nodes.clock.advance(endedAt + 20_000 - nodes.clock.now());
+  assertEquals([await nodes.run(a.count(Jobs)), opened.count], [KEYS.length + 1, 0]);
+  await nodes.clock.advance(endedAt + 30_700 - nodes.clock.now());
+  assertEquals(await nodes.run(a.count(Jobs)), 0);
+});
+
+Deno.test("a shard with an unfinished workflow opens at once, so the gauges have it", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await useAll(nodes, "wait");
+  using opened = counting(WorkflowPlan.prototype, "open");
+  const a = await nodes.start("a", (entities) => hostJobs(entities));
+  await nodes.clock.advance(3_000);
+  assertEquals([viewOf(a).kinds[0]!.unfinished, opened.count], [1, 1]);
+});
+
+Deno.test("a shard with a tell of an ended workflow delivers it without a caller", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await useAll(nodes, "tell");
+  let notes = 0;
+  class Pad extends DurableActor<Note, object> {
+    note(): void {
+      notes++;
+    }
+  }
+  await nodes.start("a", (entities) => (hostJobs(entities), entities.host(Notes, () => new Pad({}))));
+  await nodes.clock.advance(3_000);
+  assertEquals(notes, 1);
+});
+
+Deno.test("a shard whose first look at the store fails is opened, and does its work", async () => {
+  let isFailing = false;
+  const store = interceptedStore(new MemoryStore({ shards: SHARDS }), {
+    call: (call, method) => isFailing && method === "countRuns" ? Promise.reject(new Error("Away")) : call(),
+  });
+  await using nodes = new Nodes(store);
+  await useAll(nodes, "wait");
+  isFailing = true;
+  const a = await nodes.start("a", (entities) => hostJobs(entities));
+  await nodes.clock.advance(3_000);
+  isFailing = false;
+  await nodes.clock.advance(10_000);
+  assertEquals(viewOf(a).kinds[0]!.unfinished, 1);
+});
+
+Deno.test("a restart of the store ends the claims of dormant shards, which are taken again unopened", async () => {
+  const clock = new ManualClock(1_000);
+  const server = new RestartingStore(clock, SHARDS);
+  await using nodes = new Nodes(server.store, clock);
+  await useAll(nodes, "end");
+  using opened = counting(WorkflowPlan.prototype, "open");
+  const a = await nodes.start("a", (entities) => hostJobs(entities));
+  await clock.advance(3_000);
+  server.restart();
+  await clock.advance(5_000);
+  assertEquals([eventsOf(nodes, "a", "shard-lost"), viewOf(a).shardCount, opened.count], [SHARDS, SHARDS, 0]);
+  assert(await nodes.run(a.at(Jobs, "new").start("end")));
+});
+
+Deno.test("a dormant shard that has closed refuses a caller who found it just before", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await useAll(nodes, "end");
+  const kinds = new Set<ShardedKind>();
+  const { setHosts } = ShardedKind.prototype;
+  using stack = new DisposableStack();
+  stack.defer(() => void (ShardedKind.prototype.setHosts = setHosts));
+  ShardedKind.prototype.setHosts = function (hosts) {
+    kinds.add(this);
+    setHosts.call(this, hosts);
+  };
+  await nodes.start("a", (entities) => hostJobs(entities));
+  await nodes.clock.advance(3_000);
+  const { own } = [...kinds].find(({ own }) => own.open.length > 0)!;
+  const shard = own.get(0)!;
+  await nodes.run(own.giveUp(0, undefined));
+  await assertRejects(() => nodes.run(shard.actors.send("job/0", { type: "look" })), Error, "closed");
+  assertEquals(shard.isOpen, false);
+});
+
+Deno.test("placing the kinds of nodes that come and go costs no more than in proportion to their number", async () => {
+  const placings = async (count: number): Promise<number> => {
+    using placed = counting(ShardedKind.prototype, "setHosts");
+    const [sim, store] = [new Simulation({ seed: 1 }), new MemoryStore({ shards: SHARDS })];
+    const start = (id: string) =>
+      sim.start(id, async (process) => {
+        const node = new ClusterNode(id, process.addr, process);
+        await node.join(["a:7000"]);
+        const entities = await Entities.open(new ActorSystem(process), { store: process.reach(store), node });
+        for (let n = 0; n < count; n++) entities.host(workflow(`job-${n}`, () => Promise.resolve()));
+        return entities;
+      });
+    const all = [await start("a"), await start("b")];
+    await sim.advance(2_000);
+    for (const entities of all) await sim.run(entities.close());
+    return placed.count;
+  };
+  assertLess(await placings(50), 6 * await placings(10));
+});
+
+Deno.test("a dormant shard that another node took during a pause runs no step of that node's workflow", async () => {
+  using _log = recordLog();
+  const [sim, store] = [new Simulation({ seed: 1 }), new MemoryStore({ shards: 1 })];
+  const ran: string[] = [];
+  const Slow = workflow<void, void>("slow");
+  const start = (id: string) =>
+    sim.start(id, async (process) => {
+      const node = new ClusterNode(id, process.addr, process);
+      await node.join([process.addr]);
+      const system = new ActorSystem({ ...process, onUnobservedFailure: () => {} });
+      const entities = await Entities.open(system, { store: process.reach(store), node });
+      entities.host(Slow, (_, { step }) => step("work", () => new Promise<void>(() => ran.push(id))));
+      return entities;
+    });
+  const first = await start("first");
+  await sim.run(first.at(Slow, "a").status());
+  await sim.run(first.close());
+  const a = await start("a");
+  await sim.advance(3_000);
+  const cut = sim.partition(["a"], ["store"]);
+  await sim.advance(12_000);
+  await sim.run((await start("b")).at(Slow, "a").start());
+  await sim.advance(100);
+  cut.heal();
+  a.at(Slow, "a").status().catch(String);
+  await sim.advance(10_000);
+  assertEquals(ran, ["b"]);
+});
