@@ -53,6 +53,23 @@ Deno.test("neither a good hour nor a bad one without new jobs decides the next b
   assertEquals(await orderOf(permits, ranks, { newMs: 3_600_000, retryMs: 20_000 }), "brnr");
 });
 
+Deno.test("when failing retries have long had all permits, a new job waits for one attempt", PURE, () => {
+  const permits = permitsOf();
+  const failAndRetry = () => {
+    permits.count({ beganAt: 0, endedAt: 4_000, isRetry: true, hasFailed: true });
+    permits.request("retry");
+    permits.release();
+  };
+  permits.request("retry");
+  for (let n = 0; n < 100; n++) failAndRetry();
+  const [first, second] = [permits.request("new")!, permits.request("new")!];
+  failAndRetry();
+  // The retries owe only that attempt, so they go next.
+  permits.count({ beganAt: 0, endedAt: 4_000, isRetry: false, hasFailed: false });
+  permits.release();
+  assertEquals([first, second].map((waiter) => permits.leave(waiter)), [false, true]);
+});
+
 Deno.test("a retry that has left gets no permit", PURE, () => {
   const permits = permitsOf();
   permits.request("new");
