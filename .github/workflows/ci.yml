@@ -30,6 +30,7 @@ jobs:
           - test:slow examples
           - test:slow long
           - test:slow protobufjs
+          - test:slow releases
           - test:slow rolling
           - test:slow runtimes
           - test:slow types

@@ -1,0 +1,40 @@
+// The verdict and the figures of `deno task test:slow releases`.
+
+import { assertEquals } from "@std/assert";
+import { type Attempt, outcomeOf } from "./releases/outcome.ts";
+import { lossesOf } from "./releases/verdict.ts";
+
+const PURE = { permissions: "none" } as const;
+
+function attempt(step: string, beganAt: number, changes: Partial<Attempt> = {}): Attempt {
+  const usual = { number: 1, host: "a", isNextRelease: true, pauseMs: 0, hasSucceeded: true };
+  return { step, beganAt, endedAt: beganAt + 1_000, ...usual, ...changes };
+}
+
+const OUTCOME = outcomeOf(
+  [
+    { startedAt: 0, isBackground: false, attempts: [attempt("pay", 1_000), attempt("pay", 3_000)], isLost: true },
+    {
+      startedAt: 1_000,
+      isBackground: false,
+      attempts: [attempt("pay", 4_000), attempt("ship", 9_000, { host: "b", isNextRelease: false, pauseMs: 1_000 })],
+    },
+  ],
+  7,
+  60_000,
+);
+
+Deno.test("the outcome of a scenario counts waits without sleeps, repeats and moves", PURE, () => {
+  const counts = { failedCalls: 7, lostJobs: 1, repeatedSteps: 1, movedJobs: 1, downgradedJobs: 1 };
+  assertEquals(OUTCOME, { newWait: 2, begunWait: 2, finish: 9, ...counts });
+});
+
+Deno.test("a figure fails if it is clearly worse than on either release, unless a trade-off covers it", PURE, () => {
+  const verdicts = (scenario: string, newWait: number) =>
+    lossesOf(scenario, { ...OUTCOME, newWait }, [{ ...OUTCOME, newWait: 100 }, OUTCOME])
+      .map(({ against, accepted }) => `${against} ${accepted ? "accepted" : "failed"}`);
+  assertEquals(verdicts("quick/plain/none", 5), []);
+  assertEquals(verdicts("quick/plain/none", 20), ["112a8697 failed"]);
+  assertEquals(verdicts("failing/plain/none", 20), ["112a8697 accepted"]);
+  assertEquals(verdicts("failing/plain/none", 100), ["112a8697 failed"]);
+});

@@ -1,0 +1,97 @@
+/**
+ * Asks whether a user is worse off than before. It runs the same simulated fleets of workers on this checkout and on
+ * earlier releases, prints the outcomes side by side, and fails where this checkout is clearly worse than any of them.
+ *
+ * ```sh
+ * deno task test:slow releases                       # all scenarios
+ * deno task test:slow releases failing/ /kill        # those whose names match one of these regular expressions
+ * deno task test:slow releases --seed=2 --cache=DIR  # DIR keeps the outcomes of the earlier releases for the next run
+ * ```
+ *
+ * @module
+ */
+
+import { checkOut } from "../support/check_out.ts";
+import { toLines } from "../support/to_lines.ts";
+import type { Outcome } from "./outcome.ts";
+import { SCENARIOS } from "./scenarios.ts";
+import { lossesOf, RELEASES, TOLERANCES, type TradeOff } from "./verdict.ts";
+
+const PROGRAM = "tests/releases/simulate.ts";
+const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/outcome.ts"];
+const FIGURES = Object.keys(TOLERANCES) as (keyof Outcome)[];
+const COLUMN_WIDTH = 16;
+
+const option = (name: string) => Deno.args.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
+const [seed, cache] = [option("seed") ?? "1", option("cache")];
+const patterns = Deno.args.filter((arg) => !/^--(seed|cache)=/.test(arg));
+const chosen = SCENARIOS.filter((name) => new RegExp(patterns.join("|")).test(name));
+
+/** The outcomes of scenarios in a checkout, in their order. */
+async function simulate(cwd: string, scenarios: readonly string[]): Promise<Outcome[]> {
+  const args = ["run", "--quiet", "--no-check", PROGRAM, seed, ...scenarios];
+  const child = new Deno.Command(Deno.execPath(), { cwd, args, stdout: "piped" }).spawn();
+  const lines = await Array.fromAsync(toLines(child.stdout));
+  if (!(await child.status).success) throw new Error(`The scenario ${scenarios[lines.length]} has failed in ${cwd}`);
+  return lines.map((line) => JSON.parse(line));
+}
+
+/** The file for the outcomes of a release. Its name changes with the seed and with the code of the scenarios. */
+async function cacheFileOf(commit: string, folder: string): Promise<string> {
+  const texts = await Promise.all(FILES.map((file) => Deno.readTextFile(file)));
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(texts.join())));
+  await Deno.mkdir(folder, { recursive: true });
+  return `${folder}/${commit}-${seed}-${digest.toHex().slice(0, 16)}.json`;
+}
+
+/** The outcomes of the chosen scenarios on a release. */
+async function outcomesOn(commit: string): Promise<Outcome[]> {
+  const file = cache && await cacheFileOf(commit, cache);
+  const known: Record<string, Outcome> = file ? await Deno.readTextFile(file).then(JSON.parse, () => ({})) : {};
+  const missing = chosen.filter((name) => known[name] === undefined);
+  if (missing.length > 0) {
+    const folder = await Deno.makeTempDir({ prefix: "cinema-release-" });
+    try {
+      await checkOut(commit, folder, FILES);
+      for (const [at, outcome] of (await simulate(folder, missing)).entries()) known[missing[at]!] = outcome;
+    } finally {
+      await Deno.remove(folder, { recursive: true });
+    }
+    if (file) await Deno.writeTextFile(file, JSON.stringify(known));
+  }
+  return chosen.map((name) => known[name]!);
+}
+
+function printRow(name: string, cells: readonly string[]): void {
+  const width = Math.max(...chosen.map(({ length }) => length));
+  console.log([name.padEnd(width), ...cells.map((cell) => cell.padEnd(COLUMN_WIDTH))].join(" ").trimEnd());
+}
+
+if (chosen.length === 0) {
+  console.error(`No scenario matches. These exist:\n${SCENARIOS.join("\n")}`);
+  Deno.exit(2);
+}
+console.log(`${chosen.length} scenarios with seed ${seed}. Each cell has: this checkout / ${RELEASES.join(" / ")}.`);
+console.log("Times are in seconds. ! is clearly worse than on a release, and ~ is an accepted trade-off.\n");
+const [today, ...earlier] = await Promise.all([simulate(Deno.cwd(), chosen), ...RELEASES.map(outcomesOn)]);
+
+const tradeOffs = new Set<TradeOff>();
+const failures: string[] = [];
+printRow("", FIGURES);
+for (const [at, name] of chosen.entries()) {
+  const [own, others] = [today[at]!, earlier.map((outcomes) => outcomes[at]!)];
+  const marks: Partial<Record<keyof Outcome, string>> = {};
+  for (const { figure, against, before, accepted } of lossesOf(name, own, others)) {
+    marks[figure] = accepted === undefined ? "!" : marks[figure] ?? "~";
+    if (accepted !== undefined) tradeOffs.add(accepted);
+    else failures.push(`${name}: ${figure} is ${own[figure]}, and ${before} on ${against}`);
+  }
+  const cellOf = (figure: keyof Outcome) => [own, ...others].map((one) => one[figure]).join("/");
+  printRow(name, FIGURES.map((figure) => cellOf(figure) + (marks[figure] ?? "")));
+}
+for (const { limits, against, reason } of tradeOffs) {
+  console.log(`\n~ ${Object.keys(limits).join(", ")} against ${against}: ${reason}`);
+}
+console.log(`\n${failures.length} figures are clearly worse than before.`);
+for (const failure of failures) console.log(`! ${failure}`);
+Deno.exit(failures.length === 0 ? 0 : 1);

@@ -1,0 +1,185 @@
+/**
+ * Runs the scenarios that its arguments name after a seed, and prints the outcome of each as a line of JSON. It also
+ * runs in the earlier releases, so it may use only what all of them have.
+ *
+ * @module
+ */
+
+import { ClusterNode } from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
+import { ActorSystem, type Clock, Rejection, setLogger } from "../../mod.ts";
+import { Entities, MemoryStore, type StrictContext, workflow } from "../../src/durable/mod.ts";
+import { type Attempt, type JobRecord, type Outcome, outcomeOf } from "./outcome.ts";
+import { ARRIVALS, DAYS_MS, EVENTS, type Job, type Operator, type Part, WORKERS, WORKLOADS } from "./scenarios.ts";
+
+const Jobs = workflow<Job, void>("job");
+const BACKOFF_MS = 1_000;
+/** How many attempts of a step may fail besides those that its workload asks for. */
+const SPARE_TRIES = 2;
+/** Ms after the last start at which a job that has not ended counts as lost. */
+const PATIENCE_MS = 180_000;
+/** As the manual advises. */
+const CONCURRENCY = 1.5 * WORKERS.reduce((sum, maxSteps) => sum + maxSteps);
+const APPENDED: Part = { ms: 10 };
+
+interface Worker {
+  readonly host: string;
+  readonly clock: Clock;
+  readonly isNextRelease: boolean;
+}
+
+const delay = (clock: Clock, ms: number): Promise<void> => new Promise((resolve) => clock.schedule(ms, resolve));
+
+/** One scenario: a process that starts jobs, the workers, and what they record. */
+class Fleet implements Operator {
+  readonly #sim: Simulation;
+  readonly #hasQueue: boolean;
+  readonly #store: MemoryStore = new MemoryStore({ shards: 64, forgets: false });
+  readonly #processes: Map<string, { entities: Entities; node: ClusterNode; clock: Clock }> = new Map();
+  readonly #broken: Set<string> = new Set();
+  readonly #jobs: Map<string, JobRecord> = new Map();
+  /** The jobs in the foreground that have work left. */
+  readonly #unfinished: Set<string> = new Set();
+  #failedCalls = 0;
+  /** What the event waits for. Only one caller may move the time, so `run` does it for both. */
+  #pause: { readonly until: number; readonly end: () => void } | undefined;
+  #starting: Promise<unknown> | undefined;
+
+  constructor(seed: number, hasQueue: boolean) {
+    this.#sim = new Simulation({ seed });
+    this.#hasQueue = hasQueue;
+  }
+
+  async run(workload: string, event: string): Promise<Outcome> {
+    const { job, isBurst, background } = WORKLOADS[workload]!;
+    await this.#open("web");
+    for (const [n, maxSteps] of WORKERS.entries()) await this.add(`w${n}`, maxSteps);
+    await this.#advance(7_000);
+    for (let n = 0; n < (background?.count ?? 0); n++) this.#start({ parts: background!.parts, isBackground: true });
+    let isEventOver = false;
+    Promise.resolve(EVENTS[event]!(this)).then(() => isEventOver = true);
+    for (let n = 0; n < ARRIVALS.atOnce + ARRIVALS.later; n++) {
+      if (n >= ARRIVALS.atOnce && !isBurst) await this.#advance(ARRIVALS.gapMs);
+      this.#start({ parts: job(n) });
+    }
+    const giveUpAt = this.#sim.now + PATIENCE_MS;
+    while (!isEventOver || (this.#unfinished.size > 0 && this.#sim.now < giveUpAt)) await this.#advance(1_000);
+    for (const key of this.#unfinished) this.#jobs.get(key)!.isLost = true;
+    const outcome = outcomeOf([...this.#jobs.values()], this.#failedCalls, this.#sim.now);
+    for (const host of this.#sim.running) this.#sim.crash(host);
+    return outcome;
+  }
+
+  wait(ms: number): Promise<void> {
+    return new Promise((end) => this.#pause = { until: this.#sim.now + ms, end });
+  }
+
+  async add(host: string, maxSteps: number, release?: "next"): Promise<void> {
+    await (this.#starting = this.#open(host, (entities, clock) => {
+      const worker = { host, clock, isNextRelease: release === "next" };
+      const queue = this.#hasQueue ? { queue: { concurrency: CONCURRENCY } } : {};
+      entities.host(Jobs, (job, ctx) => this.#work(worker, job, ctx), { strict: true, maxSteps, ...queue });
+    }));
+  }
+
+  close(host: string): void {
+    const { entities, node } = this.#processes.get(host)!;
+    entities.close({ timeout: 30_000 }).then(() => node.leave()).then(() => this.#sim.crash(host));
+  }
+
+  kill(host: string): void {
+    this.#sim.crash(host);
+  }
+
+  break(host: string): void {
+    this.#broken.add(host);
+  }
+
+  cutStore(): () => void {
+    const fault = this.#sim.partition(this.#sim.running, ["store"]);
+    return () => fault.heal();
+  }
+
+  #open(host: string, serve?: (entities: Entities, clock: Clock) => void): Promise<void> {
+    return this.#sim.start(host, async (process) => {
+      const { clock } = process;
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join(host === "web" ? [] : ["web:7000"]);
+      const entities = await Entities.open(new ActorSystem({ clock }), { store: process.reach(this.#store), node });
+      this.#processes.set(host, { entities, node, clock });
+      serve?.(entities, clock);
+    });
+  }
+
+  /** Lets the event go on if its wait is over, and then moves the time. */
+  async #advance(ms: number): Promise<void> {
+    if (this.#pause !== undefined && this.#sim.now >= this.#pause.until) this.#pause.end();
+    // The event may start a process in the next microtask.
+    await undefined;
+    await this.#starting;
+    await this.#sim.advance(ms);
+  }
+
+  /** Starts a job as a web server would: it repeats a call that has failed. */
+  async #start(job: Job): Promise<void> {
+    const { isBackground = false, parts } = job;
+    const key = `job-${this.#jobs.size}`;
+    const record: JobRecord = { startedAt: this.#sim.now, isBackground, attempts: [] };
+    this.#jobs.set(key, record);
+    if (!isBackground) this.#unfinished.add(key);
+    const { entities, clock } = this.#processes.get("web")!;
+    const ref = entities.at(Jobs, key);
+    while (!await ref.start(job).then(() => true, () => false)) {
+      this.#failedCalls++;
+      await delay(clock, 1_000);
+    }
+    for (;;) {
+      const failure = await ref.result({ timeout: Infinity }).then(() => undefined, (error) => error);
+      if (failure === undefined || failure instanceof Rejection) {
+        record.isLost = failure !== undefined && !(parts.at(-1)!.rejects && failure.message.includes("spam"));
+        return void this.#unfinished.delete(key);
+      }
+      this.#failedCalls++;
+      await delay(clock, 1_000);
+    }
+  }
+
+  /** The code of the workflow. */
+  async #work(worker: Worker, { parts, isBackground }: Job, ctx: StrictContext<Job>): Promise<void> {
+    const all = worker.isNextRelease && !isBackground ? [...parts, APPENDED] : parts;
+    for (let n = 0; n < all.length || isBackground; n++) {
+      const part = all[n] ?? all.at(-1)!;
+      if (part.sleepMs === DAYS_MS) this.#unfinished.delete(ctx.key);
+      if (part.sleepMs !== undefined) await ctx.sleep(part.sleepMs);
+      const options = { tries: (part.fails?.times ?? 0) + 1 + SPARE_TRIES, backoff: () => BACKOFF_MS };
+      await Promise.all(Array.from({ length: part.width ?? 1 }, (_, branch) => {
+        const step = `part ${n}.${branch}`;
+        return ctx.step(step, ({ attempt }) => this.#attempt(worker, part, { key: ctx.key, step, attempt }), options);
+      }));
+    }
+  }
+
+  async #attempt(
+    { host, clock, isNextRelease }: Worker,
+    { ms, sleepMs = 0, fails, rejects }: Part,
+    { key, step, attempt: number }: { key: string; step: string; attempt: number },
+  ): Promise<void> {
+    const pauseMs = number > 1 ? BACKOFF_MS : sleepMs;
+    const attempt: Attempt = { step, number, host, isNextRelease, pauseMs, beganAt: this.#sim.now };
+    this.#jobs.get(key)!.attempts.push(attempt);
+    const isFailing = number <= (fails?.times ?? 0);
+    if (!this.#broken.has(host)) await delay(clock, isFailing ? fails!.ms : ms);
+    attempt.endedAt = this.#sim.now;
+    if (this.#broken.has(host)) throw new Error("The disk is full");
+    if (isFailing) throw new Error("The service is down");
+    if (rejects) throw new Rejection("This is spam");
+    attempt.hasSucceeded = true;
+  }
+}
+
+setLogger(() => {});
+const [seed, ...scenarios] = Deno.args;
+for (const scenario of scenarios) {
+  const [workload, queue, event] = scenario.split("/") as [string, string, string];
+  console.log(JSON.stringify(await new Fleet(Number(seed), queue === "queue").run(workload, event)));
+}

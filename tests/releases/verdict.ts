@@ -1,0 +1,82 @@
+/**
+ * Decides where this checkout is clearly worse than an earlier release, and lists the trade-offs that are accepted.
+ *
+ * @module
+ */
+
+import type { Outcome } from "./outcome.ts";
+
+/** The releases with which this checkout is compared, the latest first. */
+export const RELEASES = ["bb61ec50", "112a8697"] as const;
+
+/** How far a figure may exceed that of a release: by a factor, and then by some seconds or a count. */
+type Tolerance = readonly [factor: number, slack: number];
+
+/** Any change reorders the events of a simulation, which moves the figures within these bounds. */
+export const TOLERANCES: Readonly<Record<keyof Outcome, Tolerance>> = {
+  newWait: [1.5, 2],
+  begunWait: [1.5, 2],
+  finish: [1.5, 8],
+  failedCalls: [1.25, 5],
+  lostJobs: [1.25, 3],
+  repeatedSteps: [1.25, 2],
+  movedJobs: [1.25, 4],
+  downgradedJobs: [1.25, 2],
+};
+
+/** Figures that may be worse than on a release, each up to a limit. */
+export interface TradeOff {
+  readonly scenarios: RegExp;
+  readonly against: typeof RELEASES[number];
+  readonly limits: Partial<Outcome>;
+  readonly reason: string;
+}
+
+const TRADE_OFFS: readonly TradeOff[] = [{
+  scenarios: /\/broken-worker$/,
+  against: "bb61ec50",
+  limits: { newWait: Infinity, begunWait: Infinity, finish: Infinity },
+  reason: "There, the broken worker borrowed most jobs and failed them at once. Sound workers take longer to run them.",
+}, {
+  scenarios: /^sleeps-before-heavy-step\//,
+  against: "bb61ec50",
+  limits: { newWait: 5, begunWait: 35, finish: 70 },
+  reason:
+    "A job keeps its worker through a short sleep, so a large worker cannot take its heavy step. A lost file or " +
+    "a skipped step weighs more.",
+}, {
+  scenarios: /^(flaky\/plain|sleeps-before-heavy-step\/queue)\//,
+  against: "112a8697",
+  limits: { newWait: 14 },
+  reason: "Jobs that have begun go before new ones, which can then still be lent. Their later steps wait less for it.",
+}, {
+  scenarios: /^failing\/plain\//,
+  against: "112a8697",
+  limits: { newWait: 30, finish: 70 },
+  reason: "Retries that keep timing out get half of the time, and a head start. Behind all new jobs, a retry would " +
+    "wait for the whole backlog, while the link or the file of its job expires.",
+}];
+
+/** A figure that is clearly worse than on a release. */
+export interface Loss {
+  readonly figure: keyof Outcome;
+  readonly against: typeof RELEASES[number];
+  readonly before: number;
+  readonly accepted: TradeOff | undefined;
+}
+
+/** What a user loses in a scenario by upgrading. `earlier` has the order of `RELEASES`. */
+export function lossesOf(scenario: string, today: Outcome, earlier: readonly Outcome[]): Loss[] {
+  const losses: Loss[] = [];
+  for (const [figure, [factor, slack]] of Object.entries(TOLERANCES) as [keyof Outcome, Tolerance][]) {
+    for (const [at, against] of RELEASES.entries()) {
+      const before = earlier[at]![figure];
+      if (today[figure] <= factor * before + slack) continue;
+      const accepted = TRADE_OFFS.find((one) =>
+        one.against === against && one.scenarios.test(scenario) && today[figure] <= (one.limits[figure] ?? 0)
+      );
+      losses.push({ figure, against, before, accepted });
+    }
+  }
+  return losses;
+}
