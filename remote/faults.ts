@@ -16,13 +16,17 @@ import {
   UnhandledMessageError,
 } from "../mod.ts";
 import {
+  asJson,
   asReportedJson,
+  canWrite,
   CLASS_PREFIX,
+  jsonWithoutRequests,
   keepStart,
   TAGGED,
   textOf,
   textOfCause,
   textOfValue,
+  trimmingRequests,
   typeOfValue,
   valueOfText,
   warnOfLostClass,
@@ -114,7 +118,9 @@ function rejected(error: Rejection<unknown>): FaultReason {
   try {
     const isWhole = isRegistered(error);
     if (!isWhole && Object.getPrototypeOf(Object.getPrototypeOf(error)) instanceof Rejection) warnOfLostClass(error);
-    value = textOfValue(isWhole ? { error } : { detail: error.detail }, { fallback: asReportedJson });
+    const sent = isWhole ? { error } : { detail: error.detail };
+    // The errors of a detail that cannot be written whole go as their `toJSON()`, which may hide a secret.
+    value = textOfValue(sent, trimmingRequests(asReportedJson, { usesToJson: !canWrite(sent, asJson) }));
   } catch (why) {
     // The rejection's message is still sent.
     cause = new TypeError(`Cannot send the detail of the rejection: ${textOf(why)}`, { cause });
@@ -130,7 +136,7 @@ function rejected(error: Rejection<unknown>): FaultReason {
 /** Peers that read no tags get the detail as `JSON.stringify` writes it, or none. */
 function jsonOfDetail(error: Rejection<unknown>): string {
   try {
-    return JSON.stringify(error.detail) ?? "";
+    return jsonWithoutRequests(error.detail) ?? "";
   } catch {
     return "";
   }

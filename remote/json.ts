@@ -10,6 +10,7 @@ import {
   keepEnd,
   TAGGED,
   textOfValue,
+  trimmingErrors,
   ValueError,
   valueOfText,
 } from "../src/spi.ts";
@@ -23,7 +24,7 @@ const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 /** The maximum length of the field path in an error. The end is kept, because the innermost names help most. */
 const LOSS_CHARS_MAX = 300;
 
-const VALUE_OPTIONS = { keepsNegativeZero: true } as const;
+const VALUE_OPTIONS = { ...trimmingErrors(), keepsNegativeZero: true } as const;
 
 /** The codec returned by `json()`. `protocol()` accepts it only for message types that it can carry. */
 export interface JsonCodec<in out T> extends Codec<T> {

@@ -26,6 +26,8 @@ export interface EncodeOptions {
    * written in its place, or `undefined` to leave it out.
    */
   readonly replace?: ((part: object) => unknown) | undefined;
+  /** Like `replace`, for each field whose value is an object. */
+  readonly replaceField?: ((name: string, value: unknown) => unknown) | undefined;
   /** Whether a field is computed, so that nothing reads it back. It is written as JSON would, and never refused. */
   readonly isComputed?: ((parent: object, name: string) => boolean) | undefined;
   /** Stops early at a value whose text would be longer. The caller still has to check the length of the text. */
@@ -51,6 +53,16 @@ export function textOfValue(value: unknown, options: EncodeOptions = NO_OPTIONS)
   if (hasType || jsonLoss(value, look, false) !== undefined) return new TreeWriter(options).text(value);
   if (look.length > (options.lengthMax ?? Infinity)) throw new ValueTooLongError(look.length, options.lengthMax!);
   return look.hasNegativeZero && options.keepsNegativeZero ? JSON.stringify(value, keepZero) : JSON.stringify(value);
+}
+
+/** Whether a value can be written with this fallback. */
+export function canWrite(value: unknown, fallback: Fallback | undefined): boolean {
+  try {
+    textOfValue(value, { fallback });
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Embeds a text in the JSON that `around` builds. That JSON must contain no other user-chosen field names. */
@@ -208,6 +220,7 @@ export class TreeWriter {
     if (symbol !== undefined) return this.#replaced(fields, `has a field that is named by ${String(symbol)}`, level);
     let copy: Fields | undefined;
     let needsEscapes = false;
+    const { replaceField } = this.#options;
     for (const name in fields) {
       if (!Object.prototype.hasOwnProperty.call(fields, name)) continue;
       const field = fields[name];
@@ -216,7 +229,8 @@ export class TreeWriter {
       needsEscapes ||= name[0] === TAGGED;
       try {
         const isComputed = typeof field !== "string" && this.#options.isComputed?.(fields, name);
-        const part = isComputed ? jsonCopyOf(field) : field;
+        const kept = replaceField !== undefined && typeof field === "object" ? replaceField(name, field) : field;
+        const part = isComputed ? jsonCopyOf(kept) : kept;
         const tree = part === undefined ? undefined : this.#part(part, level + 1);
         // The copy has `__proto__` as a field of its own, if the original has, so this sets no prototype.
         if (tree !== field) (copy ??= { ...fields })[name] = tree;

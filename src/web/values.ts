@@ -16,6 +16,7 @@ import {
   textOfValue,
   ValueError,
   valueOfText,
+  withoutRequest,
 } from "../spi.ts";
 
 /** Whom a value is for. */
@@ -27,6 +28,7 @@ export interface Receiver {
 /** People put errors into results and details as a `cause`. */
 const WITHOUT_ERRORS: EncodeOptions = {
   replace: (part) => part instanceof Error ? undefined : part,
+  replaceField: withoutRequest,
   fallback: asPageJson,
 };
 

@@ -6,6 +6,7 @@
 import { textOfValue } from "../../values/encode.ts";
 import { asReportedJson } from "../../values/fallbacks.ts";
 import { findTag, hasJsonForm } from "../../values/find_tag.ts";
+import { jsonWithoutRequests } from "../../values/requests.ts";
 import type { PeerResponse } from "./peer_response.ts";
 
 /** An internal option of `send`: the reply is for a client that reads only JSON. */
@@ -22,7 +23,7 @@ export function asJsonResponse(response: PeerResponse): PeerResponse {
     if (isLost) return response;
     // Only the object of its class can stand for a whole rejection.
     const of = response.kind === "rejection" && response.of ? { of: { ...response.of, whole: undefined } } : {};
-    return JSON.parse(JSON.stringify({ ...response, ...of }));
+    return JSON.parse(jsonWithoutRequests({ ...response, ...of })!);
   } catch {
     // The codec between nodes refuses it too, and says why.
     return response;

@@ -9,12 +9,14 @@ import { type EncodeOptions, textOfValue } from "../../values/encode.ts";
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { TAGGED } from "../../values/tags.ts";
+import { trimmingErrors } from "../../values/trimmed_errors.ts";
 import { ValueError, ValueTooLongError } from "../../values/value_error.ts";
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
 import { plainCopyOf } from "./plain_copy.ts";
 
 const STRICT: EncodeOptions = { lengthMax: VALUE_LENGTH_MAX };
 const LENIENT: EncodeOptions = { fallback: asJson };
+const HANDED_OUT: EncodeOptions = trimmingErrors();
 
 /** An object by its fields. */
 export type Fields = Record<string, unknown>;
@@ -144,11 +146,11 @@ export function copyForSender(value: unknown, what: string, state: object): unkn
   if (value === undefined || typeof value === "boolean") return value;
   if (Number.isFinite(value)) return (value as number) + 0;
   try {
-    return plainCopyOf(value) ?? decode(encode(value, what));
+    return plainCopyOf(value) ?? decode(encode(value, what, HANDED_OUT));
   } catch (error) {
     const withFields = withoutState(value, state);
     if (withFields === value) throw error;
-    return decode(encode(withFields, what));
+    return decode(encode(withFields, what, HANDED_OUT));
   }
 }
 

@@ -1,0 +1,81 @@
+/**
+ * The rule for an error inside a rejection, a result or a reply. Refusing such a value would repeat the call that has
+ * failed, so the error loses what cannot be written: a client's request in silence, and anything else with a warning.
+ * @module
+ */
+
+import { isRejection } from "../errors.ts";
+import { warnOnce } from "../log.ts";
+import { typeOfValue } from "./classes.ts";
+import { valueOfText } from "./decode.ts";
+import { canWrite, type EncodeOptions, textOfValue } from "./encode.ts";
+import { isError } from "./errors.ts";
+import { asFields, asJson, type Fallback } from "./fallbacks.ts";
+import { shownOf, withoutRequest } from "./requests.ts";
+
+/** How a boundary writes errors. */
+interface ErrorRule {
+  /** The fallback of the boundary. */
+  readonly fallback: Fallback | undefined;
+  /** Whether an error that has a `toJSON()` is written as that shows it. */
+  readonly usesToJson?: boolean;
+}
+
+/** The options of a boundary that refuses what is not a value, except inside an error. */
+export function trimmingErrors(fallback?: Fallback): EncodeOptions {
+  return { fallback, replace: (part) => trimmed(part, { fallback }, []) };
+}
+
+/** The options of a boundary whose fallback flattens any object, and so would also write a request outside an error. */
+export function trimmingRequests(fallback: Fallback, { usesToJson = false }: Partial<ErrorRule> = {}): EncodeOptions {
+  return { fallback, replace: (part) => trimmed(part, { fallback, usesToJson }, []), replaceField: withoutRequest };
+}
+
+/** An error as {@linkcode trimmingRequests} writes it. */
+export function trimmedError(error: Error): unknown {
+  return trimmed(error, { fallback: asJson }, []);
+}
+
+/** `outer` has the errors that contain the part, because errors may refer to each other. */
+function trimmed(part: object, rule: ErrorRule, outer: readonly object[]): unknown {
+  if (!isError(part) || isRejection(part)) return part;
+  if (outer.includes(part)) return undefined;
+  if (rule.usesToJson && "toJSON" in part) return shownOf(part);
+  const type = typeOfValue(part)!;
+  if (type.hasCodec || canWrite(part, rule.fallback && asFields)) return part;
+  const replace = (inner: object): unknown => trimmed(inner, rule, [...outer, part]);
+  const fields = Object.entries(type.encode(part as never) as object).map(([name, field]) => {
+    const kept = withoutRequest(name, field);
+    const whole = copyOf(kept, { fallback: rule.fallback, replace, replaceField: withoutRequest });
+    if (whole !== undefined) return [name, whole.copy] as const;
+    warnOfLoss(part, name);
+    return [name, copyOf(kept, { fallback: asDataOrNothing, replace, replaceField: withoutRequest })?.copy] as const;
+  });
+  // Where the size of an error is limited, its last fields are dropped first.
+  fields.sort(([a], [b]) => Number(a === "response") - Number(b === "response"));
+  return type.decode(Object.fromEntries(fields.filter(([, field]) => field !== undefined)) as never);
+}
+
+/** Undefined if the value cannot be written. */
+function copyOf(value: unknown, options: EncodeOptions): { readonly copy: unknown } | undefined {
+  try {
+    const text = textOfValue(value, options);
+    return { copy: text === undefined ? undefined : valueOfText(text) };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Keeps data, and the text of a decimal or the like. Any other object may be a client that has its API key. */
+function asDataOrNothing(part: unknown): unknown {
+  const fields = asFields(part);
+  if (fields !== part) return fields;
+  const json = asJson(part);
+  return typeof json !== "object" || Object.getPrototypeOf(part) === Object.prototype ? json : undefined;
+}
+
+function warnOfLoss(error: Error, field: string): void {
+  const text = `The field "${field}" of an error (${error.name}) is not a value, so it arrives as text, incomplete, ` +
+    "or not at all. If you need it, convert it to plain data, or call registerClass() for its class";
+  warnOnce("lost-field", `${error.name}.${field}`, text);
+}

@@ -1,0 +1,182 @@
+// Errors inside values, shaped like those of HTTP clients. `deno task test:slow clients` has the real ones.
+
+import { assert, assertEquals, assertInstanceOf, assertStringIncludes, assertThrows } from "@std/assert";
+import { ActorSystem, ask, MethodActor, Rejection } from "../../mod.ts";
+import { json, protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
+import { DurableMethodActor, Entities, entity, workflow } from "../../src/durable/mod.ts";
+import { asJsonResponse } from "../../src/durable/sharding/json_askers.ts";
+import { detailForPage } from "../../src/web/values.ts";
+import { needs } from "../support/permissions.ts";
+import { recordLog } from "../support/recorded_log.ts";
+
+needs("net");
+
+const KEY = "made-up-provider-key";
+const shown = (value: unknown) => Deno.inspect(value, { depth: Infinity, showHidden: true });
+
+class Decimal {
+  toJSON(): string {
+    return "9.50";
+  }
+}
+class Client {
+  readonly apiKey = KEY;
+  readonly self = this;
+  send(): void {}
+}
+
+function responseOf(data: unknown = { code: "card_declined" }) {
+  const config = { headers: { Authorization: KEY }, validateStatus: () => true };
+  const request = Object.assign(new Client(), { setHeader: () => {} });
+  return { status: 402, headers: new Headers({ "set-cookie": KEY }), config, request, data };
+}
+
+function clientError(data?: unknown): Error {
+  const response = responseOf(data);
+  const { config, request } = response;
+  const error = new Error("Request failed", { cause: new TypeError("Reset") });
+  return Object.assign(error, { name: "HttpError", code: "BAD", config, request, response, status: 402 });
+}
+
+/** What the caller of a durable actor, a step and a remote actor gets if each runs `act`: a value or an error. */
+async function outcomesOf(act: () => unknown): Promise<Record<string, unknown>> {
+  class Till extends MethodActor {
+    charge(): unknown {
+      return act();
+    }
+  }
+  class Card extends DurableMethodActor<object> {
+    charge(): null {
+      return act() as null;
+    }
+  }
+  const Cards = entity<Card>("card");
+  const Orders = workflow("order", (_: null, { step }) => step("charge", act, { tries: 1 }));
+  const Charging = protocol(Till as never, ["charge"] as never);
+  await using system = new ActorSystem();
+  await using entities = await Entities.open();
+  entities.host(Cards, () => new Card({}));
+  entities.host(Orders);
+  await using server = await RemoteServer.bind("127.0.0.1:0");
+  server.register("till", system.spawn(() => new Till()) as never, Charging);
+  await using client = await RemoteClient.connect(`127.0.0.1:${server.address.port}`);
+  await entities.at(Orders, "1").start(null);
+  const settled = (promise: Promise<unknown>) => promise.catch((error) => error);
+  return {
+    actor: await settled(ask(entities.at(Cards, "1")).charge()),
+    step: await settled(entities.at(Orders, "1").result({ timeout: 5_000 })),
+    remote: await settled(client.remoteAddr("till", Charging).send({ type: "charge" } as never)),
+  };
+}
+
+/** The details that arrive of a rejection, by place. */
+async function detailsOf(detail: () => unknown): Promise<[string, Record<string, unknown>][]> {
+  const outcomes = await outcomesOf(() => {
+    throw new Rejection("Declined", detail());
+  });
+  return Object.entries(outcomes).map(([place, rejection]) => {
+    assertInstanceOf(rejection, Rejection, `${place}: ${rejection}`);
+    return [place, rejection.detail];
+  });
+}
+
+const TRIMMED = {
+  name: "HttpError",
+  code: "BAD",
+  status: 402,
+  response: { status: 402, data: { code: "card_declined" } },
+};
+
+function assertTrimmed(error: unknown, place: string): void {
+  assertInstanceOf(error, Error, place);
+  assertEquals([place, { ...error }, `${error.cause}`], [place, TRIMMED, "TypeError: Reset"]);
+  assertStringIncludes(error.message, "Request failed");
+}
+
+Deno.test("an error in a rejection loses only its request, at any depth and under any name, in silence", async () => {
+  using log = recordLog();
+  for (const [place, { cause }] of await detailsOf(() => ({ cause: clientError() }))) assertTrimmed(cause, place);
+  const deep = () => ({ tries: new Map([[1, [new Error("Outer", { cause: clientError() })]]]) });
+  for (const [place, { tries }] of await detailsOf(deep)) {
+    assertTrimmed((tries as ReturnType<typeof deep>["tries"]).get(1)![0]!.cause, place);
+  }
+  assertEquals(log.records.filter(({ code }) => code.startsWith("lost")), []);
+});
+
+Deno.test("a response in a rejection loses its headers and its request, also for a page", async () => {
+  using _log = recordLog();
+  const expected = { response: TRIMMED.response };
+  for (const [, detail] of await detailsOf(() => ({ response: responseOf() }))) assertEquals(detail, expected);
+  assertEquals(JSON.parse(detailForPage({ response: responseOf() }, {})!), expected);
+  const { config } = responseOf();
+  const rejection = { kind: "rejection", text: "Declined", code: null } as const;
+  const forJson = asJsonResponse({ ...rejection, detail: Object.assign(new Error(), { config, status: 402 }) });
+  assertEquals(forJson, { ...rejection, detail: { status: 402 } });
+});
+
+Deno.test("a result and a reply can have the errors of Promise.allSettled", async () => {
+  const outcomes = await outcomesOf(() => [{ status: "rejected", reason: clientError() }]);
+  for (const [place, results] of Object.entries(outcomes)) {
+    assertTrimmed((results as PromiseRejectedResult[])[0]?.reason ?? results, place);
+  }
+});
+
+Deno.test("a request outside an error is still refused in a reply", () => {
+  assertThrows(() => json().encode({ request: new Request("http://localhost") } as never), TypeError, "request");
+});
+
+Deno.test("a returned error keeps the data in its other fields, and a warning names each that changes", async () => {
+  using log = recordLog();
+  const returned = () => {
+    const error = Object.assign(new Error("No"), { name: "RefundError", amount: new Decimal(), client: new Client() });
+    return {
+      error: Object.assign(error, { issues: [{ path: "a", check: () => true }], at: new Date(0), self: error }),
+    };
+  };
+  for (const [place, outcome] of Object.entries(await outcomesOf(returned))) {
+    const expected = { name: "RefundError", amount: "9.50", issues: [{ path: "a" }], at: new Date(0) };
+    assertEquals([place, { ...(outcome as { error: Error }).error }], [place, expected]);
+  }
+  const subjects = log.records.filter(({ code }) => code === "lost-field").map(({ subject }) => subject);
+  assertEquals(subjects, ["RefundError.amount", "RefundError.client", "RefundError.issues"]);
+});
+
+Deno.test("fields of an error that are only named like a request arrive, as does a request of plain data", async () => {
+  using _log = recordLog();
+  const fields = { config: { headers: { Accept: "*/*" } }, response: { status: 429, headers: { "retry-after": "1" } } };
+  const own = () => ({ error: Object.assign(new Error(), fields, { request: { amount: new Decimal() } }) });
+  for (const [place, { error }] of await detailsOf(own)) {
+    assertEquals([place, { ...error as Error }], [place, { ...fields, request: { amount: "9.50" } }]);
+  }
+});
+
+Deno.test("a remote actor sends a circular error as its toJSON(), without the request and the stack", async () => {
+  using _log = recordLog();
+  const toJSON = () => ({ message: "Public", stack: "at server.ts", config: { headers: { Authorization: KEY } } });
+  const hiding = () => ({ error: Object.setPrototypeOf(clientError(), Object.assign(new Error(), { toJSON })) });
+  const details = await detailsOf(hiding);
+  assertEquals(Object.fromEntries(details)["remote"], { error: { message: "Public" } });
+  assert(!shown(details).includes(KEY));
+});
+
+Deno.test("a large response in the cause of a rejection does not hold a workflow", async () => {
+  using _log = recordLog();
+  const Orders = workflow("order", (_: null, { step }) =>
+    step("charge", () => {
+      throw new Rejection("Declined", { cause: clientError("x".repeat(20_000_000)) });
+    }).catch(({ detail }) => ({ ...detail.cause })));
+  await using entities = await Entities.open();
+  entities.host(Orders);
+  await entities.at(Orders, "1").start(null);
+  assertEquals(await entities.at(Orders, "1").result({ timeout: 5_000 }), {
+    name: "HttpError",
+    code: "BAD",
+    status: 402,
+  });
+});
+
+Deno.test("a plain object that a step throws keeps its code and status, and no other field", async () => {
+  using _log = recordLog();
+  const { step } = await outcomesOf(() => Promise.reject({ code: "23505", status: 409, message: "Twice", token: KEY }));
+  assertEquals({ ...(step as Error).cause as Error }, { code: "23505", status: 409 });
+});
