@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import { runOutside } from "../../internal/platform/async_context.ts";
 import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { type Backoff, backoffMs } from "../../internal/waiting/backoff.ts";
 import { Delay, waitAtMost } from "../../internal/waiting/delay.ts";
@@ -82,8 +83,11 @@ export class ShardedProjection implements Projection {
   /** Also delivers the events of `shard`, for as long as this node owns it. */
   add(index: number, shard: Shard): void {
     if (this.#isClosed) return;
-    const part = shard.project({ ...this.#plan, into: this.#into, closed: () => this.#parts.delete(part) });
-    this.#parts.set(part, index);
+    // The part outlives the request that has made this node take the shard.
+    runOutside(() => {
+      const part = shard.project({ ...this.#plan, into: this.#into, closed: () => this.#parts.delete(part) });
+      this.#parts.set(part, index);
+    });
   }
 
   /** Waits for all shards, also those that are on other nodes or have no owner yet. */

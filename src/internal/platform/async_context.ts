@@ -189,3 +189,11 @@ export function runOutside(callback: () => void): void {
 
 /** The actor that has started the code that is running; undefined if none has, or the platform cannot tell. */
 export const contextOwner: () => Cell | undefined = contexts.owner;
+
+/** Makes a function run in the current async context, whoever calls it. */
+export function boundToContext<A extends unknown[], R>(act: (...args: A) => R): (...args: A) => R {
+  const hooks = platform.process?.getBuiltinModule?.("node:async_hooks");
+  if (hooks === undefined) return act;
+  const scope = new hooks.AsyncResource("Cinema");
+  return (...args) => scope.runInAsyncScope(() => act(...args), undefined);
+}
