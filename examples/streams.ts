@@ -73,7 +73,7 @@ const toMessages = () =>
 
 // The last actor of this example stops in the middle of its stream on purpose, so dropped lines are expected.
 await using system = new ActorSystem({
-  onUnobservedFailure: ({ dropped, error }) => dropped === undefined && console.error(error),
+  onUnobservedFailure: ({ dropped, error }) => dropped === undefined && console.error(`${error}`),
 });
 await system.spawn(() => new Printer()).closed;
 

@@ -32,7 +32,7 @@ async function ship(order: Order, idempotencyKey: string): Promise<void> {
 
 // A refused order is ordinary business here.
 setLogger(({ level, code, message, error }) => {
-  if (code !== "entities.undone") console[level](message, error ?? "");
+  if (code !== "entities.undone") console[level](message, error instanceof Error ? error.stack : "");
 });
 
 await using entities = await Entities.open(path);
