@@ -37,6 +37,11 @@ export const BENCHMARKS: Choices = {
       "What actors, workflows, jobs and replicas cost on disk, and in a PostgreSQL server's CPU, log and connections; in ten minutes; a count and parts can be named",
     commands: [`${POSTGRES} bench/postgres/capacity/main.ts`],
   },
+  "kinds": {
+    description:
+      "What 5, 50 and 200 kinds cost a replica on PostgreSQL, and how calls fare while one is replaced; in five minutes; takes their numbers, and a commit to compare",
+    commands: ["run --quiet --allow-all bench/kinds/main.ts"],
+  },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
     commands: ["run --allow-read --allow-write bench/schedules.ts"],

@@ -1,0 +1,98 @@
+/**
+ * A replica that hosts many kinds of workflows. Its arguments are the URL of the database, and the number of kinds. It
+ * answers each command that it reads with a line of JSON.
+ *
+ * @module
+ */
+
+import process from "node:process";
+import { Entities, workflow } from "@cinema/cinema/durable";
+import { observer } from "@cinema/cinema/observer";
+import { delay } from "@std/async";
+import { durableStoresOf } from "../../src/durable/spi.ts";
+import { shardOf } from "../../src/durable/store/shard_of.ts";
+import { linesOf } from "../peers/lines.ts";
+
+const SHARDS = 64;
+const CALLERS = 8;
+
+const kinds = Array.from({ length: Number(Deno.args[1]) }, (_, n) => {
+  return workflow(`job-${n}`, (_: void, { step }) => step("work", () => {}));
+});
+const entities = await Entities.open(Deno.args[0]!, { listen: "127.0.0.1:0" });
+for (const kind of kinds) entities.host(kind);
+const page = observer(entities.system, { history: false });
+const shardCount = (): number => durableStoresOf(entities.system).views[0]!.shardCount;
+const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1_000;
+const calls = { count: 0, failed: 0, slowestMs: 0 };
+let isCalling = false;
+
+/** The least CPU time of some requests. The pause outlasts the observer's cache. */
+async function costOf(path: string): Promise<number> {
+  let least = Infinity;
+  for (let n = 0; n < 4; n++) {
+    await delay(2_100);
+    const before = cpuMs();
+    const remoteAddr = { transport: "tcp", hostname: "127.0.0.1" } as const;
+    const response = await page(new Request(`http://localhost/${path}`), { remoteAddr });
+    if (!response.ok) throw new Error(await response.text());
+    await response.text();
+    least = Math.min(least, cpuMs() - before);
+  }
+  return least;
+}
+
+async function call(): Promise<void> {
+  while (isCalling) {
+    const [kind, startedAt] = [kinds[Math.floor(Math.random() * kinds.length)]!, performance.now()];
+    await entities.at(kind, crypto.randomUUID()).start().catch(() => calls.failed++);
+    calls.count++;
+    calls.slowestMs = Math.max(calls.slowestMs, performance.now() - startedAt);
+    await delay(50);
+  }
+}
+
+const COMMANDS: Record<string, () => unknown> = {
+  /** Uses each shard once. */
+  async use() {
+    const keys = new Map(Array.from({ length: 2_000 }, (_, n) => [shardOf(`${n}`, SHARDS), `${n}`]));
+    for (const kind of kinds) await Promise.all(keys.values().map((key) => entities.at(kind, key).status()));
+  },
+  /** The CPU time of the process until it has all shards, and has read what waits in them. */
+  async start() {
+    while (shardCount() < SHARDS * kinds.length) await delay(250);
+    for (let before = -Infinity; cpuMs() - before > 25;) {
+      before = cpuMs();
+      await delay(500);
+    }
+    return cpuMs();
+  },
+  heap() {
+    (globalThis as unknown as { gc(): void }).gc();
+    return process.memoryUsage().heapUsed / 2 ** 20;
+  },
+  async idle() {
+    const before = cpuMs();
+    await delay(10_000);
+    return (cpuMs() - before) / 10;
+  },
+  scrape: () => costOf("metrics"),
+  troubles: () => costOf("troubles.json"),
+  shards: shardCount,
+  call() {
+    isCalling = true;
+    for (let n = 0; n < CALLERS; n++) call();
+  },
+  calls() {
+    isCalling = false;
+    return calls;
+  },
+  async close() {
+    const startedAt = performance.now();
+    await entities.close({ timeout: 2_000 });
+    return performance.now() - startedAt;
+  },
+};
+
+for await (const line of linesOf(Deno.stdin.readable)) console.log(JSON.stringify(await COMMANDS[line]!() ?? null));
+Deno.exit();
