@@ -25,3 +25,4 @@ await import("../src/durable/sharding/shard_loans_test.ts");
 await import("../src/durable/sharding/sticky_shards_test.ts");
 await import("../src/durable/sharding/truce_terms_test.ts");
 await import("../src/durable/sharding/truce_test.ts");
+await import("../src/durable/sharding/unlisted_members_test.ts");

@@ -9,7 +9,7 @@ import { sharedStoreOf } from "../engines.ts";
 Deno.test("After a gap in the lease, steps wait until the store has confirmed the claim", async () => {
   const clock = new ManualClock();
   const store = sharedStoreOf(new MemoryStore(), clock);
-  const heartbeat = new Heartbeat(store, "a", clock, () => {});
+  const heartbeat = new Heartbeat(store, { self: "a", members: () => [] }, clock, () => {});
   await heartbeat.begin();
   let isConfirmed = false;
   const shard = { isOpen: true, gate: { confirmClaim: () => Promise.resolve(isConfirmed) } } as Shard;
