@@ -98,6 +98,12 @@ export const CRASHES_MAX = 4;
 /** Starts of a kind, and other calls to it, that a process has under way: what one commit takes. The rest wait. */
 export const WORKFLOW_CALLS_MAX = 1_000;
 
+/**
+ * Characters of large starts, or of large messages, that a process has under way to one node. A burst begins with what
+ * one commit takes. The limit grows while calls take less than `slowMs`, so that twice as many do not time out.
+ */
+export const LARGE_CALLS = { least: 1_048_576, first: 2_097_152, most: 16_777_216, slowMs: 2_000 } as const;
+
 /** Ms for which such calls may keep waiting and count as a burst, which is never refused for its size. */
 export const CALLS_BURST_MS = 30_000;
 

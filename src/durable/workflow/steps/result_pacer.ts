@@ -15,7 +15,7 @@ export interface ResultTurn {
   end(): void;
 }
 
-/** Limits the large results of one kind of workflow that are being stored. It waits for commits, and never for steps. */
+/** Limits the large results of one kind that are being stored. It waits for commits, and never for steps. */
 export class ResultPacer {
   #window: Semaphore | undefined;
 
