@@ -3,64 +3,124 @@
 groups:
   - name: cinema
     rules:
-      - alert: NoProcessUp # the other rules are silent then
+      - alert: NoProcessUp
         expr: absent(up{job="wallets"} == 1)
         for: 1m
-      - alert: ChangesLost # the database has lost commits that it had confirmed
+        annotations:
+          summary: Prometheus reaches no process of the service, so all other alerts are silent.
+          description: Check that the processes run, and that the scrape has the observer's token.
+      - alert: ChangesLost
         expr: increase(cinema_durable_troubles_total{event="changes-lost"}[1h]) > 0
-      - alert: StoreSilent # the database does not answer, or refuses this process
+        annotations:
+          summary: The database has lost commits that it had confirmed.
+          description: Find the failover or the restore in the database's log, and reconcile the changes since then.
+      - alert: StoreSilent
         expr: cinema_durable_silent_stores > 0
         for: 1m
-      - alert: StoreUnwritable # its disk is full, or it is read-only
+        annotations:
+          summary: The database does not answer, or refuses this process.
+          description: Read the error of entities.store-silent in the log, and check the database and its password.
+      - alert: StoreUnwritable
         expr: cinema_durable_unwritable_stores > 0
         for: 1m
+        annotations:
+          summary: The database's disk is full, or it is read-only.
+          description: Free disk space, or point the service at the primary.
       - alert: StoreBlocked
         expr: cinema_durable_blocked_stores > 0
         for: 2m
         annotations:
           summary: The database answers heartbeats, but other statements fail or wait, so jobs and calls stall.
           description: Look in pg_stat_activity for a session that locks a table of the store, such as a VACUUM FULL.
-      - alert: CommitsKeepFailing # also while smaller ones succeed
+      - alert: CommitsKeepFailing
         expr: increase(cinema_durable_troubles_total{event="not-stored"}[5m]) > 0
         for: 15m
-      - alert: JobsKeepFailing # they are still retried, so JobsFailed does not see them
+        annotations:
+          summary: Some changes have failed to be stored for 15 minutes, even if smaller ones succeed.
+          description: Read the error of entities.not-stored in the log, which names the actor.
+      - alert: JobsKeepFailing
         expr: > # the long window bridges a restart, and the short one ends the alert soon after the repair
           max by (job, kind) (max_over_time(cinema_failing_workflow_seconds[20m])) > 900
           and max by (job, kind) (max_over_time(cinema_failing_workflow_seconds[5m])) > 0
-      - alert: DeliveriesKeepFailing # the handler of a timer or a tell throws
+        annotations:
+          summary: Steps of {{ $labels.kind }} have been failing for 15 minutes, and are still retried.
+          description: Open the observer's troubles, and read the error of the failing step.
+      - alert: DeliveriesKeepFailing
         expr: max by (job, kind) (max_over_time(cinema_failing_delivery_seconds[3m])) > 600
         for: 5m
-      - alert: ProjectionBehind # it is stuck, or new and still catching up
+        annotations:
+          summary: The handler of a timer or a tell of {{ $labels.kind }} keeps throwing.
+          description: Open the observer's troubles, and fix the handler or drop the message.
+      - alert: ProjectionBehind
         expr: max by (job, projection) (max_over_time(cinema_projection_lag_seconds[3m])) > 600
         for: 5m
-      - alert: KindUnserved # work waits for a kind that no process hosts
+        annotations:
+          summary: The projection {{ $labels.projection }} is over ten minutes behind.
+          description: Unless it is new and still catching up, read its error in the observer.
+      - alert: KindUnserved
         expr: max by (job, kind) (max_over_time(cinema_unserved_kinds[3m])) > 0
         for: 10m
+        annotations:
+          summary: Work waits for {{ $labels.kind }}, which no process hosts.
+          description: Start a worker that hosts the kind.
       - alert: JobsFailed
         expr: sum by (job, kind) (increase(cinema_ended_workflows_total{cause=~"failed|timeout"}[15m])) > 0
-      - alert: StepsAborted # the log has the reason
+        annotations:
+          summary: Workflows of {{ $labels.kind }} have failed or timed out for good.
+          description: List the undone workflows of the kind in the observer, and rerun them once the cause is fixed.
+      - alert: StepsAborted
         expr: increase(cinema_aborted_steps_total[15m]) > 0
-      - alert: CallsRefused # an actor, the store or the CPU is overloaded
+        annotations:
+          summary: Running steps were aborted, and will run again.
+          description: Read the reason in steps-aborted in the log.
+      - alert: CallsRefused
         expr: increase(cinema_durable_refused_calls_total[5m]) > 0
+        annotations:
+          summary: Calls are refused, because an actor, the store or the CPU is overloaded.
+          description: Look in the observer for an actor with a full mailbox, and then at the load of the database.
       - alert: StoreBehind
         expr: cinema_durable_waiting_turns + cinema_durable_recoveries + cinema_durable_waiting_calls > 1000
         for: 5m
-      - alert: Backlog # a service that steps call is down, or maxSteps is too low
+        annotations:
+          summary: Over 1,000 turns, loads and calls wait for the store.
+          description: Check the database's CPU, disk and latency.
+      - alert: Backlog
         expr: sum by (job, kind) (cinema_backlog_workflows) > 1000
         for: 15m
+        annotations:
+          summary: Over 1,000 workflows of {{ $labels.kind }} wait to run a step.
+          description: Check the services that its steps call. If they are well, raise maxSteps or add workers.
       - alert: QueueBehind
         expr: cinema_queue_oldest_age_seconds > 900
-      - alert: WorkflowsHeld # often a bad deployment
+        annotations:
+          summary: The oldest job of {{ $labels.kind }} has waited over 15 minutes in its queue.
+          description: Check that the queue is not paused, and then raise its concurrency or its rate.
+      - alert: WorkflowsHeld
         expr: sum by (job, kind) (cinema_held_workflows) > 0
         for: 5m
-      - alert: EventLoopBusy # too little CPU, or work that belongs in a thread
+        annotations:
+          summary: Workflows of {{ $labels.kind }} are held, often by a bad deployment.
+          description: Read the reason in the observer's troubles, and roll back or fix the code.
+      - alert: EventLoopBusy
         expr: cinema_event_loop_lag_max_seconds > 0.1
         for: 5m
-      - alert: EventLoopBlocked # at 10 s, a replica loses its shards
+        annotations:
+          summary: The event loop has lagged by over 100 ms for five minutes.
+          description: Give the process more CPU, or move computing work into a thread.
+      - alert: EventLoopBlocked
         expr: cinema_event_loop_lag_max_seconds > 5
-      - alert: ShardStuck # the log names the steps that keep it from moving
+        annotations:
+          summary: The event loop stood still for over 5 s. At 10 s, a replica loses its shards.
+          description: Find the step in event-loop-blocked in the log, and move it into a thread.
+      - alert: ShardStuck
         expr: cinema_durable_stuck_shards > 0
         for: 1h
+        annotations:
+          summary: A shard has been unable to move for an hour.
+          description: Find its steps in shard-stuck in the log, and give them a timeout.
       - alert: ReplicaMissing
         expr: cinema_cluster_members{status="up"} < 2
         for: 1m
+        annotations:
+          summary: Fewer replicas are up than expected.
+          description: Check which process has ended, or cannot reach the others.

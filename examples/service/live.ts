@@ -32,6 +32,14 @@ const HTML = `<!doctype html>
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
 <title>Wallets</title>
+<style>
+  body { font: 1rem/1.5 system-ui, sans-serif; max-width: 28rem; margin: 3rem auto; padding: 0 1rem; }
+  form, label { display: flex; gap: 0.5rem; align-items: center; }
+  label, input { flex: 1; min-width: 0; }
+  input, button { font: inherit; padding: 0.25rem 0.75rem; }
+  output { font-size: 1.5rem; font-variant-numeric: tabular-nums; }
+</style>
+<h1>Wallets</h1>
 <form><label>Wallet <input name="wallet" required></label> <button>Watch</button></form>
 <p><output>Connecting…</output></p>
 <script type="module">

@@ -95,9 +95,13 @@ const manual = await Deno.readTextFile(
 const rules = manual.match(/^groups:[^`]+/m)![0];
 const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
 
-Deno.test("examples/service has the rules of the manual", async () => {
+Deno.test("examples/service has the rules of the manual, each with annotations", async () => {
   const copy = await Deno.readTextFile(new URL("../../../examples/service/alerts.yaml", import.meta.url));
-  assertEquals(copy.slice(copy.indexOf("groups:")), ofTwoReplicas.replace('"shop"', '"wallets"'));
+  const annotations = / +annotations:\n +summary: .+\n +description: .+\n/g;
+  assertEquals(copy.match(annotations)!.length, copy.match(/alert: /g)!.length);
+  const expected = ofTwoReplicas.replace('"shop"', '"wallets"').replace(/(alert: \w+) #.*/g, "$1");
+  assertEquals(copy.slice(copy.indexOf("groups:")).replace(annotations, ""), expected);
+  await assertPromtoolPasses(copy, []);
 });
 
 Deno.test("each alert of the manual fires on its bad day, and on no other", async () => {
