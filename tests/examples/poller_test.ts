@@ -24,7 +24,7 @@ Deno.test("the poller of the manual goes on after a Rejection and a target that 
       return new Promise((_, reject) => clock.schedule(signal.ms, () => reject(new Error("Timed out"))));
     },
   };
-  const text = await Deno.readTextFile(new URL("../../examples/guide/workflows/recipes.md", import.meta.url));
+  const text = await Deno.readTextFile(new URL("../../examples/guide/recipes.md", import.meta.url));
   const { code } = snippetsOf({ path: "recipes.md", text }).find(({ code }) => code.includes("class Monitor"))!;
   const body = code.replaceAll(/^(import|await using) .*$/gm, "");
   const module = `export default async ({ ${Object.keys(given)} }) => {${body}; return entities.at(Monitors, "shop")}`;

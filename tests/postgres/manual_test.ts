@@ -60,7 +60,7 @@ Deno.test("the other examples that need PostgreSQL run", async (t) => {
 Deno.test("the recipe for a mirror writes the latest state, and replaces no newer row", async () => {
   await using database = await newDatabase();
   const [, recipe] = /## A mirror[^]*?```ts ignore\n([^]*?)```/.exec(
-    await readText("examples/guide/workflows/recipes.md"),
+    await readText("examples/guide/recipes.md"),
   )!;
   const program = `${recipe!.replace(/import \{ sql \}.*/, "")}
     import postgres from "postgres";
