@@ -6,6 +6,7 @@ await import("../src/durable/actor/bad_input_test.ts");
 await import("../src/durable/actor/combinations_test.ts");
 await import("../src/durable/actor/faults_test.ts");
 await import("../src/durable/actor/gate_test.ts");
+await import("../src/durable/actor/messages/answered_keys_test.ts");
 await import("../src/durable/actor/messages/ask_throttle_test.ts");
 await import("../src/durable/actor/messages/commit_queue_test.ts");
 await import("../src/durable/actor/messages/overload_test.ts");

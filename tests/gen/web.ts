@@ -5,6 +5,7 @@ await import("../src/web/attendance_test.ts");
 await import("../src/web/client_test.ts");
 await import("../src/web/disconnects_test.ts");
 await import("../src/web/door_test.ts");
+await import("../src/web/framed_value_test.ts");
 await import("../src/web/gateway_test.ts");
 await import("../src/web/guarantees_test.ts");
 await import("../src/web/live_test.ts");

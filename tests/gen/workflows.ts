@@ -4,6 +4,7 @@ await import("../support/quiet.ts");
 await import("../src/durable/workflow/api/declare_test.ts");
 await import("../src/durable/workflow/api/step_defaults_test.ts");
 await import("../src/durable/workflow/api/warning_test.ts");
+await import("../src/durable/workflow/client/call_queues_test.ts");
 await import("../src/durable/workflow/client/control_test.ts");
 await import("../src/durable/workflow/client/repair_test.ts");
 await import("../src/durable/workflow/code/bare_races_test.ts");

@@ -1,9 +1,9 @@
 /**
  * Limits how much data of large actors a process reads from its store at a time.
  *
- * Nobody knows the size of an actor before it is read. So a load reads first, and if it finds more than there is room
- * for, it drops the rows and queues. While loads queue, further ones of a large kind join them without reading, so few
- * actors are read twice. Small actors never wait here.
+ * Nobody knows the size of an actor before it is read. So a load reads first. If the window is full, and the actor has
+ * further pages or memory is low, the load drops its rows and queues. While loads queue, further ones of a large kind
+ * join them without reading, so few actors are read twice. Kinds with only small actors never wait here.
  *
  * A load waits only for the store, and never for a step or a handler, which may need another load.
  * @module
@@ -12,7 +12,7 @@
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import type { PacedLoad } from "../actor/entity_host.ts";
 import { LARGE_LENGTH } from "../common/limits.ts";
-import type { Loaded } from "../store/store.ts";
+import { isLastPage, type Loaded } from "../store/store.ts";
 import { type EventRow, kindOf } from "../store/turn.ts";
 import { warnOfLargeHistory } from "./large_history.ts";
 import { bulkLength, largeActors } from "./memory_pressure.ts";
@@ -67,7 +67,8 @@ class Load implements PacedLoad {
       const length = this.#length = lengthOfLoaded(loaded);
       if (length < LARGE_LENGTH) return loaded;
       lengths.set(kindOf(this.#stream), length);
-      if (length <= 2 * this.#held || window.taken - this.#held < window.permits) {
+      const hasRoom = length <= 2 * this.#held || window.taken - this.#held < window.permits;
+      if (hasRoom || (isLastPage(loaded.events) && !largeActors.isMemoryLow)) {
         this.#hold(length);
         this.#report(0);
         return loaded;

@@ -30,3 +30,17 @@ Deno.test("urgent waiters go first, in their order, also after one has left", { 
   while (semaphore.size > 0) await semaphore.release();
   assertEquals(granted, ["B", "D", "a", "c"]);
 });
+
+Deno.test("a caller gets all its permits as soon as any is free", { permissions: "none" }, () => {
+  const semaphore = new Semaphore(10);
+  const waiters = [9, 50, 4, 4, 4, 4].map((weight) => semaphore.enter(false, weight));
+  const counts = () => [semaphore.taken, semaphore.waiting];
+  assertEquals(counts(), [59, 4]);
+  semaphore.permits = 5;
+  semaphore.release(50);
+  assertEquals(counts(), [9, 4]);
+  semaphore.permits = 15;
+  assertEquals(counts(), [17, 2]);
+  for (const waiter of [waiters[5], waiters[5]]) semaphore.admit(waiter!);
+  assertEquals(counts(), [21, 1]);
+});

@@ -11,6 +11,8 @@ const WAITS = [undefined, { for: "permit" }, { for: "time", at: 1 }, { for: "que
 const TABLE = `
   plain                | stay  | park  | park  | park  | park
   short backlog        | stay  | stay  | stay  | stay  | stay
+  short, fills memory  | stay  | park  | stay  | stay  | stay
+  short, evicted       | stay  | park  | park  | park  | park
   spare seat           | stay  | take  | park  | park  | park
   pinned               | stay  | stay  | stay  | stay  | stay
   long history         | stay  | stay  | stay  | stay  | stay
@@ -27,13 +29,15 @@ Deno.test("a run stays, takes or leaves a seat, or is parked, as the table says"
         entries: PARKED_ENTRIES_MAX + Number(facts.includes("long history")),
         seatEnd: facts.includes("seated") ? 5 : undefined,
         isPinned: facts.includes("pinned"),
+        fillsMemory: facts.includes("fills memory"),
+        isEvicted: facts.includes("evicted"),
         isHeld: facts.includes("held"),
         steps: {
           waiting,
           attempts: facts.includes("used up") ? 5 : 4,
           isResting: (waiting?.for ?? "permit") !== "permit",
         },
-        backlog: { isLong: !facts.includes("short backlog"), hasSpareSeat: facts.includes("spare seat") },
+        backlog: { isLong: !facts.includes("short"), hasSpareSeat: facts.includes("spare seat") },
       })
     );
     assertEquals(decisions.map((decision) => decision.split(" ")[0]), expected, facts);

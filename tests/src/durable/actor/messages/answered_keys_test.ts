@@ -1,0 +1,38 @@
+// What an actor remembers of its answers to idempotency keys.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem, ask } from "../../../../../mod.ts";
+import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { upTo } from "../../workers.ts";
+
+for (const [length, expected] of [[1_000, 0], [20_000, 200]] as const) {
+  Deno.test(`duplicates read ${expected} of 200 replies of ${length} characters, in few round trips`, async () => {
+    let [starts, sales, lookups] = [0, 0, 0];
+    class Shop extends DurableMethodActor<{ sales: number }> {
+      started(): void {
+        starts++;
+      }
+      sell(): string {
+        sales++;
+        return `${++this.state.sales}`.padEnd(length, ".");
+      }
+    }
+    const [Shops, clock] = [entity<Shop>("shop"), new ManualClock()];
+    const store = interceptedStore(new MemoryStore({ forgets: false }), {
+      async call(call, method) {
+        if (method === "answered") await new Promise<void>((resolve) => (lookups++, clock.schedule(100, resolve)));
+        return await call();
+      },
+    });
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store });
+    entities.host(Shops, () => new Shop({ sales: 0 }));
+    const sellAll = () =>
+      Promise.all(upTo(200).map((n) => ask(entities.at(Shops, "tea", { idempotencyKey: `${n}` })).sell()));
+    const receipts = await sellAll();
+    const [repeated] = await Promise.all([sellAll(), clock.advance(500)]);
+    assertEquals([repeated, starts, sales, lookups], [receipts, 1, 200, expected]);
+  });
+}

@@ -1,0 +1,351 @@
+// Needs its own isolate: it replaces the statistics of the heap.
+
+import process from "node:process";
+import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
+import { ActorSystem, ask } from "../../../../mod.ts";
+import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { bulkLength } from "../../../../src/durable/host/memory_pressure.ts";
+import {
+  Collection,
+  DurableMethodActor,
+  Entities,
+  entity,
+  MemoryStore,
+  workflow,
+  type WorkflowContext,
+} from "../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { upTo } from "../workers.ts";
+
+const MB = 1_048_576;
+const [PLENTY, LOW] = [0.79, 0.81];
+let usedShare = PLENTY;
+
+// An old space of 64 MB, in which 2 M characters are a bulk.
+process.getBuiltinModule("node:v8").getHeapStatistics = () =>
+  ({ "used_heap_size": usedShare * 64 * MB, "total_available_size": (160 - usedShare * 64) * MB }) as never;
+
+const text = (length: number) => "x".repeat(length);
+const PATIENT = { timeout: Infinity };
+const Jobs = workflow<string, unknown, { type: "go" }>("job");
+type Context = WorkflowContext<string, { type: "go" }>;
+
+class Page extends DurableMethodActor<{ text: string }> {
+  save({ text }: { text: string }): void {
+    this.state.text = text;
+  }
+  length(): number {
+    return this.state.text.length;
+  }
+  touch(): void {
+    this.state.text += ".";
+  }
+}
+
+/** A process whose reads and commits take `delays`. It counts the loads, and the most reads under way at once. */
+async function open(store = new MemoryStore({ forgets: false }), clock = new ManualClock()) {
+  usedShare = PLENTY;
+  const stack = new AsyncDisposableStack();
+  const [delays, reads] = [{ read: 0, commit: 0 }, { loads: 0, pages: 0, open: 0 }];
+  const faults = { lengthMax: Infinity };
+  const delay = (ms: number) => ms === 0 ? undefined : new Promise<void>((done) => clock.schedule(ms, done));
+  const slowStore = interceptedStore(store, {
+    async commit(commit, { length }) {
+      await delay(delays.commit);
+      return length > faults.lengthMax ? { kind: "refused", error: new Error("A row is too large") } : await commit();
+    },
+    async call(call, method) {
+      if (method === "collections") throw new Error("The store has failed");
+      if (method !== "load" && method !== "eventsAfter") return await call();
+      reads[method === "load" ? "loads" : "pages"]++;
+      reads.open++;
+      await delay(delays.read);
+      reads.open--;
+      return await call();
+    },
+  });
+  const system = stack.use(new ActorSystem({ clock, onUnobservedFailure: () => {} }));
+  const entities = stack.use(await Entities.open(system, { store: slowStore }));
+  stack.defer(() => void (delays.read = delays.commit = 0));
+  const page = (kind: string, key: unknown) => ask(entities.at(entity<Page>(kind), `${key}`));
+  return {
+    ...{ clock, store, entities, delays, faults, reads, delay, page },
+    job: (key: unknown) => entities.at(Jobs, `${key}`),
+    hostPages: (kind: string, options = {}) => entities.host(entity<Page>(kind), () => new Page({ text: "" }), options),
+    async save(kind: string, keys: number[], length: number) {
+      for (const key of keys) await page(kind, key).save({ text: text(length) });
+      await clock.advance(0);
+    },
+    counts: (kind: string) => durableStoresOf(system).views[0]!.kinds.find(({ name }) => name === kind)!,
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}
+
+const from = (first: number, count: number) => upTo(count).map((n) => first + n);
+
+// ------------------------------------------------------------------------------------------------------------- actors
+
+Deno.test("in low memory, each growth unloads twice its size of the actors that were used least recently", async () => {
+  assertEquals(bulkLength(), 2 * MB);
+  await using app = await open();
+  app.hostPages("page");
+  await app.save("page", upTo(50), 100_000);
+  assertEquals(app.counts("page").loaded, 50);
+  usedShare = LOW;
+  await app.page("page", 0).length();
+  assertEquals(app.counts("page").loaded, 50);
+  await app.save("page", from(50, 10), 100_000);
+  assertEquals(app.counts("page").loaded, 40);
+  usedShare = PLENTY;
+  app.reads.loads = 0;
+  for (const key of [0, ...from(21, 39)]) await app.page("page", key).length();
+  assertEquals(app.reads.loads, 0);
+  assertEquals([await app.page("page", 1).length(), app.reads.loads], [100_000, 1]);
+});
+
+Deno.test("actors that free little stay, as do those without an idle timeout", async () => {
+  await using app = await open();
+  for (const kind of ["session", "tiny", "page"]) app.hostPages(kind);
+  app.hostPages("pinned", { idleTimeout: Infinity });
+  usedShare = LOW;
+  await app.save("session", upTo(100), 10_000);
+  await app.save("tiny", upTo(300), 8_000);
+  await app.save("pinned", upTo(30), 100_000);
+  await app.save("page", upTo(40), 100_000);
+  assertEquals(["session", "tiny", "pinned"].map((kind) => app.counts(kind).loaded), [100, 300, 30]);
+  assertLess(app.counts("page").loaded, 15);
+});
+
+Deno.test("the growth of one store unloads the actors of another, which shares its heap", async () => {
+  await using first = await open();
+  await using second = await open();
+  for (const app of [first, second]) app.hostPages("page");
+  await first.save("page", upTo(40), 100_000);
+  usedShare = LOW;
+  await second.save("page", upTo(5), 100_000);
+  assertEquals([first, second].map((app) => app.counts("page").loaded), [30, 5]);
+});
+
+// ---------------------------------------------------------------------------------------------------------- workflows
+
+Deno.test("the histories of running steps stay, even beyond their idle timeout, and other data makes room", async () => {
+  await using app = await open();
+  app.entities.host(Jobs, (_, { step }) => step("upload", () => app.delay(600_000)));
+  for (const kind of ["session", "page"]) app.hostPages(kind);
+  await app.save("session", upTo(50), 10_000);
+  for (const key of upTo(10)) await app.job(key).start(text(900_000));
+  usedShare = LOW;
+  await app.save("page", upTo(40), 100_000);
+  assertEquals([app.counts("job").loaded, app.counts("session").loaded], [10, 50]);
+  assertLess(app.counts("page").loaded, 25);
+  app.reads.loads = 0;
+  usedShare = PLENTY;
+  await app.clock.advance(600_000);
+  await Promise.all(upTo(10).map((key) => app.job(key).status()));
+  assertEquals(app.reads.loads, 10, "each ended workflow is loaded for its status, and none for its step");
+});
+
+for (const [memory, share] of [["low", LOW], ["plentiful", PLENTY]] as const) {
+  Deno.test(`a backlog of large jobs keeps its order, and is parked only if memory is low (${memory})`, async () => {
+    await using app = await open();
+    const [service, ran] = [Promise.withResolvers<void>(), [] as number[]];
+    const upload = (key: string) => service.promise.then(() => app.delay(10)).then(() => void ran.push(Number(key)));
+    app.entities.host(Jobs, (_, { key, step }) => step("upload", () => upload(key)), { maxSteps: 1 });
+    for (const key of upTo(60)) {
+      if (key === 10) usedShare = share;
+      await app.job(key).start(text(300_000));
+      await app.clock.advance(0);
+    }
+    // Those from before, one on the seat of `maxSteps`, and a bulk on spare seats.
+    assertEquals(app.counts("job").loaded, share === LOW ? 18 : 60);
+    service.resolve();
+    await app.clock.advance(1_000);
+    assertEquals(ran, upTo(60));
+  });
+}
+
+Deno.test("runs that wait for a retry are parked when other data grows, but not for their own size", async () => {
+  await using app = await open();
+  let [attempts, replays] = [0, 0];
+  const send = () => (attempts++, Promise.reject(new Error("No answer")));
+  app.entities.host(Jobs, (_, { step }) => (replays++, step("send", send, { backoff: () => 1_000 })));
+  app.hostPages("page");
+  for (const key of upTo(10)) await app.job(key).start(text(900_000));
+  usedShare = LOW;
+  await app.clock.advance(2_500);
+  assertEquals([attempts, replays], [30, 10]);
+  await app.save("page", upTo(4), 400_000);
+  assertEquals([app.counts("job").parked, app.counts("job").loaded], [3, 7]);
+  usedShare = PLENTY;
+  await app.clock.advance(1_000);
+  assertEquals(attempts, 40);
+});
+
+/** A store with workflows that have read so many pages, and wait for a message. */
+async function storeWithHistories(count: number, pages: number, length: number) {
+  await using app = await open();
+  const code = async (_: string, { step, receive }: Context) => {
+    for (const page of upTo(pages)) await step(`page ${page}`, () => text(length));
+    await receive("go");
+  };
+  app.entities.host(Jobs, code);
+  for (const key of upTo(count)) await app.job(key).start("");
+  await app.clock.advance(0);
+  return { store: app.store, code };
+}
+
+Deno.test("in low memory, a status keeps no history loaded, and unloads none that was", async () => {
+  const { store, code } = await storeWithHistories(35, 1, 100_000);
+  await using app = await open(store);
+  app.entities.host(Jobs, code);
+  for (const key of upTo(30)) await app.job(key).status();
+  usedShare = LOW;
+  app.reads.loads = 0;
+  for (const key of [29, 29, 30, 30]) assertEquals((await app.job(key).status()).waits, "receive go");
+  assertEquals(app.reads.loads, 2);
+});
+
+Deno.test("the log names a history each time it doubles, while it grows and while it is loaded", async () => {
+  using log = recordLog();
+  const lines = () =>
+    log.records.splice(0).map(({ code, subject, message }) => [code, subject, /reached|loaded/.exec(message)?.[0]]);
+  await storeWithHistories(1, 3, 600_000);
+  assertEquals(lines(), []);
+  const { store, code } = await storeWithHistories(1, 8, 600_000);
+  assertEquals(lines(), upTo(2).map(() => ["large-history", "/job/0", "reached"]));
+  await using app = await open(store);
+  app.entities.host(Jobs, code);
+  await app.job(0).status();
+  assertEquals(lines(), upTo(2).map(() => ["large-history", "/job/0", "loaded"]));
+});
+
+for (const [length, isPaced] of [[300_000, true], [100, false]] as const) {
+  Deno.test(`steps wait for the store only if their results are large (${length} characters)`, async () => {
+    await using app = await open();
+    const service = Promise.withResolvers<void>();
+    let [ended, seen] = [0, 0];
+    app.entities.host(Jobs, async (_, { step }) => {
+      await step("render", () => service.promise.then(() => (ended++, text(length))));
+      seen++;
+    }, { maxSteps: 10 });
+    for (const key of upTo(60)) await app.job(key).start("");
+    app.delays.commit = 100;
+    service.resolve();
+    await app.clock.advance(50);
+    assertEquals(seen, isPaced ? 4 : 60);
+    assertLessOrEqual(ended, isPaced ? 20 : 60);
+    // A run that is stopped gives up its turn, whether it has got that or not.
+    const terminated = Promise.all(upTo(8).map((key) => app.job(key).terminate()));
+    await app.clock.advance(10_000);
+    await terminated;
+    assertGreater(seen, 51);
+  });
+}
+
+Deno.test("results that the store keeps refusing delay no others", async () => {
+  await using app = await open();
+  app.entities.host(Jobs, (length, { step }) => step("render", () => text(Number(length))).then(() => "done"));
+  app.faults.lengthMax = 500_000;
+  for (const [key, length] of [600_000, 600_000, 600_000, 100_000].entries()) await app.job(key).start(`${length}`);
+  await app.clock.advance(500);
+  assertEquals((await app.job(3).status()).kind, "done");
+});
+
+Deno.test("in low memory, large jobs whose steps never wait for a permit are parked too", async () => {
+  await using app = await open();
+  let [between, most] = [0, 0];
+  app.entities.host(Jobs, async (_, { step }) => {
+    await step("render", () => most = Math.max(most, ++between));
+    await step("send", () => between--);
+  }, { maxSteps: 20 });
+  usedShare = LOW;
+  app.delays.commit = 1;
+  const ended = Promise.all(
+    upTo(100).map((key) => app.job(key).start(text(200_000), { timeout: 60_000 }).then(() => app.job(key).result())),
+  );
+  await app.clock.advance(10_000);
+  await ended;
+  assertLess(most, 50);
+});
+
+// -------------------------------------------------------------------------------------------------------------- loads
+
+async function storeWithPages(count: number, length: number) {
+  await using app = await open();
+  for (const kind of ["page", "tiny"]) app.hostPages(kind);
+  await app.save("page", upTo(count), length);
+  await app.save("tiny", upTo(count), 100);
+  return app.store;
+}
+
+Deno.test("large actors are loaded a bulk at a time, and delay neither small ones nor asks with a timeout", async () => {
+  await using app = await open(await storeWithPages(80, 250_000));
+  for (const kind of ["page", "tiny"]) app.hostPages(kind);
+  await app.save("page", from(100, 10), 250_000);
+  usedShare = LOW;
+  Object.assign(app.delays, { read: 100, commit: 10 });
+  app.reads.loads = 0;
+  const done = { page: 0, tiny: 0, asked: 0 };
+  const read = (kind: "page" | "tiny", key: number) => app.page(kind, key).touch({}, PATIENT).then(() => done[kind]++);
+  for (const key of upTo(40)) read("page", key);
+  await app.clock.advance(150);
+  const [firstDone, reading] = [done.page, app.reads.open];
+  for (const key of from(40, 39)) read("page", key), read("tiny", key);
+  app.page("page", 79).length().then(() => done.asked++);
+  await app.clock.advance(130);
+  const others = [done.tiny, done.asked];
+  await app.clock.advance(2_000);
+  assertLess(firstDone, 20);
+  assertEquals([reading, others, done.page], [9, [39, 1], 79]);
+  assertLessOrEqual(app.reads.loads, 39 + 80 + 31, "only those of the first burst are read twice");
+});
+
+for (const [memory, share] of [["low", LOW], ["plentiful", PLENTY]] as const) {
+  Deno.test(`loads outrun the commits only while memory is plentiful (${memory})`, async () => {
+    await using app = await open(await storeWithPages(60, 250_000));
+    app.hostPages("page");
+    usedShare = share;
+    Object.assign(app.delays, { read: 10, commit: 1_000 });
+    const touched = Promise.all(upTo(60).map((key) => app.page("page", key).touch({}, PATIENT)));
+    await app.clock.advance(500);
+    const waiting = durableStoresOf(app.entities.system).views[0]!.recoveries;
+    assert(share === LOW ? waiting > 30 : waiting === 0, `${waiting} loads wait`);
+    await app.clock.advance(20_000);
+    await touched;
+  });
+}
+
+Deno.test("loads that fail in another read give their room back", async () => {
+  await using app = await open(await storeWithPages(20, 250_000));
+  class Album extends Page {
+    readonly photos = new Collection<number, string>(this, "photos");
+  }
+  app.entities.host(entity<Album>("page"), () => new Album({ text: "" }));
+  app.hostPages("other");
+  await app.save("other", upTo(40), 250_000);
+  app.delays.read = 100;
+  const failed = Promise.allSettled(upTo(20).map((key) => app.page("page", key).length()));
+  await app.clock.advance(200_000);
+  await failed;
+  app.delays.read = 0;
+  await app.save("other", from(100, 20), 250_000);
+  usedShare = LOW;
+  assertEquals(await app.page("other", 0).length(), 250_000);
+});
+
+Deno.test("of several long histories that outgrow the bulk, one reads on at a time", async () => {
+  const { store, code } = await storeWithHistories(2, 12, 600_000);
+  using _ = recordLog();
+  await using app = await open(store);
+  app.entities.host(Jobs, code);
+  app.delays.read = 100;
+  const times = Promise.all(upTo(2).map((key) => app.job(key).status().then(() => app.clock.now())));
+  await app.clock.advance(450);
+  const { open: reading } = app.reads;
+  await app.clock.advance(2_000);
+  const [first, second] = await times;
+  assertEquals(reading, 1);
+  assertGreater(Math.abs(second! - first!), 200);
+});

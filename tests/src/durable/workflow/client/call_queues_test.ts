@@ -1,0 +1,101 @@
+// How large calls to workflows wait for their turn.
+
+import { assertEquals, assertLessOrEqual } from "@std/assert";
+import { ActorSystem } from "../../../../../mod.ts";
+import { LoadShedder } from "../../../../../src/durable/actor/load_shedder.ts";
+import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { CallQueues } from "../../../../../src/durable/workflow/client/call_queues.ts";
+import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { upTo } from "../../workers.ts";
+
+const INPUT = "x".repeat(100_000);
+const Imports = workflow<string, void, { type: "go"; text: string }>("import");
+
+/** Entities on a link that carries 1,000 characters in each ms. */
+async function open() {
+  const [stack, clock] = [new AsyncDisposableStack(), new ManualClock()];
+  const store = interceptedStore(new MemoryStore({ forgets: false }), {
+    commit: (commit, { length }) =>
+      new Promise<void>((resolve) => clock.schedule(length / 1_000, resolve)).then(commit),
+  });
+  const entities = stack.use(await Entities.open(stack.use(new ActorSystem({ clock })), { store }));
+  entities.host(Imports, async (_, { receive }) => void await receive("go"), { strict: true });
+  return {
+    jobs: upTo(100).map((n) => entities.at(Imports, `${n}`)),
+    /** Lets the calls end, and returns the messages of their errors. */
+    async failures(calls: Promise<unknown>[]) {
+      const [results] = await Promise.all([Promise.allSettled(calls), clock.advance(100_000)]);
+      return results.flatMap((result) => result.status === "rejected" ? result.reason.message : []);
+    },
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}
+
+Deno.test("a burst of large starts or messages succeeds on a slow link", async () => {
+  await using app = await open();
+  assertEquals(await app.failures(app.jobs.map((job) => job.start(INPUT))), []);
+  assertEquals(await app.failures(app.jobs.map((job) => job.send({ type: "go", text: INPUT }))), []);
+});
+
+for (const options of [{}, { timeout: 60_000 }]) {
+  Deno.test(`no message overtakes a large start that waits (${JSON.stringify(options)})`, async () => {
+    await using app = await open();
+    const starts = app.jobs.map((job) => job.start(INPUT, { timeout: Infinity }));
+    const sends = app.jobs.map((job) => job.send({ type: "go", text: "" }, options));
+    assertEquals(await app.failures([...starts, ...sends]), []);
+  });
+}
+
+/** Calls that take `ms[owner]`. The owner of a stream is its first letter, until `moved` names another. */
+function queuesWith(ms: Record<string, number>) {
+  const [clock, workload, moved, sent] = [
+    new ManualClock(),
+    new LoadShedder(),
+    new Map<string, string>(),
+    [] as string[],
+  ];
+  const ownerOf = (stream: string) => moved.get(stream) ?? stream[0]!;
+  const queues = new CallQueues(clock, { workload: () => workload, ownerOf });
+  const call = (stream: string, type: string, length: number) =>
+    queues.run({ stream, type, length }, () => {
+      sent.push(`${type} ${stream}`);
+      return new Promise<void>((resolve) => clock.schedule(ms[ownerOf(stream)]!, resolve));
+    });
+  return { clock, moved, sent, call };
+}
+
+Deno.test("large starts for a node that hangs delay only later calls to their own workflows", async () => {
+  const { clock, moved, sent, call } = queuesWith({ a: 5_000, b: 10 });
+  for (const n of upTo(30)) call(`a${n}`, "start", 100_000);
+  sent.length = 0;
+  moved.set("a29", "b");
+  call("a29", "deliver", 100_000);
+  call("b0", "start", 100_000);
+  call("a30", "start", 100);
+  call("a0", "deliver", 100_000);
+  await clock.advance(100);
+  assertEquals(sent, ["start b0", "start a30", "deliver a0"]);
+  await clock.advance(20_000);
+  assertEquals(sent.slice(-2), ["start a29", "deliver a29"]);
+});
+
+Deno.test("quick calls widen the limit, and the next burst begins with the first limit again", async () => {
+  const { clock, sent, call } = queuesWith({ a: 100 });
+  for (const burst of upTo(2)) {
+    sent.length = 0;
+    for (const n of upTo(500)) call(`a${burst}-${n}`, "start", 100_000);
+    assertLessOrEqual(sent.length, 21);
+    await clock.advance(500);
+    assertEquals(sent.length, 500);
+    await clock.advance(100);
+  }
+});
+
+Deno.test("a call that finds room does not overtake one that has just got its turn", async () => {
+  const { clock, sent, call } = queuesWith({ a: 100 });
+  call("a0", "start", 3_000_000).then(() => call("a1", "deliver", 1));
+  call("a1", "start", 100_000);
+  await clock.advance(300);
+  assertEquals(sent, ["start a0", "start a1", "deliver a1"]);
+});
