@@ -66,6 +66,11 @@ export class Wire {
     if (segment === "end") this.#rejectWriters();
   }
 
+  /** Ends the stream, because the writer has closed. */
+  end(): void {
+    this.send("end");
+  }
+
   /** Resets the connection, because the writing process has died. This overrides an earlier end of the stream. */
   reset(): void {
     this.#hasEnded = false;

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { AcceptQueue } from "../../remote/transport/accept_queue.ts";
+import { PipeConnection } from "../../remote/transport/pipe_connection.ts";
 import type {
   Address,
   Connection,
@@ -17,12 +19,18 @@ import { Wire } from "./wire.ts";
 /** Delay before an unanswered attempt to connect is repeated, as in TCP. */
 const RETRY_MS = 1_000;
 
+/** A port on which a process listens. */
+interface SimulatedPort {
+  readonly process: Process;
+  readonly queue: AcceptQueue;
+}
+
 /** All listeners and connections of a simulation. */
 export class Wires {
   readonly #time: SimulatedTime;
   readonly #network: SimulatedNetwork;
   // By host and port.
-  readonly #listeners: Map<string, SimulatedListener> = new Map();
+  readonly #listeners: Map<string, SimulatedPort> = new Map();
   readonly #processes: () => ReadonlyMap<string, Process>;
   readonly #open: Set<Wire> = new Set();
   #nextPort = 49_152;
@@ -61,9 +69,9 @@ export class Wires {
     const address = { hostname, port: port === 0 ? this.#nextPort++ : port };
     const name = `${process.host}:${address.port}`;
     if (this.#listeners.has(name)) return Promise.reject(new Error(`Address already in use: ${name}`));
-    const listener = new SimulatedListener(process, address, () => this.#listeners.delete(name));
-    this.#listeners.set(name, listener);
-    return Promise.resolve(listener);
+    const queue = new AcceptQueue(address, () => this.#listeners.delete(name));
+    this.#listeners.set(name, { process, queue });
+    return Promise.resolve(queue);
   }
 
   #connect(from: Process, address: Address, { signal }: TransportConnectOptions = {}): Promise<Connection> {
@@ -94,14 +102,14 @@ export class Wires {
     });
   }
 
-  #established(from: Process, listener: SimulatedListener, address: Address): Connection {
-    const { process: to } = listener;
+  #established(from: Process, { process: to, queue }: SimulatedPort, address: Address): Connection {
     const parts = { timeline: this.#time, network: this.#network, epoch: this.#network.epoch };
     const over = (wire: Wire) => this.#open.delete(wire);
     const [there, back] = [new Wire(from, to, parts, over), new Wire(to, from, parts, over)];
     this.#open.add(there).add(back);
-    listener.push(new WireConnection({ hostname: from.host, port: this.#nextPort++ }, there, back));
-    return new WireConnection(address, back, there);
+    const accepted = new PipeConnection({ hostname: from.host, port: this.#nextPort++ }, there, back);
+    to.do(() => queue.push(accepted));
+    return new PipeConnection(address, back, there);
   }
 
   #isLinked(a: Process, b: Process): boolean {
@@ -113,66 +121,4 @@ export class Wires {
 
 function refused({ hostname, port }: Address): Error {
   return Object.assign(new Error(`Connection refused: ${hostname}:${port}`), { code: "ECONNREFUSED" });
-}
-
-class SimulatedListener implements Listener {
-  readonly process: Process;
-  readonly address: Address;
-  readonly #closed: () => void;
-  readonly #queue: Connection[] = [];
-  readonly #waiting: ((connection: Connection | undefined) => void)[] = [];
-  #isClosed = false;
-
-  constructor(process: Process, address: Address, closed: () => void) {
-    this.process = process;
-    this.address = address;
-    this.#closed = closed;
-  }
-
-  push(connection: Connection): void {
-    this.process.do(() => {
-      const waiting = this.#waiting.shift();
-      if (waiting === undefined) this.#queue.push(connection);
-      else waiting(connection);
-    });
-  }
-
-  accept(): Promise<Connection | undefined> {
-    const connection = this.#queue.shift();
-    if (connection !== undefined || this.#isClosed) return Promise.resolve(connection);
-    return new Promise((resolve) => this.#waiting.push(resolve));
-  }
-
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#closed();
-    for (const connection of this.#queue.splice(0)) connection.close();
-    for (const waiting of this.#waiting.splice(0)) waiting(undefined);
-  }
-}
-
-class WireConnection implements Connection {
-  readonly remote: Address;
-  readonly #incoming: Wire;
-  readonly #outgoing: Wire;
-
-  constructor(remote: Address, incoming: Wire, outgoing: Wire) {
-    this.remote = remote;
-    this.#incoming = incoming;
-    this.#outgoing = outgoing;
-  }
-
-  read(): Promise<Uint8Array | undefined> {
-    return this.#incoming.read();
-  }
-
-  write(bytes: Uint8Array): Promise<void> {
-    return this.#outgoing.write(bytes);
-  }
-
-  close(): void {
-    this.#outgoing.send("end");
-    this.#incoming.stop();
-  }
 }

@@ -6,6 +6,7 @@
  */
 
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "../../remote/mod.ts";
+import { AcceptQueue } from "../../remote/spi.ts";
 import { CinemaError, onAbort } from "../../src/spi.ts";
 import { PortConnection } from "./port_connection.ts";
 import { newRings, RingConnection } from "./ring_connection.ts";
@@ -38,7 +39,7 @@ export class ThreadTransport implements Transport {
   readonly #id: string;
   readonly #post: (dial: Dial) => void;
   readonly #isShared: boolean;
-  readonly #listeners: Map<number, ThreadListener> = new Map();
+  readonly #listeners: Map<number, AcceptQueue> = new Map();
   readonly #attempts: Map<number, { readonly to: string; readonly settle: (isAccepted: boolean) => void }> = new Map();
   readonly #connections: Set<Connection> = new Set();
   #lastAttempt = 0;
@@ -78,7 +79,7 @@ export class ThreadTransport implements Transport {
     const listeners = this.#listeners;
     if (listeners.has(port)) return Promise.reject(new CinemaError(`Cannot listen on port ${port}: it is in use`));
     if (port === 0) port = Math.max(0, ...listeners.keys()) + 1;
-    const listener = new ThreadListener({ hostname: this.#id, port }, () => listeners.delete(port));
+    const listener = new AcceptQueue({ hostname: this.#id, port }, () => listeners.delete(port));
     listeners.set(port, listener);
     return Promise.resolve(listener);
   }
@@ -92,7 +93,7 @@ export class ThreadTransport implements Transport {
       return;
     }
     const listener = isOwn ? this.#listeners.get(dial.port) : undefined;
-    if (listener !== undefined) listener.add(this.#open(dial.wire, { hostname: from, port: 0 }, false));
+    if (listener !== undefined) listener.push(this.#open(dial.wire, { hostname: from, port: 0 }, false));
     else for (const port of portsOf(dial)) port.close();
     this.#post({ kind: "dial", step: listener === undefined ? "refused" : "accepted", from: to, to: from, attempt });
   }
@@ -120,37 +121,5 @@ export class ThreadTransport implements Transport {
       : new RingConnection(wire, end);
     this.#connections.add(connection);
     return connection;
-  }
-}
-
-class ThreadListener implements Listener {
-  readonly address: Address;
-  readonly #onClose: () => void;
-  readonly #unaccepted: Connection[] = [];
-  readonly #acceptors: ((connection: Connection | undefined) => void)[] = [];
-  #isClosed = false;
-
-  constructor(address: Address, onClose: () => void) {
-    this.address = address;
-    this.#onClose = onClose;
-  }
-
-  add(connection: Connection): void {
-    const accept = this.#acceptors.shift();
-    if (accept === undefined) this.#unaccepted.push(connection);
-    else accept(connection);
-  }
-
-  accept(): Promise<Connection | undefined> {
-    if (this.#isClosed || this.#unaccepted.length > 0) return Promise.resolve(this.#unaccepted.shift());
-    return new Promise((resolve) => this.#acceptors.push(resolve));
-  }
-
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#onClose();
-    for (const connection of this.#unaccepted.splice(0)) connection.close();
-    for (const accept of this.#acceptors.splice(0)) accept(undefined);
   }
 }

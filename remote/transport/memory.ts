@@ -4,7 +4,9 @@
  */
 
 import { type Clock, type Random, systemClock, systemRandom } from "../../src/spi.ts";
+import { AcceptQueue } from "./accept_queue.ts";
 import { type Faults, Pipe } from "./memory_pipe.ts";
+import { PipeConnection } from "./pipe_connection.ts";
 import type {
   Address,
   Connection,
@@ -57,7 +59,7 @@ export class MemoryNetwork implements Transport {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #faults: Faults;
-  readonly #listeners: Map<string, MemoryListener> = new Map();
+  readonly #listeners: Map<string, AcceptQueue> = new Map();
   readonly #pipes: Set<Pipe> = new Set();
   #nextPort = 49_152;
   #isPaused = false;
@@ -86,8 +88,8 @@ export class MemoryNetwork implements Transport {
     const own: Address = { hostname: "memory", port: this.#nextPort++ };
     const lost = () => [there, back].forEach((pipe) => pipe.break());
     there.onReset = back.onReset = lost;
-    listener.push(new MemoryConnection(own, there, back));
-    return new MemoryConnection(address, back, there);
+    listener.push(new PipeConnection(own, there, back));
+    return new PipeConnection(address, back, there);
   }
 
   /** Starts listening, or rejects if the address is in use. The listener itself never refuses a connection. */
@@ -96,7 +98,7 @@ export class MemoryNetwork implements Transport {
     const address = { hostname, port: port === 0 ? this.#freePort(hostname) : port };
     const name = nameOf(address);
     if (this.#listeners.has(name)) return Promise.reject(new Error(`Address already in use: ${name}`));
-    const listener = new MemoryListener(address, () => this.#listeners.delete(name));
+    const listener = new AcceptQueue(address, () => this.#listeners.delete(name));
     this.#listeners.set(name, listener);
     return Promise.resolve(listener);
   }
@@ -128,69 +130,6 @@ export class MemoryNetwork implements Transport {
     this.#pipes.add(pipe);
     if (this.#isPaused) pipe.pause();
     return pipe;
-  }
-}
-
-class MemoryConnection implements Connection {
-  readonly remote: Address;
-  readonly #incoming: Pipe;
-  readonly #outgoing: Pipe;
-
-  constructor(remote: Address, incoming: Pipe, outgoing: Pipe) {
-    this.remote = remote;
-    this.#incoming = incoming;
-    this.#outgoing = outgoing;
-  }
-
-  read(): Promise<Uint8Array | undefined> {
-    return this.#incoming.read();
-  }
-
-  write(bytes: Uint8Array): Promise<void> {
-    return this.#outgoing.write(bytes);
-  }
-
-  close(): void {
-    this.#outgoing.end();
-    this.#incoming.stop();
-  }
-}
-
-/** Accepts the connections that are pushed to it. */
-export class MemoryListener implements Listener {
-  readonly address: Address;
-  readonly #forget: () => void;
-  #queue: Connection[] = [];
-  #waiting: ((connection: Connection | undefined) => void)[] = [];
-  #isClosed = false;
-
-  constructor(address: Address, forget: () => void) {
-    this.address = address;
-    this.#forget = forget;
-  }
-
-  push(connection: Connection): void {
-    if (this.#isClosed) return connection.close();
-    const waiting = this.#waiting.shift();
-    if (waiting === undefined) this.#queue.push(connection);
-    else waiting(connection);
-  }
-
-  accept(): Promise<Connection | undefined> {
-    if (this.#isClosed) return Promise.resolve(undefined);
-    const connection = this.#queue.shift();
-    if (connection !== undefined) return Promise.resolve(connection);
-    return new Promise((resolve) => this.#waiting.push(resolve));
-  }
-
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#forget();
-    for (const connection of this.#queue) connection.close();
-    for (const waiting of this.#waiting) waiting(undefined);
-    this.#queue = [];
-    this.#waiting = [];
   }
 }
 

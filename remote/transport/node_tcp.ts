@@ -4,6 +4,7 @@
  */
 
 import type { AddressInfo, Server, Socket } from "node:net";
+import { AcceptQueue } from "./accept_queue.ts";
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "./transport.ts";
 
 /** Connections that may wait for `accept()`. `node:net` accepts eagerly, so the system's own limit has no effect. */
@@ -46,9 +47,21 @@ async function listen({ hostname, port }: Address): Promise<Listener> {
     // Without `exclusive`, the workers of `node:cluster` would share one port and get each other's connections.
     server.listen(
       { host: withoutBrackets(hostname), port, exclusive: true },
-      () => resolve(new ServerListener(server)),
+      () => resolve(listenerOf(server)),
     );
   });
+}
+
+function listenerOf(server: Server): Listener {
+  const { address: hostname, port } = server.address() as AddressInfo;
+  const queue = new AcceptQueue({ hostname, port }, () => server.close());
+  server.on("connection", (socket) => {
+    const connection = new SocketConnection(socket);
+    // A socket has no address when its peer has reset it already.
+    if (socket.remoteAddress === undefined || queue.length >= UNACCEPTED_MAX) connection.close();
+    else queue.push(connection);
+  });
+  return queue;
 }
 
 function withoutBrackets(hostname: string): string {
@@ -103,42 +116,5 @@ class SocketConnection implements Connection {
     this.#error ??= error;
     this.#failWrite?.(this.#error);
     this.#wakeReader?.();
-  }
-}
-
-/** A server that listens. */
-class ServerListener implements Listener {
-  readonly address: Address;
-  readonly #server: Server;
-  readonly #unaccepted: Connection[] = [];
-  readonly #accepting: ((connection: Connection | undefined) => void)[] = [];
-  #isClosed = false;
-
-  constructor(server: Server) {
-    const { address, port } = server.address() as AddressInfo;
-    this.address = { hostname: address, port };
-    this.#server = server.on("connection", (socket) => this.#take(socket));
-  }
-
-  accept(): Promise<Connection | undefined> {
-    if (this.#isClosed || this.#unaccepted.length > 0) return Promise.resolve(this.#unaccepted.shift());
-    return new Promise((resolve) => this.#accepting.push(resolve));
-  }
-
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#server.close();
-    for (const connection of this.#unaccepted.splice(0)) connection.close();
-    for (const resolve of this.#accepting.splice(0)) resolve(undefined);
-  }
-
-  #take(socket: Socket): void {
-    const connection = new SocketConnection(socket);
-    // A socket has no address when its peer has reset it already.
-    if (this.#isClosed || socket.remoteAddress === undefined || this.#unaccepted.length >= UNACCEPTED_MAX) {
-      connection.close();
-    } else if (this.#accepting.length > 0) this.#accepting.shift()!(connection);
-    else this.#unaccepted.push(connection);
   }
 }
