@@ -27,6 +27,7 @@ jobs:
         task:
           - bench:smoke
           - test:slow browser
+          - test:slow clients
           - test:slow examples
           - test:slow long
           - test:slow protobufjs
