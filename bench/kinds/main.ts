@@ -61,7 +61,7 @@ async function measure(checkout: string, kinds: number): Promise<Record<string, 
   const alone = {
     "a start, ms of CPU": await staying.ask("start"),
     "idle heap, MB": await staying.ask("heap"),
-    "  once it has used each shard itself": usedMb,
+    "  a minute after a job in each shard": usedMb,
     "an idle second, ms of CPU": await staying.ask("idle"),
     "a scrape, ms of CPU": await staying.ask("scrape"),
     "the troubles, ms of CPU": await staying.ask("troubles"),

@@ -20,7 +20,7 @@ const kinds = Array.from({ length: Number(Deno.args[1]) }, (_, n) => {
   return workflow(`job-${n}`, (_: void, { step }) => step("work", () => {}));
 });
 const entities = await Entities.open(Deno.args[0]!, { listen: "127.0.0.1:0" });
-for (const kind of kinds) entities.host(kind);
+for (const kind of kinds) entities.host(kind, { idleTimeout: 1_000 });
 const page = observer(entities.system, { history: false });
 const shardCount = (): number => durableStoresOf(entities.system).views[0]!.shardCount;
 const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1_000;
@@ -53,10 +53,14 @@ async function call(): Promise<void> {
 }
 
 const COMMANDS: Record<string, () => unknown> = {
-  /** Uses each shard once. */
+  /** Runs a workflow in each shard, and waits until the shards have been idle for a minute. */
   async use() {
     const keys = new Map(Array.from({ length: 2_000 }, (_, n) => [shardOf(`${n}`, SHARDS), `${n}`]));
-    for (const kind of kinds) await Promise.all(keys.values().map((key) => entities.at(kind, key).status()));
+    for (const kind of kinds) {
+      const jobs = [...keys.values()].map((key) => entities.at(kind, key));
+      await Promise.all(jobs.map((job) => job.start(undefined, { timeout: 60_000 }).then(() => job.result())));
+    }
+    await delay(65_000);
   },
   /** The CPU time of the process until it has all shards, and has read what waits in them. */
   async start() {

@@ -2,10 +2,11 @@
  * A shard of workflows that costs almost nothing until it has work. Most shards of an application with many kinds have
  * none, so they would otherwise dominate its heap, its start and its handovers.
  *
- * The node owns such a shard like any other, but the shard is _dormant_: it is only a claim. It wakes, and stays awake,
- * at its first message, shortly before its first timer, or at once if it has tells or unfinished workflows. Only the
- * owner writes to a shard, so one look at the store is enough. Shards of actors are never dormant, because they also
- * have projections, indexes and presence.
+ * The node owns such a shard like any other, but the shard is _dormant_: it is only a claim. It wakes at a message,
+ * shortly before a timer, or at once if it has tells or unfinished workflows. Only the owner writes to a shard, so one
+ * look at the store is enough. A shard that has had no work for a while becomes dormant again, under the same claim.
+ *
+ * Shards of actors are never dormant, because they also have projections, indexes and presence.
  * @module
  */
 
@@ -18,21 +19,23 @@ import { Shard } from "../host/shard.ts";
 import type { SharedShard } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
 import { AT_START, kindOf } from "../store/turn.ts";
-import { WAKE_AHEAD_MS } from "./limits.ts";
+import { DORMANT_AFTER_MS, WAKE_AHEAD_MS } from "./limits.ts";
 import type { LocalShard } from "./own_shards.ts";
 
 /** What a {@linkcode LazyShard} needs. */
 export interface LazyShardOptions {
   readonly store: SharedShard;
   readonly claim: Claim;
+  /** Whether it is open from the start, because it is known to have work. */
+  readonly isAwake: boolean;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
-  /** Starts running the shard under its claim. */
-  readonly open: () => Shard;
+  /** Starts running the shard. */
+  readonly open: (claim: Claim, lazy: LazyShard) => Shard;
   /** Gives up the claim of a dormant shard. */
-  readonly release: () => Promise<void>;
+  readonly release: (claim: Claim) => Promise<void>;
   /** Called when a dormant shard is lost. One that is awake reports that itself. */
-  readonly lost: (error: ShardLostError) => void;
+  readonly lost: (error: ShardLostError, lazy: LazyShard) => void;
 }
 
 /** The shard that runs the durable actors or workflows of `shard`, unless that is dormant or has ordinary actors. */
@@ -40,28 +43,37 @@ export function runningShard(shard: LocalShard | undefined): Shard | undefined {
   return shard instanceof Shard ? shard : shard instanceof LazyShard ? shard.awake : undefined;
 }
 
-/** A claimed shard of workflows, which is opened when it first has work. */
+/** A claimed shard of workflows, which is open only while it has work. */
 export class LazyShard implements LocalShard {
   /** Resolves when the store has shown whether the shard has work. It never rejects. */
-  readonly checked: Promise<void>;
+  readonly checked: Promise<void> | undefined;
   readonly #options: LazyShardOptions;
   #awake: Shard | undefined;
-  #nextTimerAt = Infinity;
+  /** The claim while it is dormant. */
+  #claim: Claim;
+  /** When it wakes or, if it is awake, when it next checks whether it is idle. */
+  #dueAt = Infinity;
+  /** Whether it has had a message since that last check. */
+  #wasUsed = false;
+  /** Operations under way. A wait for a result needs no loaded actor. */
+  #operations = 0;
   /** Whether it was given up or lost while it was dormant. */
   #isClosed = false;
 
   constructor(options: LazyShardOptions) {
     this.#options = options;
-    this.checked = this.#check();
+    this.#claim = options.claim;
+    if (options.isAwake) this.#wake();
+    else this.checked = this.#checkFirst();
   }
 
-  /** The running shard, once there is one. */
+  /** The running shard, unless it is dormant. */
   get awake(): Shard | undefined {
     return this.#awake;
   }
 
   get claim(): Claim {
-    return this.#awake?.gate.claim ?? this.#options.claim;
+    return this.#awake?.gate.claim ?? this.#claim;
   }
 
   get actors(): LivingActors {
@@ -88,30 +100,72 @@ export class LazyShard implements LocalShard {
     return this.#awake?.passingTo;
   }
 
-  operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
-    return this.#wake().operate(stream, operation, options);
+  async operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
+    this.#operations++;
+    try {
+      return await this.#wake().operate(stream, operation, options);
+    } finally {
+      this.#operations--;
+    }
   }
 
-  /** Wakes the shard if a timer is due soon. Call it with each heartbeat. */
-  wakeIfDue(now: number = this.#options.now()): void {
-    if (!this.#isClosed && this.#nextTimerAt - WAKE_AHEAD_MS <= now) this.#wake();
+  /** Wakes the shard if a timer is due soon, or makes it dormant if it is idle. Call it with each heartbeat. */
+  tick(now: number): void {
+    if (now < this.#dueAt || this.#isClosed) return;
+    if (this.#awake === undefined) return void this.#wake();
+    this.#dueAt = now + DORMANT_AFTER_MS;
+    if (this.#isIdle(this.#awake)) this.#becomeDormant(this.#awake);
+    this.#wasUsed = false;
   }
 
   /** Ends a shard whose claim no longer holds. */
   lose(error: ShardLostError): void {
     if (this.#awake !== undefined) return this.#awake.gate.lose(error);
     this.#isClosed = true;
-    this.#options.lost(error);
+    this.#options.lost(error, this);
   }
 
   async close(next?: string): Promise<void> {
     if (this.#awake !== undefined) return await this.#awake.close(next);
     if (this.#isClosed) return;
     this.#isClosed = true;
-    await this.#options.release();
+    await this.#options.release(this.#claim);
   }
 
-  async #check(): Promise<void> {
+  #wake(): Shard {
+    this.#wasUsed = true;
+    if (this.#awake !== undefined) return this.#awake;
+    this.#dueAt = this.#options.now() + DORMANT_AFTER_MS;
+    const shard = this.#awake = this.#options.open(this.#claim, this);
+    // A caller has found the shard just before it closed. It gets the refusal of a closed shard, and looks again.
+    if (this.#isClosed) discard(shard);
+    return shard;
+  }
+
+  async #checkFirst(): Promise<void> {
+    const dueAt = await this.#readDueAt();
+    if (this.#awake !== undefined || this.#claim !== this.#options.claim) return;
+    this.#dueAt = dueAt;
+    this.tick(this.#options.now());
+  }
+
+  #isIdle({ isOpen, actors, gate, deliveries, workflows }: Shard): boolean {
+    return isOpen && !this.#wasUsed && this.#operations + actors.size + gate.waiting + deliveries === 0 &&
+      workflows.values().every(({ load }) => load.workflows === 0);
+  }
+
+  /** The store's answer counts only if the shard has stored nothing meanwhile. */
+  async #becomeDormant(shard: Shard): Promise<void> {
+    const { position } = shard.gate.claim;
+    const dueAt = await this.#readDueAt();
+    const { claim } = shard.gate;
+    if (dueAt <= this.#dueAt || claim.position !== position || !this.#isIdle(shard)) return;
+    [this.#awake, this.#claim, this.#dueAt] = [undefined, claim, dueAt];
+    discard(shard);
+  }
+
+  /** When the shard has to be awake, by what the store has. It never rejects. */
+  async #readDueAt(): Promise<number> {
     const { store } = this.#options;
     try {
       const [tells, timerAt = Infinity, { unfinished, isIndexed }] = await Promise.all([
@@ -119,22 +173,16 @@ export class LazyShard implements LocalShard {
         store.nextTimerAt(AT_START - 1),
         store.countRuns(kindOf(store.id)),
       ]);
-      this.#nextTimerAt = tells.length === 0 && unfinished === 0 && isIndexed ? timerAt : -Infinity;
+      return tells.length === 0 && unfinished === 0 && isIndexed ? timerAt - WAKE_AHEAD_MS : -Infinity;
     } catch {
       // A running shard reports the failure, and retries.
-      this.#nextTimerAt = -Infinity;
+      return -Infinity;
     }
-    this.wakeIfDue();
   }
+}
 
-  #wake(): Shard {
-    if (this.#awake !== undefined) return this.#awake;
-    const shard = this.#awake = this.#options.open();
-    // A caller has found the shard just before it closed. It gets the refusal of a closed shard, and looks again.
-    if (this.#isClosed) {
-      shard.gate.close(new Error("The shard has moved"));
-      shard.close().catch(ignore("It has no actors"));
-    }
-    return shard;
-  }
+/** Closes a shard that has no actors. Its gate closes first, so that the shard does not release its claim. */
+function discard(shard: Shard): void {
+  shard.gate.close(new Error("The shard is no longer open"));
+  shard.close().catch(ignore("It has no actors"));
 }

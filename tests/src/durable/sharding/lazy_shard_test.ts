@@ -70,6 +70,63 @@ Deno.test("shards without work are owned, counted and handed over unopened, and 
   assertEquals([(await nodes.run(b.at(Jobs, "0").status())).kind, opened.count], ["done", 1]);
 });
 
+Deno.test("a shard that was idle for a minute becomes dormant under its claim, and loses no timer", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  using opened = counting(WorkflowPlan.prototype, "open");
+  const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000, keep: 200_000 }));
+  const run = (key: string) => nodes.run(a.at(Jobs, key).start("end").then(() => a.at(Jobs, key).result()));
+  for (const key of "abcd") await run(key).then(() => nodes.clock.advance(20_000));
+  assertEquals(opened.count, 1);
+  await nodes.clock.advance(60_000);
+  await run("e");
+  assertEquals([opened.count, await nodes.run(a.count(Jobs))], [2, 5]);
+  await nodes.clock.advance(201_000);
+  assertEquals([await nodes.run(a.count(Jobs)), nodes.events.get("a")!.map(({ kind }) => kind)], [0, ["shard-taken"]]);
+});
+
+Deno.test("a shard stays open while a workflow sleeps in it, or a caller waits for a result", async () => {
+  for (const isStarted of [true, false]) {
+    await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+    using opened = counting(WorkflowPlan.prototype, "open");
+    const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000 }));
+    const job = a.at(Jobs, "a");
+    const waited = isStarted ? job.start("wait") : job.result();
+    await nodes.clock.advance(200_000);
+    assertEquals(viewOf(a).kinds[0]!.unfinished, Number(isStarted));
+    await nodes.run(Promise.all([waited, job.start("end")]));
+    assertEquals(opened.count, 1);
+  }
+});
+
+Deno.test("a shard stays open for as long as its kind keeps a journal loaded", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 300_000 }));
+  await nodes.run(a.at(Jobs, "a").status());
+  await nodes.clock.advance(200_000);
+  assertEquals(viewOf(a).kinds[0]!.loaded, 1);
+});
+
+Deno.test("a shard stays open if a workflow has run in it while it was asking the store", async () => {
+  let answer: Promise<void> | undefined;
+  const store = interceptedStore(new MemoryStore({ shards: 1 }), {
+    call: (call, method) =>
+      call().then((result) => method === "countRuns" && answer ? answer.then(() => result) : result),
+  });
+  await using nodes = new Nodes(store);
+  const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000, keep: 500_000 }));
+  await nodes.run(a.at(Jobs, "a").status());
+  await nodes.clock.advance(1_000);
+  const late = Promise.withResolvers<void>();
+  answer = late.promise;
+  await nodes.clock.advance(65_000);
+  answer = undefined;
+  await nodes.run(a.at(Jobs, "a").start("end"));
+  await nodes.clock.advance(35_000);
+  late.resolve();
+  await nodes.clock.advance(500_000);
+  assertEquals(await nodes.run(a.count(Jobs)), 0);
+});
+
 Deno.test("a dormant shard fires its timers on time", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
   const endedAt = nodes.clock.now();
