@@ -10,7 +10,7 @@ import { readSources, ROOT } from "../lint/source_tree.ts";
 
 /**
  * The suites, whose test files share an isolate, by folder. The first match counts. The other tests mostly wait for
- * processes, and `test.include` in `deno.json` lists them.
+ * processes, so the gate runs their files side by side.
  */
 const SUITES = Object.entries({
   "tests/src/durable/workflow/": "workflows",
@@ -26,6 +26,27 @@ const SUITES = Object.entries({
   "tests/cluster/": "cluster",
   "tests/sim/": "simulations",
 });
+
+/** The gate runs every example. These have more tests, most of them with processes. */
+const EXAMPLES = [
+  "chat",
+  "cluster_pingpong",
+  "distributed_kv",
+  "import",
+  "observer",
+  "queens",
+  "remote_calculator",
+  "signup",
+];
+
+/** The gate and plain `deno test` skip these, which take long. `deno task test:slow long` runs them all, and `membership` and `exhaustion` run theirs. */
+export const SLOW: readonly string[] = [
+  "tests/sim/membership/",
+  "tests/process/membership/",
+  "tests/security/exhaustion_",
+  "tests/security/names_",
+  ...EXAMPLES.map((name) => `tests/examples/${name}_`),
+];
 
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";
@@ -45,11 +66,12 @@ export async function testModules(directory: string, excluded: readonly string[]
   return (await Promise.all(groups.entries().map(([name, group]) => byPermissions(directory, name, group)))).flat();
 }
 
-/** The paths of the test files by suite, as the gate groups them. Those that are in no suite are under `undefined`. */
-export async function testSuites(excluded: readonly string[]): Promise<Map<string | undefined, string[]>> {
+/** The paths of the test files by suite, for plain `deno test`. Those that are in none form the suite "others". */
+export async function testSuites(excluded: readonly string[]): Promise<Map<string, string[]>> {
   const groups = Map.groupBy(await testFiles(excluded), (file) => {
-    const suite = suiteOf(file);
-    return suite !== undefined && DECLARATION.test(file.text) ? `${suite}_io` : suite;
+    const own = file.text.startsWith(OWN_ISOLATE) ? `_${stemOf(file.path, "tests/")}` : "";
+    const suite = suiteOf(file) ?? `others${own}`;
+    return DECLARATION.test(file.text) ? `${suite}_io` : suite;
   });
   return new Map(groups.entries().map(([name, files]) => [name, files.map(({ path }) => path)]));
 }
@@ -77,7 +99,11 @@ export async function declaringModule(directory: string, excluded: readonly stri
 function suiteOf({ path, text }: SourceFile): string | undefined {
   const [folder, suite] = SUITES.find(([folder]) => path.startsWith(folder)) ?? [];
   if (folder === undefined || !text.startsWith(OWN_ISOLATE)) return suite;
-  return `${suite}_${path.slice(folder.length, -"_test.ts".length).replaceAll("/", "_")}`;
+  return `${suite}_${stemOf(path, folder)}`;
+}
+
+function stemOf(path: string, folder: string): string {
+  return path.slice(folder.length, -"_test.ts".length).replaceAll("/", "_");
 }
 
 async function testFiles(excluded: readonly string[]): Promise<SourceFile[]> {

@@ -5,7 +5,7 @@
  */
 
 import { exampleProblems } from "./doc_examples.ts";
-import { benchModules, declaringModule, testModules } from "./shared_isolates.ts";
+import { benchModules, declaringModule, SLOW, testModules } from "./shared_isolates.ts";
 import { snippetModule } from "./snippets.ts";
 
 /** One step: a `deno` command, and how to judge what it printed when its exit code alone does not tell. */
@@ -30,27 +30,6 @@ const SOURCE = ["mod.ts", "src/", "remote/", "cluster/", "examples/", ".tools/",
 
 /** These need the types of a browser. One run checks both, because each run checks the library again. */
 const FOR_BROWSERS = ["examples/web/", "cluster/observer/page/script/main.js"];
-
-/** The gate runs every example. These have more tests, most of them with processes. */
-const EXAMPLES = [
-  "chat",
-  "cluster_pingpong",
-  "distributed_kv",
-  "import",
-  "observer",
-  "queens",
-  "remote_calculator",
-  "signup",
-];
-
-/** These take long. `deno task test:slow long` runs them all, and `membership` and `exhaustion` run theirs. */
-const SLOW = [
-  "tests/sim/membership/",
-  "tests/process/membership/",
-  "tests/security/exhaustion_",
-  "tests/security/names_",
-  ...EXAMPLES.map((name) => `tests/examples/${name}_`),
-];
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
 

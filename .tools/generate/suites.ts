@@ -5,7 +5,7 @@
  * @module
  */
 
-import { testSuites } from "../gate/shared_isolates.ts";
+import { SLOW, testSuites } from "../gate/shared_isolates.ts";
 import { isThere, readText, ROOT } from "../lint/source_tree.ts";
 
 const FOLDER = "tests/gen/";
@@ -16,9 +16,9 @@ const config: { exclude: string[]; test: { include: string[] } } = JSON.parse(aw
 /** The text that each file should have; undefined if it should not exist. */
 const texts = new Map<string, string | undefined>();
 for await (const { name } of Deno.readDir(new URL(FOLDER, ROOT))) texts.set(FOLDER + name, undefined);
-for (const [suite, paths] of await testSuites(config.exclude)) {
-  if (suite === undefined) paths.forEach(checkIncluded);
-  else texts.set(`${FOLDER}${suite}.ts`, HEADER + ["tests/support/quiet.ts", ...paths].map(importOf).join(""));
+// `test.include` names the files that are in no suite.
+for (const [suite, paths] of await testSuites([...config.exclude, ...SLOW, ...config.test.include])) {
+  texts.set(`${FOLDER}${suite}.ts`, HEADER + ["tests/support/quiet.ts", ...paths].map(importOf).join(""));
 }
 
 for (const [path, text] of texts) {
@@ -31,11 +31,6 @@ for (const [path, text] of texts) {
 /** Files load one after the other, so that one which awaits something stays under its own `needs()`. */
 function importOf(path: string): string {
   return `await import("${path.replace("tests/", "../")}");\n`;
-}
-
-function checkIncluded(path: string): void {
-  const entry = /^tests\/\w+\//.exec(path)?.[0] ?? "tests/*_test.ts";
-  if (!config.test.include.includes(entry)) fail(`deno test misses ${path}: add ${entry} to test.include in deno.json`);
 }
 
 function fail(message: string): void {

@@ -5,7 +5,7 @@ import { json, protocol, type Transport } from "../../remote/mod.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { Cluster, isUp } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
-import { isLong } from "../support/long.ts";
+import { isLong, shortened } from "../support/long.ts";
 
 type Run = Message<number> & { type: "run"; task: number };
 const RunProtocol = protocol<Run>({ run: { name: "Run", request: json(), reply: json() } });
@@ -115,7 +115,7 @@ async function trial(seed: number): Promise<void> {
 }
 
 Deno.test("as a name is passed on, messages reach its holder, and each watched holder gives a notice", async () => {
-  for (let seed = 1; seed <= (isLong ? 300 : 12); seed++) {
+  for (let seed = 1; seed <= (isLong ? 300 : shortened(12)); seed++) {
     await trial(seed).catch((cause) => Promise.reject(new Error(`Seed ${seed} has failed`, { cause })));
   }
 });

@@ -3,11 +3,6 @@
 await import("../support/quiet.ts");
 await import("../sim/chaos_test.ts");
 await import("../sim/durable_test.ts");
-await import("../sim/membership/connections_test.ts");
-await import("../sim/membership/detection_test.ts");
-await import("../sim/membership/dissemination_test.ts");
-await import("../sim/membership/lifeguard_test.ts");
-await import("../sim/membership/partition_test.ts");
 await import("../sim/process_faults_test.ts");
 await import("../sim/scenarios_test.ts");
 await import("../sim/sharding_test.ts");

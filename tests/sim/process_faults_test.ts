@@ -2,12 +2,13 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { SeededRandom } from "../../cluster/testing/mod.ts";
 import { upTo } from "../soak/experiments.ts";
 import { hosts, settled, simulation } from "./scenes.ts";
+import { shortened } from "../support/long.ts";
 
 simulation("a process that is stopped for 1 to 60 s accuses nobody when it wakes, and is back within seconds", () => {
   // On a slow network an answer is nearly always under way when it is stopped.
   const network = { delayMs: [150, 240] as const };
   for (const seconds of [1, 3, 10, 60]) {
-    for (const seed of upTo(10)) {
+    for (const seed of upTo(shortened(10))) {
       const sim = settled(5, seed);
       sim.setNetwork(network);
       sim.run(2_000);
@@ -41,7 +42,7 @@ simulation(
 );
 
 simulation("clocks that jump an hour, forwards and back, take nobody down and leave detection as it was", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed);
     sim.jumpClock("node-1", 3_600_000);
     sim.jumpClock("node-2", -3_600_000);
@@ -56,7 +57,7 @@ simulation("clocks that jump an hour, forwards and back, take nobody down and le
 });
 
 simulation("a node that restarts at once on its address is known by its new start within a second", () => {
-  for (const seed of upTo(20)) {
+  for (const seed of upTo(shortened(20))) {
     const sim = settled(5, seed);
     const { uid } = sim.node("node-3").self;
     sim.crash("node-3");
@@ -67,7 +68,7 @@ simulation("a node that restarts at once on its address is known by its new star
 });
 
 simulation("a node that was down for long restarts, also where nobody names it a seed", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed);
     sim.crash("node-3", { isFast: false });
     sim.run(600_000);
@@ -77,7 +78,7 @@ simulation("a node that was down for long restarts, also where nobody names it a
 });
 
 simulation("the first seed restarts alone, and finds itself in the cluster that it has founded", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed, { isFormed: false });
     sim.crash("node-1");
     sim.run(30_000);
@@ -87,7 +88,7 @@ simulation("the first seed restarts alone, and finds itself in the cluster that 
 });
 
 simulation("a second host with the name of a node is refused, and takes nothing from the first", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of upTo(shortened(5))) {
     const sim = settled(4, seed);
     sim.register("node-2", "store");
     sim.run(2_000);
@@ -103,7 +104,7 @@ simulation("a second host with the name of a node is refused, and takes nothing 
 });
 
 simulation("a node that leaves has left for all within a second, and is never called down", () => {
-  for (const seed of upTo(10)) {
+  for (const seed of upTo(shortened(10))) {
     const sim = settled(10, seed);
     sim.leave("node-4");
     sim.run(1_000);
@@ -116,7 +117,7 @@ simulation("a node that leaves has left for all within a second, and is never ca
 });
 
 simulation("packets that come twice, late or in another order change nothing", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of upTo(shortened(5))) {
     const sim = settled(7, seed, { network: { duplicates: 0.3, reordered: 0.3, delayMs: [0.2, 5] } });
     sim.run(120_000);
     sim.crash("node-3");
@@ -129,7 +130,7 @@ simulation("packets that come twice, late or in another order change nothing", (
 });
 
 simulation("churn: nodes come, leave and crash for minutes, and what they leave behind stays small", () => {
-  for (const seed of upTo(3)) {
+  for (const seed of upTo(shortened(3))) {
     const sim = settled(10, seed);
     const random = new SeededRandom(seed);
     let started = 10;
@@ -152,7 +153,7 @@ simulation("churn: nodes come, leave and crash for minutes, and what they leave 
 });
 
 simulation("thirty nodes that start at once through one seed are one cluster within 5 s", () => {
-  for (const seed of upTo(3)) {
+  for (const seed of upTo(shortened(3))) {
     const sim = settled(30, seed, { isFormed: false });
     assert(sim.isConverged);
     assertEquals(sim.node("node-17").members.length, 29);

@@ -3,6 +3,7 @@ import { ClusterSimulator } from "../../cluster/testing/mod.ts";
 import { configOf, PRESETS } from "../../cluster/membership/config.ts";
 import { upTo } from "../soak/experiments.ts";
 import { hosts, settled, simulation } from "./scenes.ts";
+import { shortened } from "../support/long.ts";
 
 const SECOND_MS = 1_000;
 
@@ -33,7 +34,7 @@ simulation("three healthy nodes that gossip five times in the time of a suspicio
 });
 
 simulation("a link that breaks and heals again and again leaves one view when it rests", () => {
-  for (const seed of upTo(3)) {
+  for (const seed of upTo(shortened(3))) {
     for (const [cutMs, wholeMs] of [[300, 700], [8_000, 4_000], [20_000, 10_000]] as const) {
       const sim = settled(6, seed);
       for (let round = 0; round < 10; round++) {

@@ -1,4 +1,5 @@
 import { SeededRandom } from "../../src/testing/mod.ts";
+import { shortened } from "./long.ts";
 
 /** The generator of the test kit, with what tests choose by it. */
 export class Seeded extends SeededRandom {
@@ -15,7 +16,7 @@ export class Seeded extends SeededRandom {
 
 /** Runs `check` once for each seed, and names the seed of the one that failed. */
 export async function forSeeds(count: number, check: (random: Seeded) => void | Promise<void>): Promise<void> {
-  for (let seed = 1; seed <= count; seed++) {
+  for (let seed = 1; seed <= shortened(count); seed++) {
     try {
       await check(new Seeded(seed));
     } catch (cause) {

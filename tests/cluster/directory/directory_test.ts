@@ -12,6 +12,7 @@ import {
   present,
   removed,
 } from "../../support/cluster_records.ts";
+import { shortened } from "../../support/long.ts";
 
 const permissions = "none";
 
@@ -154,18 +155,18 @@ Deno.test({
 });
 
 Deno.test({
-  name: "100,000 entries arrive in a hundred pages, and a change among them in one of a single entry",
+  name: "many entries arrive in pages of a thousand, and a change among them in one of a single entry",
   permissions,
   fn() {
     const own = ownEntries();
     const directory = new Directory(200_000);
-    for (let n = 0; n < 100_000; n++) own.set(`actor-${n}`, "A", n % 7 === 0);
-    assertEquals(catchUp(directory, "a", 5, own).length, 100);
+    for (let n = 0; n < shortened(100_000); n++) own.set(`actor-${n}`, "A", n % 7 === 0);
+    assertEquals(catchUp(directory, "a", 5, own).length, shortened(100));
     assertEquals(knownLocations(directory, "a"), ownLocations(own, "a", 5));
     own.set("actor-500", "B", false);
     own.delete("actor-501", "failed");
     const [page, ...more] = catchUp(directory, "a", 5, own);
-    assertEquals([page?.changes.length, more.length, directory.size], [2, 0, 99_999]);
+    assertEquals([page?.changes.length, more.length, directory.size], [2, 0, shortened(100_000) - 1]);
     assertEquals(catchUp(directory, "a", 5, own), []);
   },
 });

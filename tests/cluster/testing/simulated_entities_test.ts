@@ -6,6 +6,7 @@ import { ClusterNode } from "../../../cluster/mod.ts";
 import { SeededRandom, type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, type Message, MessageError } from "../../../mod.ts";
 import { DurableActor, Entities, entity, type EntityRef, MemoryStore } from "../../../src/durable/mod.ts";
+import { shortened } from "../../support/long.ts";
 
 interface Add extends Message<number> {
   type: "add";
@@ -95,7 +96,7 @@ async function story(seed: number): Promise<Bank> {
 }
 
 Deno.test("entities keep what they have answered, and do nothing twice, whatever happens to their hosts", async () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (let seed = 1; seed <= shortened(3); seed++) {
     const bank = await story(seed);
     for (const key of KEYS) {
       const totals = [];

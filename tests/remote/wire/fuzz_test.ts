@@ -2,14 +2,15 @@
 
 import { assert } from "@std/assert";
 import { fuzz } from "./fuzz.ts";
+import { shortened } from "../../support/long.ts";
 
 Deno.test({
-  name: "fifty thousand damaged frames give envelopes or a WireError, and nothing else",
+  name: "thousands of damaged frames give envelopes or a WireError, and nothing else",
   permissions: "none",
   fn() {
     const before = Deno.memoryUsage().external;
-    const { refused, read } = fuzz(50_000, 20_261_124);
-    assert(refused > 10_000 && read > 10_000, `${refused} were refused, ${read} were read`);
+    const { refused, read } = fuzz(shortened(50_000), 20_261_124);
+    assert(Math.min(refused, read) > shortened(10_000), `${refused} were refused, ${read} were read`);
     assert(Deno.memoryUsage().external - before < 50_000_000);
   },
 });

@@ -18,7 +18,7 @@ async function listen(answer) {
 
 export const port = await listen((request, response) => {
   const isPrice = request.url.startsWith("/v1/prices");
-  const price = { object: "price", unit_amount_decimal: "9.50" };
+  const price = { object: "price", "unit_amount_decimal": "9.50" };
   response.writeHead(isPrice ? 200 : 402, { "content-type": "application/json" });
   response.end(JSON.stringify(isPrice ? price : { error: { message: "Declined", code: "card_declined" } }));
 });

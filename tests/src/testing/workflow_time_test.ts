@@ -7,6 +7,7 @@ import { inFolder } from "../durable/engines.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
 import { at, type Code, Counters, live, test } from "../durable/workflow/jobs.ts";
 import { needs } from "../../support/permissions.ts";
+import { shortened } from "../../support/long.ts";
 
 needs("read", "write");
 
@@ -21,12 +22,12 @@ const sleeper: Code = async (days, { step, sleep }) => {
 
 test("ManualClock.settle() waits for a workflow of many steps", () =>
   live(async (_, { step }) => {
-    for (let n = 0; n < 200; n++) await step("page", () => n);
+    for (let n = 0; n < shortened(200); n++) await step("page", () => n);
   }, async (job, clock) => {
     await job.start(undefined);
     await clock.settle();
     const { kind, done } = await job.status();
-    assertEquals([kind, done, clock.now()], ["done", 200, 0]);
+    assertEquals([kind, done, clock.now()], ["done", shortened(200), 0]);
   }));
 
 test("ManualClock.runUntilIdle() does not wait for the removal of histories, but for the sleeps after it", () =>

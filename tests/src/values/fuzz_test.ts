@@ -9,7 +9,7 @@ import { decodeValue, encodeValue } from "../../../src/durable/value/values.ts";
 import { valueOfText } from "../../../src/values/decode.ts";
 import { textOfValue } from "../../../src/values/encode.ts";
 import { asFields } from "../../../src/values/fallbacks.ts";
-import { isLong } from "../../support/long.ts";
+import { isLong, shortened } from "../../support/long.ts";
 import { forSeeds, type Seeded } from "../../support/seeded.ts";
 
 const SEEDS = isLong ? 10_000 : 300;
@@ -129,7 +129,7 @@ Deno.test({
       deepStrictEqual(copy, valueOfText(textOfValue(value)!));
       assert(objectsIn(copy).isDisjointFrom(objectsIn(value)));
     });
-    assert(counts.copied > SEEDS / 5 && counts.left > SEEDS / 5, JSON.stringify(counts));
+    assert(Math.min(counts.copied, counts.left) > shortened(SEEDS) / 5, JSON.stringify(counts));
   },
 });
 

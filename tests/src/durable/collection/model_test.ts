@@ -1,5 +1,5 @@
 import { SqliteStore } from "../../../../src/durable/mod.ts";
-import { isLong, sampleOf } from "../../../support/long.ts";
+import { isLong, sampleOf, shortened } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
 import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs.ts";
@@ -11,7 +11,7 @@ Deno.test("Collections equal a Map through every fault of the store, in one proc
 });
 
 Deno.test("Collections equal a Map while nodes come, leave, are killed and lose the store", async () => {
-  for (let seed = 1; seed <= (isLong ? 40 : 4); seed++) await checkInCluster(seed, 160);
+  for (let seed = 1; seed <= (isLong ? 40 : shortened(4)); seed++) await checkInCluster(seed, 160);
 });
 
 Deno.test("Collections equal a Map through failed and lost commits, in a file", () =>

@@ -5,7 +5,7 @@ import { MemoryStore, type QueueOptions, type StepContext } from "../../../../sr
 import { ShardDesks } from "../../../../src/durable/queue/shard_desks.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { killEverywhere, SeededRandom } from "../../../../src/testing/mod.ts";
-import { isLong } from "../../../support/long.ts";
+import { isLong, shortened } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
@@ -247,7 +247,7 @@ test("a job with a pass tells its queue of a sleep in the commit that stores the
 
 test("the limit holds among nodes while one joins, one dies and one closes", async () => {
   using _quiet = recordLog();
-  for (let seed = 0; seed < (isLong ? 20 : 2); seed++) {
+  for (let seed = 0; seed < (isLong ? 20 : shortened(2)); seed++) {
     await using nodes = new Nodes(new MemoryStore({ forgets: false, shards: 7 }));
     const { clock } = nodes;
     const [keys, ran, working, random] = [keysUpTo(150), new Set<string>(), new Set<object>(), new SeededRandom(seed)];

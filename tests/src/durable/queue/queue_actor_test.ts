@@ -6,7 +6,7 @@ import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts"
 import { killEverywhere, ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, Jobs, live, test } from "../workflow/jobs.ts";
-import { isLong } from "../../../support/long.ts";
+import { isLong, shortened } from "../../../support/long.ts";
 import { alarmOf, HOUR, sample } from "../workflow/stories.ts";
 import { byTask, type Options, outcomesOf, Record, startAll, type Task, Tasks } from "./tasks.ts";
 
@@ -381,7 +381,7 @@ test("keys and groups of any length and script stay apart", async () => {
 });
 
 test("random trees with cancels and terminations all end within the limits, and leave no slot taken", async () => {
-  for (let seed = 1; seed <= (isLong ? 400 : 8); seed++) {
+  for (let seed = 1; seed <= (isLong ? 400 : shortened(8)); seed++) {
     const random = new SeededRandom(seed);
     const below = (n: number) => Math.floor(random.next() * n);
     const limits = { limit: 1 + below(4), groupLimit: 1 + below(2) };
@@ -415,7 +415,7 @@ test("random trees with cancels and terminations all end within the limits, and 
 
 test("random trees whose steps fail or hang all end at their timeouts, and undo what they must", async () => {
   const Trees = workflow<number>("tree");
-  for (let seed = 1; seed <= (isLong ? 300 : 6); seed++) {
+  for (let seed = 1; seed <= (isLong ? 300 : shortened(6)); seed++) {
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
     await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: seed % 3 > 0 }) });

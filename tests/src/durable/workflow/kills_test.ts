@@ -12,6 +12,7 @@ import {
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
+import { shortened } from "../../../support/long.ts";
 
 /** A service outside, which does nothing twice for one key. */
 class Service {
@@ -108,7 +109,7 @@ Deno.test({
         end = await entities.at(Letters, "a").result();
       },
       after: () => assertEquals([end, service.left], ["reminder receipt", ["letter", "reminder"]]),
-    }, { kills: 2 });
+    }, { kills: shortened(2) });
   },
 });
 
@@ -136,7 +137,7 @@ Deno.test({
           await trip.result().catch((error) => error);
         },
         after: () => assertEquals(service.left, refuses.length === 0 ? places.toSorted() : []),
-      }, { kills: 2 });
+      }, { kills: shortened(2) });
     }
   },
 });

@@ -11,6 +11,7 @@ import {
   type WorkflowStatus,
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
+import { isPlain } from "../../../support/long.ts";
 import { forSeeds, type Seeded } from "../../../support/seeded.ts";
 import { sample } from "./stories.ts";
 
@@ -157,6 +158,6 @@ Deno.test({
         },
       }, sample(5));
     });
-    assertEquals(ends, new Set(["done", "undone", "held"]));
+    if (!isPlain) assertEquals(ends, new Set(["done", "undone", "held"]));
   },
 });

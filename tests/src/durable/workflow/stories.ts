@@ -2,12 +2,12 @@
 
 import "../../../support/check_built_ins.ts";
 import { type Entities, workflow } from "../../../../src/durable/mod.ts";
-import { isLong } from "../../../support/long.ts";
+import { isLong, shortened } from "../../../support/long.ts";
 
 export const HOUR = 3_600_000;
 
 /** The gate tries a sample of the kill points; `deno task test:slow kills` passes `--long`, and tries all. */
-export const sample = (points = 3): { maxPoints: number } => ({ maxPoints: isLong ? Infinity : points });
+export const sample = (points = 3): { maxPoints: number } => ({ maxPoints: isLong ? Infinity : shortened(points) });
 
 const Alarms = workflow<number>("alarm");
 

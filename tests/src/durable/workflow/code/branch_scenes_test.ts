@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
 import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../../src/durable/mod.ts";
 import { killEverywhere, ManualClock } from "../../../../../src/testing/mod.ts";
-import { isLong } from "../../../../support/long.ts";
+import { isLong, shortened } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
 import { DAY, play, type Scene, SCENES, type World } from "./branch_scenes.ts";
@@ -31,7 +31,7 @@ for (const [name, scene] of Object.entries(SCENES)) {
       before: () => world = new Map(),
       run: async (entities) => assertEquals(await play(entities, scene, world), scene.result),
       after: () => assertEquals(effectsIn(world), scene.effects),
-    }, { maxPoints: isLong ? Infinity : 4 });
+    }, { maxPoints: isLong ? Infinity : shortened(4) });
   });
 }
 

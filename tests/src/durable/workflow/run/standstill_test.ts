@@ -14,7 +14,7 @@ import { assignShards } from "../../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { SeededRandom } from "../../../../../src/testing/mod.ts";
-import { isLong } from "../../../../support/long.ts";
+import { isLong, shortened } from "../../../../support/long.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { upTo } from "../../workers.ts";
@@ -268,7 +268,7 @@ Deno.test("a job that has returned from standing aside keeps its slot if the ear
 });
 
 Deno.test("through random deployments, each step runs once within the limits, and no slot is lost", async (t) => {
-  for (const seed of upTo(isLong ? 60 : 2)) {
+  for (const seed of upTo(isLong ? 60 : shortened(2))) {
     await t.step(`seed ${seed}`, async () => {
       const random = new SeededRandom(seed);
       const oneOf = <T>(...choices: T[]): T => choices[Math.floor(random.next() * choices.length)]!;
