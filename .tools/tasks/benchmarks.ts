@@ -10,6 +10,11 @@ export const BENCHMARKS: Choices = {
     description: "The benchmarks here and at the commit that is named, in turns; prints what differs beyond the noise",
     commands: ["run --quiet --allow-all bench/guard/main.ts"],
   },
+  "calls": {
+    description:
+      "The function calls of a workflow, a durable change and a queued job; a number lists the busiest functions",
+    commands: ["run --allow-read --allow-write --allow-sys bench/calls.ts"],
+  },
   "start": {
     description:
       "The CPU time until the first durable answer on each runtime, and the size of the archive, here and at the commit that is named",
