@@ -1,6 +1,6 @@
 /**
- * Counts the calls of the library's functions for one workflow, one durable change and one queued job, on SQLite. Unlike
- * a time, the count hardly depends on the load of the machine, so `tests/process/calls_test.ts` gives it a ceiling.
+ * Counts the calls of the library's functions for one workflow, one durable change and one queued job, on SQLite.
+ * The count hardly depends on the load of the machine, so `tests/process/calls_test.ts` gives it a ceiling.
  *
  *     deno task bench calls        # the counts, as JSON
  *     deno task bench calls 20     # also the 20 functions that each workload calls most often

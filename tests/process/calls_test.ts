@@ -6,7 +6,7 @@ import { runProgram } from "../support/program.ts";
 
 needs("run");
 
-/** A count varies by about 1 % between runs. Raise a ceiling only for a feature that is worth that cost to all users. */
+/** A count varies by about 1 % between runs. Raise a ceiling only for a feature that is worth its cost to all. */
 const CEILINGS = { "a workflow of three steps": 6_000, "a durable change": 320, "a queued job": 6_300 };
 
 Deno.test("a workflow, a durable change and a queued job stay below their ceilings of function calls", async () => {
