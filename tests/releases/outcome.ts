@@ -47,9 +47,11 @@ export interface Outcome {
 export function outcomeOf(jobs: readonly JobRecord[], failedCalls: number, endedAt: number): Outcome {
   const arrived = jobs.filter(({ isBackground }) => !isBackground);
   const ends = arrived.map(({ attempts }) => attempts.at(-1)?.endedAt ?? endedAt);
+  const laterWaits = jobs.flatMap(({ attempts }) => laterWaitsOf(attempts));
   return {
     newWait: meanSeconds(arrived.map(({ attempts, startedAt }) => (attempts[0]?.beganAt ?? endedAt) - startedAt)),
-    begunWait: meanSeconds(jobs.flatMap(({ attempts }) => laterWaitsOf(attempts))),
+    // Where few jobs have a later attempt, the mean of those alone would be chance.
+    begunWait: meanSeconds(laterWaits, Math.max(laterWaits.length, arrived.length)),
     finish: meanSeconds([Math.max(...ends) - jobs.at(-1)!.startedAt]),
     failedCalls,
     lostJobs: jobs.filter(({ isLost }) => isLost).length,
@@ -76,6 +78,6 @@ function hasChange({ attempts }: JobRecord, differs: (done: Attempt, later: Atte
   return attempts.some((done, at) => done.hasSucceeded && attempts.slice(at + 1).some((later) => differs(done, later)));
 }
 
-function meanSeconds(ms: readonly number[]): number {
-  return Math.round(ms.reduce((sum, one) => sum + one, 0) / (ms.length || 1) / 100) / 10;
+function meanSeconds(ms: readonly number[], count = ms.length): number {
+  return Math.round(ms.reduce((sum, one) => sum + one, 0) / count / 100) / 10;
 }

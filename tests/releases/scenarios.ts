@@ -50,7 +50,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   "polling": { job: () => SHORT, background: { count: 12, parts: [{ ms: 1_000 }, { sleepMs: 1_000, ms: 1_000 }] } },
   "endless": { job: () => SHORT, background: { count: 24, parts: [{ ms: 100 }, { sleepMs: 12_000, ms: 2_000 }] } },
   "failing": { job: () => SHORT, background: { count: 18, parts: [{ ms: 0, fails: { times: 999, ms: 4_000 } }] } },
-  "flaky": { job: (n) => [{ ms: 100 }, { ms: 2_500, fails: { times: n % 4 === 0 ? 2 : 0, ms: 50 } }], isBurst: true },
+  "flaky": { job: (n) => [{ ms: 100 }, { ms: 2_500, fails: { times: n % 4 === 0 ? 4 : 0, ms: 50 } }], isBurst: true },
   "rejected": { job: (n) => [{ ms: 3_000, rejects: n % 10 !== 0 }] },
   "fan-out": { job: () => [{ ms: 800, width: 3 }] },
 };
