@@ -6,6 +6,8 @@
 /** As much of `process` and its modules as is used here. */
 interface Process {
   readonly isBun?: boolean;
+  readonly execArgv: readonly string[];
+  readonly env: { readonly NODE_OPTIONS?: string };
   memoryUsage(): { readonly heapUsed: number };
   constrainedMemory?(): number;
   getBuiltinModule?: {
@@ -52,12 +54,15 @@ function measureLimits(): HeapLimits {
   if (statistics === undefined) return { oldSpace: Infinity, cautious: Infinity };
   const total = statistics.used_heap_size + statistics.total_available_size;
   const cautious = Math.max(total - YOUNG_BYTES_MAX, total / 3);
-  return { oldSpace: Math.max(total - youngBytes(process!), cautious), cautious };
+  return { oldSpace: Math.max(oldSpaceOf(process!, total), cautious), cautious };
 }
 
-function youngBytes(process: Process): number {
-  // Deno would also need a permission to tell the size of the memory.
-  if ("Deno" in globalThis) return DENO_YOUNG_BYTES;
+function oldSpaceOf(process: Process, total: number): number {
+  // Deno does not show its flags, and would need permissions for the rest.
+  if ("Deno" in globalThis) return total - DENO_YOUNG_BYTES;
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
+  const megabytes = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1)?.[1]);
+  if (megabytes > 0) return Math.min(megabytes * 1_048_576, total);
   const memory = Math.min(process.constrainedMemory?.() || Infinity, process.getBuiltinModule!("node:os").totalmem());
-  return Math.min(NODE_YOUNG_SHARE * memory, YOUNG_BYTES_MAX);
+  return total - Math.min(NODE_YOUNG_SHARE * memory, YOUNG_BYTES_MAX);
 }

@@ -23,6 +23,9 @@ export const LOW_MEMORY_SHARE = 0.8;
  */
 export const HEAP_BYTES_PER_BULK_CHARACTER = 32;
 
+/** The share of `bulkLength()` that is loaded at a time in low memory. As pairs of numbers it takes 9 % of the heap. */
+export const LOW_MEMORY_LOADS_SHARE = 0.25;
+
 /** Busy actors of one size class after which the search for idle ones ends, so that each growth costs little. */
 export const BUSY_ACTORS_SKIPPED_MAX = 256;
 

@@ -15,6 +15,7 @@ import { LARGE_LENGTH } from "../common/limits.ts";
 import { isLastPage, type Loaded } from "../store/store.ts";
 import { type EventRow, kindOf } from "../store/turn.ts";
 import { warnOfLargeHistory } from "./large_history.ts";
+import { LOW_MEMORY_LOADS_SHARE } from "./limits.ts";
 import { bulkLength, largeActors } from "./memory_pressure.ts";
 import type { Shard } from "./shard.ts";
 
@@ -67,8 +68,10 @@ class Load implements PacedLoad {
       const length = this.#length = lengthOfLoaded(loaded);
       if (length < LARGE_LENGTH) return loaded;
       lengths.set(kindOf(this.#stream), length);
+      const { isMemoryLow } = largeActors;
+      window.permits = bulkLength() * (isMemoryLow ? LOW_MEMORY_LOADS_SHARE : 1);
       const hasRoom = length <= 2 * this.#held || window.taken - this.#held < window.permits;
-      if (hasRoom || (isLastPage(loaded.events) && !largeActors.isMemoryLow)) {
+      if (hasRoom || (isLastPage(loaded.events) && !isMemoryLow)) {
         this.#hold(length);
         this.#report(0);
         return loaded;
@@ -97,9 +100,9 @@ class Load implements PacedLoad {
     if (this.#hasOverdraft) this.#lane.overdraft.release();
     if (this.#held === 0) return;
     if (!largeActors.isMemoryLow) return this.#hold(0);
-    // An actor cannot be unloaded before its first turn is stored, so reads must not outrun the commits.
+    // Reads must outrun neither the commits, before which their actors cannot be unloaded, nor the unloading itself.
     const { clock, gate } = this.#shard;
-    clock.yield().then(() => gate.idle()).then(() => this.#hold(0));
+    clock.yield().then(() => Promise.all([gate.idle(), largeActors.unloading])).then(() => this.#hold(0));
   }
 
   #report(before: number): void {

@@ -298,7 +298,7 @@ Deno.test("large actors are loaded a bulk at a time, and delay neither small one
   const others = [done.tiny, done.asked];
   await app.clock.advance(2_000);
   assertLess(firstDone, 20);
-  assertEquals([reading, others, done.page], [9, [39, 1], 79]);
+  assertEquals([reading, others, done.page], [3, [39, 1], 79]);
   assertLessOrEqual(app.reads.loads, 39 + 80 + 31, "only those of the first burst are read twice");
 });
 

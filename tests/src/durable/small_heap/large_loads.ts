@@ -44,7 +44,7 @@ function check(isRight: boolean): void {
 
 let reminded = 0;
 
-class Document extends DurableMethodActor<{ text: string; edits: number }> {
+class Document extends DurableMethodActor<{ text: string; edits: number; points?: number[][] }> {
   save({ text, remindAt }: { text: string; remindAt?: number }, ctx: DurableContextOf<Document>): void {
     this.state.text = text;
     if (remindAt !== undefined) ctx.runLater(Math.max(0, remindAt - ctx.now), { type: "remind" });
@@ -52,6 +52,9 @@ class Document extends DurableMethodActor<{ text: string; edits: number }> {
   remind(): void {
     this.state.edits++;
     reminded++;
+  }
+  draw(): void {
+    this.state.points = Array.from({ length: 12_500 }, (_, n) => [10 + n % 90, 10 + n % 89]);
   }
   length(): number {
     return this.state.text.length;
@@ -123,6 +126,14 @@ export const LOADS: Readonly<Record<string, Load>> = {
   "backlog, mixed": backlog(1_600, mixed(400_000), 5),
   "idle states of 200 KB": idleStates(600, () => 200_000),
   "idle states, mixed": idleStates(2_400, mixed(200_000)),
+  "idle states of 100 KB in small arrays": {
+    count: 600,
+    async run(entities, count) {
+      const at = hostDocuments(entities);
+      await each(count, 1, (key) => at(key).draw({}, PATIENT));
+      await each(count, 500, (key) => at(key).length({}, PATIENT));
+    },
+  },
   "due timers of states of 400 KB": {
     count: 800,
     fill(entities, count) {
