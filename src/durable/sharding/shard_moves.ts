@@ -1,0 +1,163 @@
+/**
+ * Hands shards of this node over to other nodes.
+ * @module
+ */
+
+import { waitAtMost } from "../../internal/waiting/delay.ts";
+import { ignore } from "../../internal/waiting/ignore.ts";
+import { Semaphore } from "../../internal/waiting/semaphore.ts";
+import { Shard } from "../host/shard.ts";
+import { LAST_BATCH_MS, LAZY_MOVES_MAX, MOVING_SHARE } from "./limits.ts";
+import { PostponedMoves } from "./postponed_moves.ts";
+import { runningShard } from "./lazy_shard.ts";
+import { isTiedToWorker, mayReturn } from "./loan_rule.ts";
+import type { LocalShard } from "./own_shards.ts";
+import { shardsToGiveUp } from "./placement.ts";
+import type { BalancerOptions } from "./balancer_options.ts";
+import { isDormant, workflowsOf } from "./held_shards.ts";
+
+/** What {@linkcode ShardMoves} need of the balancer. */
+export interface MovesHost {
+  /** The nodes that can own shards of a kind. */
+  hostsOf(kind: string): ReadonlyMap<string, number>;
+  /** A shard was released that belongs here by now, and has to be taken again. */
+  released(): void;
+}
+
+/** Gives shards up once their work has stopped, a few at a time. */
+export class ShardMoves {
+  readonly departures: PostponedMoves;
+  readonly host: MovesHost;
+  readonly #options: BalancerOptions;
+  /** Shards that wait for their projections or their async handlers before they move. */
+  readonly #moving: Set<LocalShard | undefined> = new Set();
+
+  constructor(options: BalancerOptions, host: MovesHost) {
+    this.#options = options;
+    this.host = host;
+    this.departures = new PostponedMoves(options.context.clock);
+  }
+
+  /** Begins to move some of the shards that belong elsewhere. */
+  moveMisplaced(): void {
+    const { peers, kinds } = this.#options;
+    for (const [name, { own, places, stableMs }] of kinds) {
+      if (own.held.every((index) => places[index] === peers.self)) continue;
+      const open = own.open.filter((index) => !this.#moving.has(own.get(index)));
+      const leaving = own.leaving + own.open.length - open.length;
+      // Steps may take long, so a shard that waits for them keeps no other from moving.
+      const ready = open.filter((index) => !this.departures.has(workflowsOf(own.get(index), name)))
+        .filter((index) => places[index] !== peers.self && !this.#keepsBorrowed(name, index))
+        .filter((index) => !this.#keepsBegun(name, index));
+      for (const index of shardsToGiveUp({ self: peers.self, places }, { open: ready, leaving, stableMs })) {
+        this.move(name, index).catch(ignore("A later round retries"));
+      }
+    }
+  }
+
+  /** Without a store: immediately gives up the shards that are assigned to other nodes. */
+  followAssignment(name: string): void {
+    const { peers: { self }, kinds } = this.#options;
+    const { own, places } = kinds.get(name)!;
+    for (const index of own.open) {
+      if (places[index] !== self) this.giveUp(name, index).catch(ignore("A later round retries"));
+    }
+  }
+
+  /** Gives all shards to other nodes, and resolves when their actors have ended here. */
+  async giveUpAll(): Promise<void> {
+    const { context: { deadline }, kinds, shards } = this.#options;
+    const dormant = new Semaphore(LAZY_MOVES_MAX);
+    const moves = [...kinds].flatMap(([name, { own }]) => {
+      const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
+      return own.held.map(async (index) => {
+        const permits = isDormant(own.get(index)) ? dormant : few;
+        // Shards that wait for their handlers do so all at once.
+        if (runningShard(own.get(index))?.isBusy) await this.#pause(name, index);
+        // Once the time is up, all go at once, so that a distant store costs one round trip.
+        await Promise.race([permits.acquire(), deadline.passed]);
+        try {
+          // A shard that was moving already may still be on its way when `giveUp` returns.
+          while (own.has(index)) {
+            await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
+            await this.giveUp(name, index);
+          }
+        } finally {
+          permits.release();
+        }
+      });
+    });
+    await Promise.all(moves);
+    await Promise.all(kinds.values().map(({ own }) => own.ended()));
+  }
+
+  /** Gives a shard up once its steps and projections have stopped, so that the next owner repeats no work. */
+  async move(name: string, index: number): Promise<void> {
+    const { context: { clock }, peers: { self }, kinds, stored } = this.#options;
+    const { heartbeat } = stored!;
+    const kind = kinds.get(name)!;
+    const { own } = kind;
+    const shard = own.get(index);
+    const workflows = workflowsOf(shard, name);
+    // Without a lease, others may be running its steps already.
+    if (workflows !== undefined && !heartbeat.isLeaseExpired) {
+      const isWanted = () =>
+        shard!.isOpen && (kind.places[index] ?? self) !== self && !heartbeat.isLeaseExpired &&
+        !this.#keepsBegun(name, index);
+      if (!await this.departures.prepare(workflows, isWanted)) return;
+    }
+    if (shard instanceof Shard && shard.projections.size > 0) {
+      this.#moving.add(shard);
+      await waitAtMost(clock, LAST_BATCH_MS, shard.stopProjections());
+      this.#moving.delete(shard);
+    }
+    if (own.get(index) === shard) await this.giveUp(name, index);
+  }
+
+  /** Hands a shard to the node that should have it, or to a `borrower`. */
+  async giveUp(name: string, index: number, borrower?: string): Promise<void> {
+    const { context: { emit }, peers, kinds } = this.#options;
+    const kind = kinds.get(name)!;
+    const shard = kind.own.get(index);
+    if (shard === undefined) return;
+    const paused = this.#pause(name, index);
+    if (paused !== undefined) await paused;
+    if (kind.own.get(index) !== shard) return;
+    const to = borrower ?? kind.places[index];
+    // A loan and its return must use no try. Other moves end a short back-off, as a restart does.
+    if (borrower !== undefined || kind.borrowed.has(index)) workflowsOf(shard, name)?.storeBackoffs();
+    await kind.own.giveUp(index, to);
+    if (borrower !== undefined) kind.placed(index, borrower);
+    emit({ kind: "shard-given-up", entity: name, shard: index, to });
+    // Notify the next owner, so that timers and workflows continue without waiting for a message.
+    if (to === peers.self) this.host.released();
+    else if (to !== undefined) {
+      const loan = borrower === undefined ? {} : { isLoan: true } as const;
+      peers.trySend(to, { type: "released", kind: name, index, version: kind.versionOf(index), ...loan });
+    }
+  }
+
+  /** Pending until no async handler of a shard is running. A shard that no node can take drains its actors instead. */
+  #pause(name: string, index: number): Promise<unknown> | undefined {
+    const { own, places } = this.#options.kinds.get(name)!;
+    const shard = own.get(index);
+    const paused = places[index] === undefined ? undefined : runningShard(shard)?.asyncTurns.pause();
+    if (paused !== undefined) this.#moving.add(shard);
+    return paused?.then(() => this.#moving.delete(shard));
+  }
+
+  #keepsBorrowed(name: string, index: number): boolean {
+    const { own, borrowed } = this.#options.kinds.get(name)!;
+    const workflows = borrowed.has(index) ? workflowsOf(own.get(index), name) : undefined;
+    return workflows !== undefined && !mayReturn(workflows.load) &&
+      this.host.hostsOf(name).has(this.#options.peers.self);
+  }
+
+  /** A node that was there before may run an earlier release, which lacks the steps that this one has appended. */
+  #keepsBegun(name: string, index: number): boolean {
+    const kind = this.#options.kinds.get(name)!;
+    const workflows = kind.isPlacedOnEarlierHost(index) ? workflowsOf(kind.own.get(index), name) : undefined;
+    return workflows !== undefined && isTiedToWorker(workflows.load) &&
+      this.host.hostsOf(name).has(this.#options.peers.self);
+  }
+}
