@@ -136,6 +136,8 @@ export interface KindCounts {
   readonly unfinished?: number;
   readonly waiting?: number;
   readonly parked?: number;
+  /** By cause. */
+  readonly ended?: Readonly<Record<string, number>>;
 }
 
 /** A queue, as far as metrics need it. */

@@ -24,10 +24,14 @@ export class StoreFigures {
     this.#stores = [...stores];
   }
 
+  /** The hosted kinds, once for each store. Reading them visits every shard. */
+  get kinds(): readonly KindCounts[] {
+    return this.#kinds ??= this.#stores.flatMap(({ kinds }) => [...kinds]);
+  }
+
   /** The sum of a count of each hosted kind that has it. */
-  ofKinds(figure: Exclude<keyof KindCounts, "name">): FiguresByName {
-    this.#kinds ??= this.#stores.flatMap(({ kinds }) => [...kinds]);
-    return merged(this.#kinds.map((kind) => [kind.name, kind[figure]]), sum);
+  ofKinds(figure: Exclude<keyof KindCounts, "name" | "ended">): FiguresByName {
+    return merged(this.kinds.map((kind) => [kind.name, kind[figure]]), sum);
   }
 
   /** The sum of a count of each queue, or the longest wait in seconds. */
