@@ -69,7 +69,9 @@ class Load implements PacedLoad {
       if (length < LARGE_LENGTH) return loaded;
       lengths.set(kindOf(this.#stream), length);
       const { isMemoryLow } = largeActors;
-      window.permits = bulkLength() * (isMemoryLow ? LOW_MEMORY_LOADS_SHARE : 1);
+      // A collection makes memory look plentiful for a moment, which must not let the whole queue in.
+      if (isMemoryLow) window.permits = LOW_MEMORY_LOADS_SHARE * bulkLength();
+      else if (window.waiting === 0) window.permits = bulkLength();
       const hasRoom = length <= 2 * this.#held || window.taken - this.#held < window.permits;
       if (hasRoom || (isLastPage(loaded.events) && !isMemoryLow)) {
         this.#hold(length);
@@ -99,10 +101,19 @@ class Load implements PacedLoad {
   end(): void {
     if (this.#hasOverdraft) this.#lane.overdraft.release();
     if (this.#held === 0) return;
-    if (!largeActors.isMemoryLow) return this.#hold(0);
-    // Reads must outrun neither the commits, before which their actors cannot be unloaded, nor the unloading itself.
-    const { clock, gate } = this.#shard;
-    clock.yield().then(() => Promise.all([gate.idle(), largeActors.unloading])).then(() => this.#hold(0));
+    if (largeActors.isMemoryLow) this.#caughtUp().then(() => this.#hold(0));
+    else this.#hold(0);
+  }
+
+  /**
+   * Resolves when the actor has had the time to handle and store its message, before which it cannot be unloaded, and
+   * those that made room for it have stopped. It does not wait for an async handler.
+   */
+  async #caughtUp(): Promise<void> {
+    const { clock, slices, gate } = this.#shard;
+    await clock.yield();
+    await slices.wait(kindOf(this.#stream));
+    await Promise.all([gate.idle(), largeActors.unloading]);
   }
 
   #report(before: number): void {

@@ -128,9 +128,13 @@ export const LOADS: Readonly<Record<string, Load>> = {
   "idle states, mixed": idleStates(2_400, mixed(200_000)),
   "idle states of 100 KB in small arrays": {
     count: 600,
+    fill(entities, count) {
+      const at = hostDocuments(entities);
+      return each(count, 8, (key) => at(key).draw({}, PATIENT));
+    },
     async run(entities, count) {
       const at = hostDocuments(entities);
-      await each(count, 1, (key) => at(key).draw({}, PATIENT));
+      await each(count / 3, 1, (key) => at(key).length({}, PATIENT));
       await each(count, 500, (key) => at(key).length({}, PATIENT));
     },
   },

@@ -41,7 +41,7 @@ for (const [name, load] of Object.entries(LOADS)) {
     const store = database === "postgres"
       ? stack.use(await PostgresServer.start()).url
       : `${stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }))}/store.db`;
-    const count = load.count * Number(values.times ?? 1);
+    const count = Math.round(load.count * Number(values.times ?? 1));
     const filled = load.fill === undefined ? {} : await runPhase("fill", store, name, count);
     const figures = "failure" in filled ? filled : await runPhase("run", store, name, count);
     console.log(`${name} (${count}), ${database}: ${JSON.stringify(figures)}`);
