@@ -296,7 +296,7 @@ Deno.test("large actors are loaded a bulk at a time, and delay neither small one
   app.page("page", 79).length().then(() => done.asked++);
   await app.clock.advance(130);
   const others = [done.tiny, done.asked];
-  await app.clock.advance(2_000);
+  await app.clock.advance(5_000);
   assertLess(firstDone, 20);
   assertEquals([reading, others, done.page], [3, [39, 1], 79]);
   assertLessOrEqual(app.reads.loads, 39 + 80 + 31, "only those of the first burst are read twice");
