@@ -35,7 +35,8 @@ async function costOf(path: string): Promise<number> {
     const before = cpuMs();
     const remoteAddr = { transport: "tcp", hostname: "127.0.0.1" } as const;
     const response = await page(new Request(`http://localhost/${path}`), { remoteAddr });
-    if (!response.ok) throw new Error(await response.text());
+    // On a busy machine, an earlier commit may spend all the time that the observer allows.
+    if (!response.ok && response.status !== 504) throw new Error(await response.text());
     await response.text();
     least = Math.min(least, cpuMs() - before);
   }

@@ -1,12 +1,11 @@
 /**
- * A shard of workflows that costs almost nothing until it has work. Most shards of an application with many kinds have
- * none, so they would otherwise dominate its heap, its start and its handovers.
+ * A shard that costs almost nothing while it has no work. Most shards of an application with many kinds have none, so
+ * they would otherwise dominate its heap, its start and its handovers.
  *
  * The node owns such a shard like any other, but the shard is _dormant_: it is only a claim. It wakes at a message,
- * shortly before a timer, or at once if it has tells or unfinished workflows. Only the owner writes to a shard, so one
- * look at the store is enough. A shard that has had no work for a while becomes dormant again, under the same claim.
- *
- * Shards of actors are never dormant, because they also have projections, indexes and presence.
+ * shortly before a timer, or at once if it has tells, unfinished workflows, index entries or present pages. Only the
+ * owner writes to a shard, so one look at the store is enough. A shard that has had no work for a while becomes dormant
+ * again, under the same claim. One with a projection stays awake.
  * @module
  */
 
@@ -16,9 +15,10 @@ import type { ShardLostError } from "../actor/gate.ts";
 import type { LivingActors } from "../host/living_actors.ts";
 import type { Operation } from "../host/routes.ts";
 import { Shard } from "../host/shard.ts";
+import { INDEX_KIND } from "../index/layout.ts";
 import type { SharedShard } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
-import { AT_START, kindOf } from "../store/turn.ts";
+import { AT_START, kindOf, streamOf } from "../store/turn.ts";
 import { DORMANT_AFTER_MS, WAKE_AHEAD_MS } from "./limits.ts";
 import type { LocalShard } from "./own_shards.ts";
 
@@ -26,6 +26,7 @@ import type { LocalShard } from "./own_shards.ts";
 export interface LazyShardOptions {
   readonly store: SharedShard;
   readonly claim: Claim;
+  readonly isOfWorkflows: boolean;
   /** Whether it is open from the start, because it is known to have work. */
   readonly isAwake: boolean;
   /** The time of the store, in ms since 1970. */
@@ -43,7 +44,7 @@ export function runningShard(shard: LocalShard | undefined): Shard | undefined {
   return shard instanceof Shard ? shard : shard instanceof LazyShard ? shard.awake : undefined;
 }
 
-/** A claimed shard of workflows, which is open only while it has work. */
+/** A claimed shard of durable actors or workflows, which is open only while it has work. */
 export class LazyShard implements LocalShard {
   /** Resolves when the store has shown whether the shard has work. It never rejects. */
   readonly checked: Promise<void> | undefined;
@@ -63,7 +64,7 @@ export class LazyShard implements LocalShard {
   constructor(options: LazyShardOptions) {
     this.#options = options;
     this.#claim = options.claim;
-    if (options.isAwake) this.#wake();
+    if (options.isAwake) this.wake();
     else this.checked = this.#checkFirst();
   }
 
@@ -77,7 +78,7 @@ export class LazyShard implements LocalShard {
   }
 
   get actors(): LivingActors {
-    return this.#wake().actors;
+    return this.wake().actors;
   }
 
   get isOpen(): boolean {
@@ -103,7 +104,7 @@ export class LazyShard implements LocalShard {
   async operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
     this.#operations++;
     try {
-      return await this.#wake().operate(stream, operation, options);
+      return await this.wake().operate(stream, operation, options);
     } finally {
       this.#operations--;
     }
@@ -112,7 +113,7 @@ export class LazyShard implements LocalShard {
   /** Wakes the shard if a timer is due soon, or makes it dormant if it is idle. Call it with each heartbeat. */
   tick(now: number): void {
     if (now < this.#dueAt || this.#isClosed) return;
-    if (this.#awake === undefined) return void this.#wake();
+    if (this.#awake === undefined) return void this.wake();
     this.#dueAt = now + DORMANT_AFTER_MS;
     if (this.#isIdle(this.#awake)) this.#becomeDormant(this.#awake);
     this.#wasUsed = false;
@@ -132,7 +133,8 @@ export class LazyShard implements LocalShard {
     await this.#options.release(this.#claim);
   }
 
-  #wake(): Shard {
+  /** Opens the shard if it is dormant. */
+  wake(): Shard {
     this.#wasUsed = true;
     if (this.#awake !== undefined) return this.#awake;
     this.#dueAt = this.#options.now() + DORMANT_AFTER_MS;
@@ -149,9 +151,10 @@ export class LazyShard implements LocalShard {
     this.tick(this.#options.now());
   }
 
-  #isIdle({ isOpen, actors, gate, deliveries, workflows }: Shard): boolean {
-    return isOpen && !this.#wasUsed && this.#operations + actors.size + gate.waiting + deliveries === 0 &&
-      workflows.values().every(({ load }) => load.workflows === 0);
+  /** Followers and gateways renew their leases with messages, so a shard that has any is in use. */
+  #isIdle({ isOpen, actors, gate, deliveries, workflows, projections, heldActors }: Shard): boolean {
+    const work = this.#operations + actors.size + gate.waiting + deliveries + projections.size + heldActors.size;
+    return isOpen && !this.#wasUsed && work === 0 && workflows.values().every(({ load }) => load.workflows === 0);
   }
 
   /** The store's answer counts only if the shard has stored nothing meanwhile. */
@@ -166,14 +169,17 @@ export class LazyShard implements LocalShard {
 
   /** When the shard has to be awake, by what the store has. It never rejects. */
   async #readDueAt(): Promise<number> {
-    const { store } = this.#options;
+    const { store, isOfWorkflows } = this.#options;
     try {
-      const [tells, timerAt = Infinity, { unfinished, isIndexed }] = await Promise.all([
+      const [tells, timerAt = Infinity, hasOtherWork] = await Promise.all([
         store.tells(undefined),
         store.nextTimerAt(AT_START - 1),
-        store.countRuns(kindOf(store.id)),
+        isOfWorkflows
+          ? store.countRuns(kindOf(store.id)).then(({ unfinished, isIndexed }) => unfinished > 0 || !isIndexed)
+          // These collections have the entries of former indexes, and the pages that were present.
+          : store.collections(streamOf(INDEX_KIND, store.id)).then(({ length }) => length > 0),
       ]);
-      return tells.length === 0 && unfinished === 0 && isIndexed ? timerAt - WAKE_AHEAD_MS : -Infinity;
+      return tells.length > 0 || hasOtherWork ? -Infinity : timerAt - WAKE_AHEAD_MS;
     } catch {
       // A running shard reports the failure, and retries.
       return -Infinity;

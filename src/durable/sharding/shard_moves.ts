@@ -6,8 +6,7 @@
 import { waitAtMost } from "../../internal/waiting/delay.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
-import { Shard } from "../host/shard.ts";
-import { LAST_BATCH_MS, LAZY_MOVES_MAX, MOVING_SHARE } from "./limits.ts";
+import { LAST_BATCH_MS, MOVING_SHARE, UNASKED_MOVES_MAX } from "./limits.ts";
 import { PostponedMoves } from "./postponed_moves.ts";
 import { runningShard } from "./lazy_shard.ts";
 import { isTiedToWorker, mayReturn } from "./loan_rule.ts";
@@ -67,7 +66,7 @@ export class ShardMoves {
   /** Gives all shards to other nodes, and resolves when their actors have ended here. */
   async giveUpAll(): Promise<void> {
     const { context: { deadline }, kinds, shards } = this.#options;
-    const dormant = new Semaphore(LAZY_MOVES_MAX);
+    const dormant = new Semaphore(UNASKED_MOVES_MAX);
     const moves = [...kinds].flatMap(([name, { own }]) => {
       const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
       return own.held.map(async (index) => {
@@ -106,9 +105,10 @@ export class ShardMoves {
         !this.#keepsBegun(name, index);
       if (!await this.departures.prepare(workflows, isWanted)) return;
     }
-    if (shard instanceof Shard && shard.projections.size > 0) {
+    const running = runningShard(shard);
+    if (running !== undefined && running.projections.size > 0) {
       this.#moving.add(shard);
-      await waitAtMost(clock, LAST_BATCH_MS, shard.stopProjections());
+      await waitAtMost(clock, LAST_BATCH_MS, running.stopProjections());
       this.#moving.delete(shard);
     }
     if (own.get(index) === shard) await this.giveUp(name, index);

@@ -9,7 +9,7 @@ import { ShardLostError } from "../actor/gate.ts";
 import { isHostedWorkflow } from "../host/features.ts";
 import { INBOX_KIND } from "../store/inbox.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
-import { BEATS_PER_SEARCH, LAZY_MOVES_MAX, TAKES_MAX } from "./limits.ts";
+import { BEATS_PER_SEARCH, UNASKED_MOVES_MAX } from "./limits.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
@@ -31,8 +31,7 @@ interface Compared {
 export class ShardReconciler {
   readonly #options: BalancerOptions;
   readonly #isLeaving: () => boolean;
-  readonly #takes: Semaphore = new Semaphore(TAKES_MAX);
-  readonly #lazyMoves: Semaphore = new Semaphore(LAZY_MOVES_MAX);
+  readonly #takes: Semaphore = new Semaphore(UNASKED_MOVES_MAX);
   #beats = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
@@ -69,10 +68,8 @@ export class ShardReconciler {
 
   /** Takes a shard for which no message waits, so that its timers and workflows continue. */
   takeUnasked(name: string, index: number, over?: number): void {
-    const { kinds, hosted } = this.#options;
-    const hosting = hosted.get(name);
-    (hosting && isHostedWorkflow(hosting) ? this.#lazyMoves : this.#takes).run(async () => {
-      const shard = await kinds.get(name)!.own.take(index, { over, isUnasked: true });
+    this.#takes.run(async () => {
+      const shard = await this.#options.kinds.get(name)!.own.take(index, { over, isUnasked: true });
       if (shard instanceof LazyShard) await shard.checked;
     }).catch(ignore("A later round retries"));
   }

@@ -1,11 +1,19 @@
-// Shards of workflows that stay dormant until they have work, and what many kinds cost the placement. In virtual time.
+// Shards that stay dormant until they have work, and what many kinds cost the placement. In virtual time.
 
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem, type Message } from "../../../../mod.ts";
 import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
-import { DurableActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import {
+  DurableActor,
+  type DurableContext,
+  Entities,
+  entity,
+  MemoryStore,
+  workflow,
+} from "../../../../src/durable/mod.ts";
+import { Shard } from "../../../../src/durable/host/shard.ts";
 import { ShardedKind } from "../../../../src/durable/sharding/sharded_kind.ts";
 import { WorkflowPlan } from "../../../../src/durable/workflow/run/plan.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
@@ -258,4 +266,75 @@ Deno.test("a dormant shard that another node took during a pause runs no step of
   a.at(Slow, "a").status().catch(String);
   await sim.advance(10_000);
   assertEquals(ran, ["b"]);
+});
+
+type Tally = Message<number> & { type: "add" } | Message & { type: "later" };
+const Tallies = entity<Tally>("tally");
+class Total {
+  n = 0;
+  added(): void {
+    this.n++;
+  }
+}
+class Counter extends DurableActor<Tally, Total> {
+  add(): number {
+    this.persist({ type: "added" });
+    return this.state.n;
+  }
+  later(_: unknown, ctx: DurableContext<Tally>): void {
+    ctx.runLater(100_000, { type: "add" });
+  }
+}
+
+function hostTallies(entities: Entities, options = {}): void {
+  entities.host(Tallies, () => new Counter(new Total()), { idleTimeout: 1_000, ...options });
+}
+
+async function tallyAll(nodes: Nodes, options = {}): Promise<void> {
+  const first = await nodes.start("first", (entities) => hostTallies(entities, options));
+  await nodes.run(Promise.all(KEYS.map((key) => first.at(Tallies, key).send({ type: "add" }))));
+  await nodes.run(first.at(Tallies, "0").send({ type: "later" }));
+  await nodes.run(first.close());
+}
+
+Deno.test("shards of actors are dormant until a timer or a new projection needs them", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await tallyAll(nodes);
+  using opened = counting(Shard.prototype, "host");
+  const a = await nodes.start("a", (entities) => hostTallies(entities));
+  await nodes.clock.advance(90_000);
+  assertEquals([viewOf(a).shardCount, opened.count], [SHARDS, 0]);
+  await nodes.clock.advance(11_000);
+  assertEquals(opened.count, 1);
+  let events = 0;
+  a.project("all", Tallies, Total, (batch) => void (events += batch.length));
+  await nodes.clock.advance(100_000);
+  await nodes.run(a.at(Tallies, "1").send({ type: "add" }));
+  await nodes.clock.advance(1_000);
+  assertEquals([events, opened.count], [KEYS.length + 2, SHARDS]);
+});
+
+Deno.test("shards open at once for a projection, a new index, and the entries of a removed index", async () => {
+  const indexed = { indexes: { n: ["n"] } };
+  for (const [before, after, isProjected] of [[{}, {}, true], [{}, indexed, false], [indexed, {}, false]] as const) {
+    await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+    await tallyAll(nodes, before);
+    using opened = counting(Shard.prototype, "host");
+    const a = await nodes.start("a", (entities) => hostTallies(entities, after));
+    if (isProjected) a.project("all", Tallies, Total, () => {});
+    await nodes.clock.advance(3_000);
+    assertEquals(opened.count, SHARDS);
+  }
+});
+
+Deno.test("a shard stays open while an idle actor is followed", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  using opened = counting(Shard.prototype, "host");
+  const a = await nodes.start("a", (entities) => hostTallies(entities));
+  const reader = a.follow(Tallies, "0", Total).getReader();
+  const read = reader.read();
+  await nodes.clock.advance(200_000);
+  await nodes.run(a.at(Tallies, "0").send({ type: "add" }));
+  assertEquals([(await nodes.run(read)).done, opened.count], [false, 1]);
+  await nodes.run(reader.cancel());
 });
