@@ -22,6 +22,7 @@ import type { DeliveryFailed } from "./delivery_retries.ts";
 import type { OperationRoutes } from "./routes.ts";
 import type { Shard } from "./shard.ts";
 import type { LoadShedder } from "../actor/load_shedder.ts";
+import type { WorkCounts } from "./work_counts.ts";
 
 /** The report of a kind whose rows in the inbox nobody takes. */
 export type StuckInInbox = DeliveryFailed & { readonly source: "tell" };
@@ -36,6 +37,7 @@ export interface HomeContext {
   /** The version of a message that is stored now for an actor of a kind. */
   readonly messageVersion: (kind: string) => number;
   readonly workload: LoadShedder;
+  readonly counts: WorkCounts;
   readonly loads: LoadPacer;
   readonly eventLoop: EventLoop;
   readonly deadline: CloseDeadline;

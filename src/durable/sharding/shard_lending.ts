@@ -11,7 +11,7 @@ import type { ShardMoves } from "./shard_moves.ts";
 
 /** Lends and borrows the shards of a kind from now on. */
 export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOptions, moves: ShardMoves): ShardLoans {
-  const { context: { clock, workload }, peers, stored, kinds } = options;
+  const { context: { clock, counts }, peers, stored, kinds } = options;
 
   /** The other hosts with the same version of the code; none if this node is closing, or lacks the store. */
   function partners(): readonly string[] {
@@ -34,7 +34,7 @@ export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOpti
     const isWanted = () => shard.isOpen && partners().includes(borrower);
     if (!await moves.departures.prepare(workflowsOf(shard, name)!, isWanted)) return false;
     await moves.giveUp(name, index, borrower);
-    workload.lentShards++;
+    counts.lentShards++;
     return true;
   }
 

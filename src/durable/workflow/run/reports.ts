@@ -47,7 +47,7 @@ function reportRepeats(
   reports: Reports,
   { steps, what }: { readonly steps: readonly RunningStep[]; readonly what: string },
 ): void {
-  shard.workload.abortedSteps += steps.length;
+  shard.counts.abortedSteps += steps.length;
   if (steps.length === 0 || process.isClosedAtOnce) return;
   const error = shard.gate.closed?.cause;
   process.eventLoop.explain(error);
