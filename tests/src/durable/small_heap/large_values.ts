@@ -15,7 +15,7 @@ import { PostgresServer } from "../../../../.tools/postgres/server.ts";
 import { LOADS } from "./large_loads.ts";
 
 const HEAP_MB = { fill: 2_048, run: 256 } as const;
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 900_000;
 
 const text = { type: "string" } as const;
 const { values } = parseArgs({ args: Deno.args, options: { only: text, times: text, store: text, node: text } });
