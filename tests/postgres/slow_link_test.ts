@@ -79,3 +79,10 @@ Deno.test("Reads whose reply times out are made in smaller statements until the 
   server.link.rate = 1_000_000;
   assertEquals(await server.load(900), [900, 0]);
 });
+
+Deno.test("A read that an outage has failed does not slow a later burst down", async () => {
+  using server = connect("outage", 1_000_000);
+  Object.assign(server.link, { silences: 3, latencyMs: 600 });
+  assertEquals([(await server.load(1))[0], (await server.load(1))[0]], [0, 1]);
+  assertEquals(await server.load(500), [500, 1]);
+});

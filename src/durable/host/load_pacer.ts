@@ -66,7 +66,11 @@ class Load implements PacedLoad {
       if (expected !== undefined) await this.#reserve(expected);
       let loaded: Loaded | undefined = await this.#shard.store.load(this.#stream);
       const length = this.#length = lengthOfLoaded(loaded);
-      if (length < LARGE_LENGTH) return loaded;
+      if (length < LARGE_LENGTH) {
+        // Otherwise the small actors of a kind would keep the queue alive, and all wait in it.
+        if (expected !== undefined) lengths.delete(kindOf(this.#stream));
+        return loaded;
+      }
       lengths.set(kindOf(this.#stream), length);
       const { isMemoryLow } = largeActors;
       // A collection makes memory look plentiful for a moment, which must not let the whole queue in.

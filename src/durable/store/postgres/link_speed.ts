@@ -10,8 +10,8 @@ const UPLOAD_RATE = { fast: 1_000, least: 15 } as const;
 /** Characters from which a statement or a reply can be late for its size. */
 const LARGE_TRANSFER_LENGTH = 65_536;
 
-/** Ms for which a link counts as slow after the last sign of that. */
-const SLOW_KEPT_MS = 600_000;
+/** Ms for which a link counts as slow after the last sign of that. Reads end sooner, because their limit costs time. */
+const SLOW_KEPT_MS = { uploads: 600_000, reads: 120_000 } as const;
 
 /** How a statement has used the link. */
 export interface Transfer {
@@ -48,7 +48,7 @@ export class UploadAllowance {
     if (upload.length < LARGE_TRANSFER_LENGTH || upload.sentAt < (this.#lastTimeout?.endedAt ?? -Infinity)) return;
     this.#timeouts++;
     this.#lastTimeout = upload;
-    this.#slowUntil = upload.endedAt + SLOW_KEPT_MS;
+    this.#slowUntil = upload.endedAt + SLOW_KEPT_MS.uploads;
   }
 
   /** A statement was answered. */
@@ -58,7 +58,7 @@ export class UploadAllowance {
     const wasFailover = this.#timeouts === 1 && length >= this.#lastTimeout!.length;
     if (lateMs < 0 || wasFailover) this.#timeouts = 0;
     else if (lateMs > this.#silenceMs && this.#timeouts > 1) {
-      this.#slowUntil = endedAt + SLOW_KEPT_MS;
+      this.#slowUntil = endedAt + SLOW_KEPT_MS.uploads;
       this.#onSlow();
     }
   }
@@ -70,6 +70,7 @@ export class ReadAllowance {
   readonly #onSlow: () => void;
   #most = Infinity;
   #hasTimedOut = false;
+  #slowUntil = -Infinity;
 
   /** `silenceMs` is the time that a statement gets. `onSlow` is called when a slow reply explains a timeout. */
   constructor(silenceMs: number, onSlow: () => void) {
@@ -78,12 +79,14 @@ export class ReadAllowance {
   }
 
   /** The reads of the next statement. */
-  get most(): number {
+  mostAt(now: number): number {
+    if (now > this.#slowUntil) [this.#most, this.#hasTimedOut] = [Infinity, false];
     return this.#most;
   }
 
   /** A statement with so many reads has failed, perhaps for the size of its reply. */
-  timedOut(reads: number): void {
+  timedOut(reads: number, now: number): void {
+    this.#slowUntil = now + SLOW_KEPT_MS.reads;
     this.#hasTimedOut = true;
     this.#most = Math.min(this.#most, Math.ceil(reads / 16));
   }
@@ -92,6 +95,7 @@ export class ReadAllowance {
   answered(reads: number, { length, sentAt, endedAt }: Transfer, isRepeated: boolean): void {
     const ms = endedAt - sentAt;
     if (length >= LARGE_TRANSFER_LENGTH && ms > this.#targetMs) {
+      this.#slowUntil = endedAt + SLOW_KEPT_MS.reads;
       this.#most = Math.max(1, Math.floor(reads * this.#targetMs / ms));
       if (isRepeated || this.#hasTimedOut) this.#onSlow();
     } else if (reads >= this.#most) this.#most *= 2;

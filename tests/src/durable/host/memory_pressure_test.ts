@@ -317,6 +317,23 @@ for (const [memory, share] of [["low", LOW], ["plentiful", PLENTY]] as const) {
   });
 }
 
+Deno.test("the small actors of a kind stop queueing soon after its large ones", async () => {
+  await using app = await open(await storeWithPages(80, 250_000));
+  app.hostPages("page");
+  usedShare = LOW;
+  Object.assign(app.delays, { read: 100, commit: 10 });
+  let done = 0;
+  for (const key of upTo(80)) app.page("page", key).touch({}, PATIENT);
+  for (const round of upTo(10)) {
+    await app.clock.advance(round === 0 ? 150 : 500);
+    for (const key of from(100 + 20 * round, 20)) app.page("page", key).touch({}, PATIENT).then(() => done++);
+  }
+  await app.clock.advance(120);
+  const early = done;
+  await app.clock.advance(60_000);
+  assertGreater(early, 150);
+});
+
 Deno.test("loads that fail in another read give their room back", async () => {
   await using app = await open(await storeWithPages(20, 250_000));
   class Album extends Page {
