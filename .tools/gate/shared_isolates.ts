@@ -39,7 +39,10 @@ const EXAMPLES = [
   "signup",
 ];
 
-/** The gate and plain `deno test` skip these, which take long. `deno task test:slow long` runs them all, and `membership` and `exhaustion` run theirs. */
+/**
+ * The gate and plain `deno test` skip these, which take long. `deno task test:slow long` runs them all, and
+ * `membership` and `exhaustion` run theirs.
+ */
 export const SLOW: readonly string[] = [
   "tests/sim/membership/",
   "tests/process/membership/",
