@@ -56,7 +56,7 @@ function queuesWith(ms: Record<string, number>) {
     [] as string[],
   ];
   const ownerOf = (stream: string) => moved.get(stream) ?? stream[0]!;
-  const queues = new CallQueues(clock, { workload: () => workload, ownerOf });
+  const queues = new CallQueues(clock, { workload: () => workload, pacing: () => new Set(), ownerOf });
   const call = (stream: string, type: string, length: number) =>
     queues.run({ stream, type, length }, () => {
       sent.push(`${type} ${stream}`);
@@ -65,7 +65,7 @@ function queuesWith(ms: Record<string, number>) {
   return { clock, moved, sent, call };
 }
 
-Deno.test("large starts for a node that hangs delay only later calls to their own workflows", async () => {
+Deno.test("large starts for a node that hangs delay only its later starts, and calls to their workflows", async () => {
   const { clock, moved, sent, call } = queuesWith({ a: 5_000, b: 10 });
   for (const n of upTo(30)) call(`a${n}`, "start", 100_000);
   sent.length = 0;
@@ -75,9 +75,9 @@ Deno.test("large starts for a node that hangs delay only later calls to their ow
   call("a30", "start", 100);
   call("a0", "deliver", 100_000);
   await clock.advance(100);
-  assertEquals(sent, ["start b0", "start a30", "deliver a0"]);
+  assertEquals(sent, ["start b0", "deliver a0"]);
   await clock.advance(20_000);
-  assertEquals(sent.slice(-2), ["start a29", "deliver a29"]);
+  assertEquals(sent.slice(-3), ["start a29", "deliver a29", "start a30"]);
 });
 
 Deno.test("quick calls widen the limit, and the next burst begins with the first limit again", async () => {
@@ -98,4 +98,32 @@ Deno.test("a call that finds room does not overtake one that has just got its tu
   call("a1", "start", 100_000);
   await clock.advance(300);
   assertEquals(sent, ["start a0", "start a1", "deliver a1"]);
+});
+
+Deno.test("large starts that wait for their turn are stored by a close", async () => {
+  const [Uploads, store] = [workflow("upload", (_: string) => Promise.resolve()), new MemoryStore()];
+  for (const timeout of [undefined, 30_000]) {
+    await using system = new ActorSystem();
+    const entities = await Entities.open(system, { store });
+    entities.host(Uploads);
+    const starts = Array.from(
+      { length: 100 },
+      (_, n) => entities.at(Uploads, `${timeout} ${n}`).start("x".repeat(1e5)),
+    );
+    const [isNew] = await Promise.all([Promise.all(starts), entities.close({ timeout })]);
+    assertEquals(isNew, Array(100).fill(true));
+  }
+});
+
+Deno.test("small starts do not overtake large ones that wait, but other calls do", async () => {
+  const host = { workload: () => new LoadShedder(), pacing: () => new Set<CallQueues>(), ownerOf: () => undefined };
+  const queues = new CallQueues(new ManualClock(), host);
+  const sent: string[] = [];
+  const call = (stream: string, type: string, length: number) =>
+    queues.run({ stream, type, length }, () => Promise.resolve(sent.push(stream)));
+  const keys = Array.from({ length: 100 }, (_, n) => `${n}`);
+  const starts = keys.map((key, n) => call(key, "start", n % 2 === 0 ? 100_000 : 100));
+  await Promise.all([...starts, call("status", "status", 0)]);
+  assertEquals(sent.filter((stream) => stream !== "status"), keys);
+  assertEquals(sent.indexOf("status") < 50, true);
 });
