@@ -12,6 +12,7 @@ await import("../first_guesses_test.ts");
 await import("../guarantees_test.ts");
 await import("../method_calls_test.ts");
 await import("../permissions_test.ts");
+await import("../process/calls_test.ts");
 await import("../process/durable_kill_test.ts");
 await import("../process/kill_test.ts");
 await import("../process/node_process_test.ts");
