@@ -53,7 +53,7 @@ const PLACES: Record<string, Place> = {
   }),
   "pipeToSelf": inActor(none, ({ query }) => (ctx) => ctx.pipeToSelf(query(), () => act(() => {}))),
   "a late reply": inActor(none, ({ query }) => () => {
-    const reply = new LateReply();
+    const reply = new LateReply<unknown>();
     reply.resolve(query());
     return reply;
   }),

@@ -76,7 +76,7 @@ async function detailsOf(detail: () => unknown): Promise<[string, Record<string,
   });
   return Object.entries(outcomes).map(([place, rejection]) => {
     assertInstanceOf(rejection, Rejection, `${place}: ${rejection}`);
-    return [place, rejection.detail];
+    return [place, rejection.detail as Record<string, unknown>];
   });
 }
 

@@ -4,7 +4,7 @@ import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
-import { Entities, MemoryStore, type StrictContext, workflow } from "../../../../src/durable/mod.ts";
+import { Entities, MemoryStore, type StrictContext, type Workflow, workflow } from "../../../../src/durable/mod.ts";
 import { assignShards } from "../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { WorkflowBacklog } from "../../../../src/durable/workflow/run/backlog.ts";
@@ -20,7 +20,7 @@ export interface Job {
   /** If set, the job sleeps before each step but the first. */
   readonly sleepMs?: number;
 }
-export const Jobs = workflow<Job, void>("job");
+export const Jobs: Workflow<Job, void> = workflow<Job, void>("job");
 /** Options of `host`, and the code of the keys that begin with "special". */
 export type Options =
   & { readonly special?: (job: Job, ctx: StrictContext<Job>) => Promise<unknown> }
@@ -30,8 +30,8 @@ export const upTo = (count: number): number[] => Array.from({ length: count }, (
 
 export class Workers extends Simulation {
   readonly attempts: { key: string; step: number; host: string; at: number }[] = [];
-  readonly entities = new Map<string, Entities>();
-  readonly store = new MemoryStore({ shards: SHARDS });
+  readonly entities: Map<string, Entities> = new Map();
+  readonly store: MemoryStore = new MemoryStore({ shards: SHARDS });
 
   /** Starts a worker with each of the options, and waits until the placement is stable. */
   static async with(options: Record<string, Options>): Promise<Workers> {

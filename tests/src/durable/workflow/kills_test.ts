@@ -12,7 +12,7 @@ import {
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
-import { shortened } from "../../../support/long.ts";
+import { isPlain } from "../../../support/long.ts";
 
 /** A service outside, which does nothing twice for one key. */
 class Service {
@@ -109,7 +109,7 @@ Deno.test({
         end = await entities.at(Letters, "a").result();
       },
       after: () => assertEquals([end, service.left], ["reminder receipt", ["letter", "reminder"]]),
-    }, { kills: shortened(2) });
+    }, { kills: isPlain ? 1 : 2 });
   },
 });
 
@@ -137,7 +137,7 @@ Deno.test({
           await trip.result().catch((error) => error);
         },
         after: () => assertEquals(service.left, refuses.length === 0 ? places.toSorted() : []),
-      }, { kills: shortened(2) });
+      }, { kills: isPlain ? 1 : 2 });
     }
   },
 });
