@@ -25,6 +25,11 @@ class LoadLane {
   readonly window: Semaphore = new Semaphore(bulkLength());
   /** Histories may outgrow the window page by page. Only one of them then reads on. */
   readonly overdraft: Semaphore = new Semaphore(1);
+  /**
+   * Large actors that are read together are decoded one after the other. Otherwise all their loads would measure the
+   * heap before any has grown it, and none would make room.
+   */
+  readonly decoding: Semaphore = new Semaphore(1);
   /** The size of the last large actor of each kind. */
   readonly lengths: Map<string, number> = new Map();
 }
@@ -51,6 +56,7 @@ class Load implements PacedLoad {
   #length = 0;
   #held = 0;
   #hasOverdraft = false;
+  #isDecoding = false;
 
   constructor(lane: LoadLane, shard: Shard, stream: string, onRead: (length: number) => void) {
     this.#lane = lane;
@@ -77,11 +83,8 @@ class Load implements PacedLoad {
       if (isMemoryLow) window.permits = LOW_MEMORY_LOADS_SHARE * bulkLength();
       else if (window.waiting === 0) window.permits = bulkLength();
       const hasRoom = length <= 2 * this.#held || window.taken - this.#held < window.permits;
-      if (hasRoom || (isLastPage(loaded.events) && !isMemoryLow)) {
-        this.#hold(length);
-        this.#report(0);
-        return loaded;
-      }
+      const mayOverflow = isLastPage(loaded.events) && !isMemoryLow;
+      if ((hasRoom || mayOverflow) && await this.#admit(hasRoom)) return loaded;
       // A suspended function keeps its variables alive.
       loaded = undefined;
     }
@@ -103,6 +106,7 @@ class Load implements PacedLoad {
   }
 
   end(): void {
+    this.#endDecoding();
     if (this.#hasOverdraft) this.#lane.overdraft.release();
     if (this.#held === 0) return;
     if (largeActors.isMemoryLow) this.#caughtUp().then(() => this.#hold(0));
@@ -118,6 +122,35 @@ class Load implements PacedLoad {
     await clock.yield();
     await slices.wait(kindOf(this.#stream));
     await Promise.all([gate.idle(), largeActors.unloading]);
+  }
+
+  /**
+   * Waits until the loads before this one are decoded, and makes room for its actor. Returns false if they have used up
+   * the memory, and this load has no room in the window.
+   */
+  async #admit(hasRoom: boolean): Promise<boolean> {
+    const { clock } = this.#shard;
+    this.#hold(this.#length);
+    if (largeActors.isWorthUnloading) {
+      await this.#lane.decoding.acquire();
+      this.#isDecoding = true;
+    }
+    const { isMemoryLow } = largeActors;
+    if (isMemoryLow && !hasRoom) {
+      this.#endDecoding();
+      return false;
+    }
+    this.#report(0);
+    // The actors that make room stop meanwhile.
+    if (isMemoryLow) await clock.yield();
+    // A load that waits for further reads must not keep the others from decoding.
+    if (this.#isDecoding) clock.yield().then(() => this.#endDecoding());
+    return true;
+  }
+
+  #endDecoding(): void {
+    if (this.#isDecoding) this.#lane.decoding.release();
+    this.#isDecoding = false;
   }
 
   #report(before: number): void {

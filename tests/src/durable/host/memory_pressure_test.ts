@@ -50,6 +50,7 @@ async function open(store = new MemoryStore({ forgets: false }), clock = new Man
   const stack = new AsyncDisposableStack();
   const [delays, reads] = [{ read: 0, commit: 0 }, { loads: 0, pages: 0, open: 0 }];
   const faults = { lengthMax: Infinity };
+  let batch: PromiseWithResolvers<void> | undefined;
   const delay = (ms: number) => ms === 0 ? undefined : new Promise<void>((done) => clock.schedule(ms, done));
   const slowStore = interceptedStore(store, {
     async commit(commit, { length }) {
@@ -63,7 +64,9 @@ async function open(store = new MemoryStore({ forgets: false }), clock = new Man
       reads.open++;
       await delay(delays.read);
       reads.open--;
-      return await call();
+      const rows = await call();
+      if (method === "load") await batch?.promise;
+      return rows;
     },
   });
   const system = stack.use(new ActorSystem({ clock, onUnobservedFailure: () => {} }));
@@ -77,6 +80,12 @@ async function open(store = new MemoryStore({ forgets: false }), clock = new Man
     async save(kind: string, keys: number[], length: number) {
       for (const key of keys) await page(kind, key).save({ text: text(length) });
       await clock.advance(0);
+    },
+    /** Answers the loads that have just been asked for at the same moment, as PostgreSQL does. */
+    async answerTogether() {
+      batch = Promise.withResolvers();
+      await clock.advance(delays.read);
+      batch.resolve();
     },
     counts: (kind: string) => durableStoresOf(system).views[0]!.kinds.find(({ name }) => name === kind)!,
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
@@ -365,4 +374,39 @@ Deno.test("of several long histories that outgrow the bulk, one reads on at a ti
   const [first, second] = await times;
   assertEquals(reading, 1);
   assertGreater(Math.abs(second! - first!), 200);
+});
+
+Deno.test("of actors that are read together, those that find the heap full make room before they are decoded", async () => {
+  await using app = await open(await storeWithPages(60, 100_000));
+  const loadedBefore: number[] = [];
+  let isCounting = false;
+  app.entities.host(entity<Page>("page"), () => {
+    if (isCounting && loadedBefore.push(app.counts("other").loaded) === 5) usedShare = LOW;
+    return new Page({ text: "" });
+  });
+  app.hostPages("other");
+  await app.save("other", upTo(40), 100_000);
+  [isCounting, app.delays.read] = [true, 10];
+  const read = Promise.all(upTo(8).map((key) => app.page("page", key).length()));
+  await app.answerTogether();
+  assertEquals(await read, upTo(8).map(() => 100_000));
+  assertEquals(loadedBefore, [40, 40, 40, 40, 40, 38, 36, 34]);
+});
+
+Deno.test("a load that waits for its next page keeps no other from being decoded", async () => {
+  const { store, code } = await storeWithHistories(1, 3, 600_000);
+  await using app = await open(store);
+  app.hostPages("page", { idleTimeout: 1_000 });
+  app.hostPages("other");
+  await app.save("page", [0], 100_000);
+  await app.save("other", upTo(40), 100_000);
+  await app.clock.advance(3_000);
+  app.entities.host(Jobs, code);
+  app.delays.read = 100;
+  const timeOf = (read: Promise<unknown>) => read.then(() => app.clock.now() - 3_000);
+  const history = timeOf(app.job(0).status(PATIENT));
+  await app.clock.advance(10);
+  const page = timeOf(app.page("page", 0).length({}, PATIENT));
+  await app.clock.advance(1_000);
+  assertEquals([await history, await page], [200, 110]);
 });
