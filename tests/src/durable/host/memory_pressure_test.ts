@@ -393,6 +393,24 @@ Deno.test("of actors that are read together, those that find the heap full make 
   assertEquals(loadedBefore, [40, 40, 40, 40, 40, 38, 36, 34]);
 });
 
+Deno.test("loads beyond a bulk queue again if those before them fill the heap", async () => {
+  await using app = await open(await storeWithPages(60, 100_000));
+  let decoded = -Infinity;
+  app.entities.host(entity<Page>("page"), () => {
+    if (++decoded === 25) usedShare = LOW;
+    return new Page({ text: "" });
+  });
+  app.hostPages("other");
+  await app.save("other", upTo(40), 100_000);
+  [decoded, app.delays.read] = [0, 10];
+  const read = Promise.all(upTo(60).map((key) => app.page("page", key).length()));
+  await app.answerTogether();
+  await app.clock.advance(0);
+  const decodedAtOnce = decoded;
+  await app.clock.advance(1_000);
+  assertEquals([decodedAtOnce, await read], [25, upTo(60).map(() => 100_000)]);
+});
+
 Deno.test("a load that waits for its next page keeps no other from being decoded", async () => {
   const { store, code } = await storeWithHistories(1, 3, 600_000);
   await using app = await open(store);
