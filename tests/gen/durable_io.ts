@@ -3,7 +3,6 @@
 await import("../support/quiet.ts");
 await import("../src/durable/actor/state/snapshots_test.ts");
 await import("../src/durable/actor/upgrade/deployments_test.ts");
-await import("../src/durable/attendance/shard_attendance_test.ts");
 await import("../src/durable/collection/model_test.ts");
 await import("../src/durable/feed/sqlite_test.ts");
 await import("../src/durable/guarantees_test.ts");
@@ -13,6 +12,7 @@ await import("../src/durable/index/sqlite_test.ts");
 await import("../src/durable/opening/opening_test.ts");
 await import("../src/durable/opening/rejections_test.ts");
 await import("../src/durable/opening/store_identity_test.ts");
+await import("../src/durable/presence/shard_presence_test.ts");
 await import("../src/durable/releases/stored_test.ts");
 await import("../src/durable/reload/two_loads_test.ts");
 await import("../src/durable/repair/repair_test.ts");

@@ -7,7 +7,7 @@ import { sizeIn } from "../store/rows.ts";
 import { KnownRows } from "./known_rows.ts";
 import { RowLoader, type RowSource } from "./row_loader.ts";
 import type { RowCaches } from "./row_caches.ts";
-import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
+import { type InvocationRows, type Miss, tooManyReads } from "./invocation_rows.ts";
 
 /**
  * Loads the rows that one async turn reads and the cache lacks. It must be ended. The handler may wait for anything
@@ -28,7 +28,7 @@ export class AwaitedRowLoader {
   }
 
   /** Loads misses into the caches. Returns an error for their reads if the turn has loaded too much. */
-  async load(misses: readonly Miss[], run: RowRun, cache: RowCaches): Promise<RangeError | undefined> {
+  async load(misses: readonly Miss[], run: InvocationRows, cache: RowCaches): Promise<RangeError | undefined> {
     try {
       for (const [name, missesOfName] of Map.groupBy(misses, ({ name }) => name)) {
         if (this.#loading.isExhausted) return tooManyReads(name);
@@ -47,7 +47,7 @@ export class AwaitedRowLoader {
     this.#source.rowBudget.release(this, this.#heldLength);
   }
 
-  async #loadCollection(misses: readonly Miss[], run: RowRun, known: KnownRows): Promise<void> {
+  async #loadCollection(misses: readonly Miss[], run: InvocationRows, known: KnownRows): Promise<void> {
     const first = misses[0]!;
     const keys = misses.flatMap(({ asked, keys = [] }) => asked === "size" ? [] : keys);
     await this.#loading.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, known);

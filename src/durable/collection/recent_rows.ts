@@ -7,7 +7,7 @@ import { ROW_OVERHEAD } from "../store/rows.ts";
 import { warnOfLostFields } from "../value/lost_fields.ts";
 import { encode } from "../value/storable.ts";
 import { RECENT_ROWS_LENGTH_MAX } from "./limits.ts";
-import { rowName, type UsedRow } from "./row_run.ts";
+import { rowName, type UsedRow } from "./invocation_rows.ts";
 
 interface RecentTurn {
   readonly rows: readonly UsedRow[];

@@ -18,7 +18,7 @@ import {
   UNSETTLED_RUNS_MAX,
 } from "./limits.ts";
 import type { RowBudget } from "./row_budget.ts";
-import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
+import { type InvocationRows, type Miss, tooManyReads } from "./invocation_rows.ts";
 
 /** Where the rows of an actor come from. */
 export interface RowSource {
@@ -63,7 +63,7 @@ export class RowLoader {
   }
 
   /** Counts a run that has missed rows. Returns the error of its turn if that must not load any more. */
-  refusal({ miss, rows, length }: RowRun, messageType: string): RangeError | undefined {
+  refusal({ miss, rows, length }: InvocationRows, messageType: string): RangeError | undefined {
     const { name, reads } = miss!;
     if (this.isExhausted) return tooManyReads(name);
     this.#lengthMax = Math.min(this.#length - length, ROWS_LENGTH_MAX) + ROWS_LENGTH_MAX;

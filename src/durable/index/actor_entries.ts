@@ -33,10 +33,10 @@ export class ActorEntries implements Entries {
   /** Reads the entries of an actor, after adding those that a build has not reached yet. */
   static async load(indexes: KindIndexes, key: string): Promise<ActorEntries> {
     await indexes.open();
-    const misfits = indexes.incomplete.length === 0 ? undefined : await indexes.fill(key);
+    const entryErrors = indexes.incomplete.length === 0 ? undefined : await indexes.fill(key);
     const entries = indexes.all.map(async (index): Promise<IndexEntry> => {
       const entry = await indexes.store.entryOf(index, key);
-      return { index, entry, values: undefined, isExcused: entry === undefined && misfits?.has(index) === true };
+      return { index, entry, values: undefined, isExcused: entry === undefined && entryErrors?.has(index) === true };
     });
     return new ActorEntries(indexes, key, await Promise.all(entries));
   }

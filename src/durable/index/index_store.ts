@@ -9,7 +9,7 @@ import type { Shard } from "../host/shard.ts";
 import { decodeKey, encodePart, END, NEXT } from "../store/row_keys.ts";
 import { sizeIn, type Span } from "../store/rows.ts";
 import { streamOf, Turn } from "../store/turn.ts";
-import { attendanceName, INDEX_KIND, type IndexCollections, IndexWrites, type Stamp, STAMPS } from "./layout.ts";
+import { INDEX_KIND, type IndexCollections, IndexWrites, presenceName, type Stamp, STAMPS } from "./layout.ts";
 
 /** The indexes of a shard in the store, from its claim until it closes or there is an import. */
 export class IndexStore {
@@ -72,8 +72,8 @@ export class IndexStore {
   }
 
   /** The records of who is present at the actors of a kind, by key. */
-  async attendanceOf(kind: string): Promise<Map<string, string>> {
-    const name = attendanceName(kind);
+  async presenceOf(kind: string): Promise<Map<string, string>> {
+    const name = presenceName(kind);
     const records = new Map<string, string>();
     if (!(await this.stamps()).has(name)) return records;
     for (let low = "";;) {

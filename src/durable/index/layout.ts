@@ -52,7 +52,7 @@ export function collectionsOf(kind: string, index: string): IndexCollections {
 }
 
 /** Names the collection and the stamp of a kind's attendance. */
-export function attendanceName(kind: string): string {
+export function presenceName(kind: string): string {
   return `~${kind}/~attendance`;
 }
 
@@ -72,9 +72,9 @@ export class IndexWrites {
   }
 
   /** Sets or deletes the record of who is present at an actor. */
-  attendance(kind: string, key: string, text: string | undefined): this {
-    this.#put(attendanceName(kind), encodePart(key), text);
-    return this.stamp(attendanceName(kind), { epoch: 0, indexes: [] });
+  presence(kind: string, key: string, text: string | undefined): this {
+    this.#put(presenceName(kind), encodePart(key), text);
+    return this.stamp(presenceName(kind), { epoch: 0, indexes: [] });
   }
 
   /** Deletes all entries of an index. */

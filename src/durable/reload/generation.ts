@@ -19,7 +19,7 @@ import type { Projection } from "../host/projection.ts";
 import { type OpenOptions, openParts } from "../opening/parts.ts";
 import type { Where } from "../opening/where.ts";
 import { forgetSubclasses } from "../value/rejections.ts";
-import { withOwnClasses } from "./crossing.ts";
+import { withOwnClasses } from "./value_transfer.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "./limits.ts";
 
 /** Opens a core on parts that are open already. */

@@ -12,13 +12,13 @@ import type { Batch } from "../store/batch.ts";
 import type { SharedShard } from "../store/shared_store.ts";
 import type { Claim, Commit } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import type { OutageTruce } from "./truce.ts";
+import type { OutageGrace } from "./outage_grace.ts";
 
 /** What a {@linkcode LeasedWriter} needs. */
 export interface LeasedWriterOptions {
   readonly store: SharedShard;
   readonly heartbeat: Heartbeat;
-  readonly truce: OutageTruce;
+  readonly truce: OutageGrace;
   readonly clock: Clock;
   /** Whether the lease has held since the shard was claimed. The default counts from now. */
   readonly hasLeaseHeld?: () => boolean;

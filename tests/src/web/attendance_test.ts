@@ -3,7 +3,7 @@ import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
 import type { GatewayTools, GatewayUser, StandardSchema } from "../../../src/web/mod.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
-import { Spy, Tables } from "../durable/attendance/tables.ts";
+import { Spy, Tables } from "../durable/presence/tables.ts";
 import { Tallies } from "./kinds.ts";
 import { Replicas } from "./replicas.ts";
 import { collect, openGateway, type Page, Site } from "./site.ts";

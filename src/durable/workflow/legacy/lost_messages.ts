@@ -10,7 +10,7 @@
 import type { AnyMessage } from "../../../message.ts";
 import type { Selector } from "../history/commands.ts";
 import { selects } from "../history/inbox.ts";
-import { type Contest, type EntrantWatcher, RaceEntrant, type Thenable } from "./entrant.ts";
+import { type Contest, type ParticipantWatcher, RaceParticipant, type Thenable } from "./race_participant.ts";
 
 /** Why such a message is reported. */
 export const LOST_TO_RACE: string =
@@ -26,16 +26,16 @@ export interface LostMessagesHost {
 /** A message that has done nothing but fulfil promises which had lost their races. */
 interface Suspect {
   readonly message: AnyMessage;
-  readonly losers: readonly RaceEntrant[];
+  readonly losers: readonly RaceParticipant[];
 }
 
 /** Finds the messages that the losers of a plain race have received in one execution of a workflow's code. */
-export class LostMessages implements EntrantWatcher {
+export class LostMessages implements ParticipantWatcher {
   readonly #host: LostMessagesHost;
   /** The message of this activation, until the code uses it. */
   #unused: AnyMessage | undefined;
   /** The promises that were fulfilled in this activation, after they had lost a race. */
-  #losers: RaceEntrant[] | undefined;
+  #losers: RaceParticipant[] | undefined;
   #suspects: Suspect[] | undefined;
   #found: string[] | undefined;
 
@@ -45,11 +45,11 @@ export class LostMessages implements EntrantWatcher {
 
   /** A promise enters a race. Returns what the race gets in its place. */
   enter(promise: Promise<unknown>, race: Contest): Thenable {
-    return RaceEntrant.enter(promise, race, this);
+    return RaceParticipant.enter(promise, race, this);
   }
 
-  lost(entrant: RaceEntrant): void {
-    if (this.#host.isActive) (this.#losers ??= []).push(entrant);
+  lost(participant: RaceParticipant): void {
+    if (this.#host.isActive) (this.#losers ??= []).push(participant);
   }
 
   /** The code gets a message. */

@@ -34,14 +34,14 @@ registerClass("Size", Size, { encode: ({ mm }) => mm, decode: (mm) => new Size(m
 
 const all = ({ rows }: Inside) => rows.range({ limit: 10 }).map(([, value]) => value);
 
-async function misfitsOf(store: MemoryStore, initial: unknown, migrations: Migration[] = []): Promise<string[]> {
+async function mismatchesOf(store: MemoryStore, initial: unknown, migrations: Migration[] = []): Promise<string[]> {
   return (await checkHistories(store, Boxes, () => new Box("rows", initial), { migrations })).map(({ error }) => error);
 }
 
 Deno.test("A stored row gets its own copy of each field that it lacks, and keeps it when the default changes", async () => {
   const store = await storeWith({ n: 1, box: {} }, { n: 2 }, { n: null, box: null, tags: ["old"], owner: "ada" });
   const initial = { n: 0, box: { open: true }, tags: [], owner: null };
-  assertEquals(await misfitsOf(store, initial), []);
+  assertEquals(await mismatchesOf(store, initial), []);
   const expected = [
     { n: 1, box: { open: true }, tags: ["new"], owner: null },
     { n: 2, box: { open: true }, tags: [], owner: null },
@@ -95,7 +95,7 @@ const RETYPED: [stored: unknown, initial: unknown, text: string][] = [
 Deno.test("A row of another type holds the messages that read it, until a migration converts it", async () => {
   for (const [stored, initial, text] of RETYPED) {
     const store = await storeWith(stored, initial);
-    assertStringIncludes((await misfitsOf(store, initial))[0]!, text);
+    assertStringIncludes((await mismatchesOf(store, initial))[0]!, text);
     {
       await using box = await open(store, { initial });
       const error = await assertRejects(() => box.run(({ rows }) => rows.get(0)), ActorHeldError, text);
@@ -107,7 +107,7 @@ Deno.test("A row of another type holds the messages that read it, until a migrat
       assertEquals(await box.run(all), [stored, initial], "Without an initial row, nothing is held");
     }
     const migrations: Migration[] = [{ collections: { rows: (old) => (structuredClone(old), initial) } }];
-    assertEquals(await misfitsOf(store, initial, migrations), []);
+    assertEquals(await mismatchesOf(store, initial, migrations), []);
     await using box = await open(store, { initial, migrations });
     assertEquals(await box.run(all), [initial, initial]);
   }
@@ -139,8 +139,8 @@ Deno.test("A field of rows that seems renamed is reported once, and keeps its va
   const store = await storeWith({ euros: 5, seen: { ada: 1 } }, { euros: 7, seen: {} });
   const initial = { cents: 0, seen: {} };
   const text = "The initial row lacks its field euros, and cents begins with its default";
-  assertStringIncludes((await misfitsOf(store, initial))[0]!, text);
-  assertEquals(await misfitsOf(store, { ...initial, euros: 0 }), [], "The keys of a dictionary are not fields");
+  assertStringIncludes((await mismatchesOf(store, initial))[0]!, text);
+  assertEquals(await mismatchesOf(store, { ...initial, euros: 0 }), [], "The keys of a dictionary are not fields");
   {
     await using box = await open(store, { initial });
     assertEquals(await box.run((inside) => all(inside).map(({ cents }) => cents)), [0, 0]);
@@ -213,5 +213,5 @@ Deno.test("A field that has left the initial row is not added to the rows that w
 Deno.test("A rename without a migration is still found after an unrelated migration", async () => {
   const store = await storeWith({ euros: 5 });
   for (const initial of [{ euros: 0 }, { cents: 0 }]) await (await open(store, { initial }))[Symbol.asyncDispose]();
-  assertStringIncludes((await misfitsOf(store, { cents: 0 }, [{}]))[0]!, "lacks its field euros");
+  assertStringIncludes((await mismatchesOf(store, { cents: 0 }, [{}]))[0]!, "lacks its field euros");
 });

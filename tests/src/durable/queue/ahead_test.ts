@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { MemoryStore, type QueueOptions, type StepContext } from "../../../../src/durable/mod.ts";
-import { ShardDesks } from "../../../../src/durable/queue/shard_desks.ts";
+import { ShardDispatchers } from "../../../../src/durable/queue/shard_dispatchers.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { killEverywhere, SeededRandom } from "../../../../src/testing/mod.ts";
 import { isLong, shortened } from "../../../support/long.ts";
@@ -186,9 +186,9 @@ test("after a crash, a job that had a pass asks the queue again, or gives its sl
 test("a job whose node knows no passes is not overtaken by those that are ahead behind it", async () => {
   using stack = new DisposableStack();
   stack.use(forceWindow());
-  const { deliver } = ShardDesks.prototype;
-  stack.defer(() => void (ShardDesks.prototype.deliver = deliver));
-  ShardDesks.prototype.deliver = function (target, message, send) {
+  const { deliver } = ShardDispatchers.prototype;
+  stack.defer(() => void (ShardDispatchers.prototype.deliver = deliver));
+  ShardDispatchers.prototype.deliver = function (target, message, send) {
     return deliver.call(this, target, message, (changed) => send(target === "job/2" ? message : changed));
   };
   await play(async ({ entities, clock }) => {

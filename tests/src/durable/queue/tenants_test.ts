@@ -2,7 +2,7 @@
 
 import { assertEquals, assertLess } from "@std/assert";
 import { MemoryStore, type QueueOptions } from "../../../../src/durable/mod.ts";
-import { ShardDesks } from "../../../../src/durable/queue/shard_desks.ts";
+import { ShardDispatchers } from "../../../../src/durable/queue/shard_dispatchers.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { at, type Code, delay, Jobs, test } from "../workflow/jobs.ts";
 import { awaitEnds, fill, keysUpTo, play } from "./distant.ts";
@@ -40,10 +40,10 @@ async function playBurst(burst: number): Promise<{ longestGapMs: number; hurried
   let hurried = 0;
   const code: Code = (_, { step }) => step("work", () => void times.push(world.clock.now()));
   await play(({ entities }) => (entities.host(Jobs, code, options), fill(entities, keysUpTo(60))), world);
-  const { perform } = ShardDesks.prototype;
+  const { perform } = ShardDispatchers.prototype;
   using stack = new DisposableStack();
-  stack.defer(() => void (ShardDesks.prototype.perform = perform));
-  ShardDesks.prototype.perform = function (...args) {
+  stack.defer(() => void (ShardDispatchers.prototype.perform = perform));
+  ShardDispatchers.prototype.perform = function (...args) {
     hurried++;
     perform.apply(this, args);
   };

@@ -7,7 +7,7 @@ Deno.test("the requests that travel as owns have the texts that released nodes r
     owns.ownershipRequest("cart", 3),
     owns.projectionRequest("cart", 3, "totals"),
     owns.forwardingRequest("cart", 3, "coming"),
-    owns.truceRequest("a"),
+    owns.graceRequest("a"),
     owns.loanOffer("job", "a"),
     owns.loanRequest("job", "b", 2),
   ];

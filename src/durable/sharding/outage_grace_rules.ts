@@ -1,9 +1,9 @@
 /**
- * Decides who keeps their shards in an outage of the store. `truce.ts` gathers the facts.
+ * Decides who keeps their shards in an outage of the store. `outage_grace.ts` gathers the facts.
  * @module
  */
 
-import { TRUCE } from "./limits.ts";
+import { OUTAGE_GRACE } from "./limits.ts";
 
 /**
  * What a node may do with its shards.
@@ -39,5 +39,5 @@ export interface Plea {
 
 /** Whether a node promises to spare another. It does not if that one alone lacks the store. */
 export function agreesToSpare({ isAskerRespected, isInOutage, backForMs }: Plea): boolean {
-  return isAskerRespected && (isInOutage || backForMs < TRUCE.reconnectMs);
+  return isAskerRespected && (isInOutage || backForMs < OUTAGE_GRACE.reconnectMs);
 }

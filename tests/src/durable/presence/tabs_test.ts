@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { PresentTabs } from "../../../../src/durable/attendance/tabs.ts";
+import { PresentTabs } from "../../../../src/durable/presence/tabs.ts";
 import { reportOf } from "./tables.ts";
 
 const [OLD, NEW] = [{ gateway: "old", since: 1 }, { gateway: "new", since: 2 }];

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { agreesToSpare, standingOf } from "../../../../src/durable/sharding/truce_terms.ts";
+import { agreesToSpare, standingOf } from "../../../../src/durable/sharding/outage_grace_rules.ts";
 
 Deno.test("A node without a lease is spared only while every rival has promised it", { permissions: "none" }, () => {
   const table = [

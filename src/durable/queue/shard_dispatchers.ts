@@ -11,30 +11,30 @@ import type { Shard } from "../host/shard.ts";
 import { keyOf, kindOf, streamOf } from "../store/turn.ts";
 import { HURRIED_MAX, QUEUE_LAG_MS } from "./limits.ts";
 import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
-import { SlotDesk } from "./slot_desk.ts";
+import { SlotDispatcher } from "./slot_dispatcher.ts";
 
 /** What the node of a job tells a desk. Each only saves time, so it does no harm that older nodes refuse them. */
-export type DeskOperation =
+export type DispatcherOperation =
   | { readonly name: "desk.returnPass"; readonly job: JobId }
   | { readonly name: "desk.hurry"; readonly tell: Leave | ChangeWork };
 
 /** Whether an operation is for a desk. */
-export function isDeskOperation(operation: Operation): operation is DeskOperation {
+export function isDispatcherOperation(operation: Operation): operation is DispatcherOperation {
   return operation.name.startsWith("desk.");
 }
 
 /** The desks of a shard. */
-export function desksIn(shard: Shard): ShardDesks {
+export function dispatchersIn(shard: Shard): ShardDispatchers {
   // A shard knows only a part of their interface.
-  return shard.pacer as ShardDesks;
+  return shard.pacer as ShardDispatchers;
 }
 
 /** The slot desks of the queues in one shard. They hold back the tells to the jobs that were admitted ahead. */
-export class ShardDesks implements TellPacer {
+export class ShardDispatchers implements TellPacer {
   readonly #shard: Shard;
   readonly #routes: Pick<OperationRoutes, "operate">;
   readonly #others: Pick<TellPacer, "deliver">;
-  readonly #desks: Map<string, SlotDesk> = new Map();
+  readonly #dispatchers: Map<string, SlotDispatcher> = new Map();
 
   /** `routes` reach the other shards, if the store is shared. `others` paces all other tells. */
   constructor(shard: Shard, routes: OperationRoutes | undefined, others: Pick<TellPacer, "deliver">) {
@@ -44,12 +44,12 @@ export class ShardDesks implements TellPacer {
   }
 
   /** The desk of the queue of a kind. */
-  of(kind: string): SlotDesk {
-    let desk = this.#desks.get(kind);
-    if (desk === undefined) this.#desks.set(kind, desk = new SlotDesk(this.#shard.clock));
+  of(kind: string): SlotDispatcher {
+    let dispatcher = this.#dispatchers.get(kind);
+    if (dispatcher === undefined) this.#dispatchers.set(kind, dispatcher = new SlotDispatcher(this.#shard.clock));
     // The outbox delivers nothing more.
-    if (!this.#shard.isOpen) desk.rest();
-    return desk;
+    if (!this.#shard.isOpen) dispatcher.rest();
+    return dispatcher;
   }
 
   deliver(target: string, message: AnyMessage, send: (changed?: AnyMessage) => Promise<unknown>): Promise<unknown> {
@@ -58,20 +58,20 @@ export class ShardDesks implements TellPacer {
     const job = { key: keyOf(target), startedAt: (message as TakeSlot).startedAt };
     // The outbox gets a stored turn just before the desk does.
     return Promise.resolve()
-      .then(() => this.#desks.get(kindOf(target))?.takePass(job))
+      .then(() => this.#dispatchers.get(kindOf(target))?.takePass(job))
       .then((hasPass) => send(hasPass ? { ...message, hasPass } as TakeSlot : message));
   }
 
   reset(): void {
-    for (const desk of this.#desks.values()) desk.rest();
-    this.#desks.clear();
+    for (const dispatcher of this.#dispatchers.values()) dispatcher.rest();
+    this.#dispatchers.clear();
   }
 
   /** Performs an operation for a queue of this shard. */
-  perform(kind: string, operation: DeskOperation): void {
-    const desk = this.of(kind);
-    if (operation.name === "desk.returnPass") desk.returnPass(operation.job);
-    else if (desk.hurried.length < HURRIED_MAX) desk.hurried.push(operation.tell);
+  perform(kind: string, operation: DispatcherOperation): void {
+    const dispatcher = this.of(kind);
+    if (operation.name === "desk.returnPass") dispatcher.returnPass(operation.job);
+    else if (dispatcher.hurried.length < HURRIED_MAX) dispatcher.hurried.push(operation.tell);
   }
 
   /** Returns the pass of a job of this shard. */
@@ -91,7 +91,7 @@ export class ShardDesks implements TellPacer {
     }
   }
 
-  #send(kind: string, operation: DeskOperation): void {
+  #send(kind: string, operation: DispatcherOperation): void {
     const send = async () => await this.#routes.operate(streamOf(QUEUE_KIND, kind), operation);
     send().catch(ignore("The stored tell frees the slot too"));
   }

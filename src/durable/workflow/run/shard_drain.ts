@@ -16,11 +16,11 @@
 
 import type { ClockTimer } from "../../../clock.ts";
 import { addNew } from "../../../internal/data/add_new.ts";
-import { STANDSTILL } from "../limits.ts";
+import { SHARD_DRAIN } from "../limits.ts";
 import type { StepsHost } from "../steps/steps_host.ts";
 
-/** What a {@linkcode ShardStandstill} does to the workflows of its shard. */
-export interface StandstillActions {
+/** What a {@linkcode ShardDrain} does to the workflows of its shard. */
+export interface ShardDrainActions {
   /** Makes the runs in memory decide again. */
   wakeRuns(): void;
   /** Starts runs for the parked workflows that may have a slot. */
@@ -32,9 +32,9 @@ export interface StandstillActions {
 }
 
 /** Measures for how long a shard has begun no steps, and keeps the jobs that are postponed meanwhile. */
-export class ShardStandstill {
+export class ShardDrain {
   readonly #host: StepsHost;
-  readonly #actions: StandstillActions;
+  readonly #actions: ShardDrainActions;
   /** The postponed jobs, and those of them that have not stood aside. */
   readonly #postponed: Set<string> = new Set();
   readonly #withSlots: Set<string> = new Set();
@@ -46,14 +46,14 @@ export class ShardStandstill {
   #isMoving = false;
   #isClosed = false;
 
-  constructor(host: StepsHost, actions: StandstillActions) {
+  constructor(host: StepsHost, actions: ShardDrainActions) {
     this.#host = host;
     this.#actions = actions;
     this.watch();
   }
 
   get isLong(): boolean {
-    return this.#checks >= STANDSTILL.checks;
+    return this.#checks >= SHARD_DRAIN.checks;
   }
 
   /** Whether jobs give up their slots. Without another node, the slots would only pass through the whole backlog. */
@@ -71,7 +71,7 @@ export class ShardStandstill {
   /** Keeps checking for as long as the shard waits to move, or its process is closing. */
   watch(): void {
     if (this.#isClosed || !(this.#isMoving || this.#isDraining)) return;
-    this.#timer ??= this.#host.clock.schedule(STANDSTILL.checkMs, () => this.#check());
+    this.#timer ??= this.#host.clock.schedule(SHARD_DRAIN.checkMs, () => this.#check());
   }
 
   /** Replaces the run of a job that has begun no step, and postpones the job. Returns `false` if the run goes on. */

@@ -2,20 +2,20 @@
  * Lets nodes keep their shards through an outage of the store that all of them have. A node whose lease is running out
  * asks each rival to spare it. That only saves work: the claim alone decides who may write.
  *
- * `truce_terms.ts` decides, and this module asks and answers.
+ * `outage_grace_rules.ts` decides, and this module asks and answers.
  * @module
  */
 
 import type { Clock } from "../../clock.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import { TRUCE } from "./limits.ts";
-import { truceRequest } from "./owns_requests.ts";
+import { OUTAGE_GRACE } from "./limits.ts";
+import { graceRequest } from "./owns_requests.ts";
 import type { Peers } from "./peers.ts";
-import { agreesToSpare, type Standing, standingOf } from "./truce_terms.ts";
+import { agreesToSpare, type Standing, standingOf } from "./outage_grace_rules.ts";
 
-/** What an {@linkcode OutageTruce} needs. */
-export interface TruceOptions {
+/** What an {@linkcode OutageGrace} needs. */
+export interface OutageGraceOptions {
   readonly heartbeat: Heartbeat;
   readonly peers: Peers;
   readonly clock: Clock;
@@ -24,7 +24,7 @@ export interface TruceOptions {
 }
 
 /** The promises, got and given by this node, to spare each other's shards in an outage of the store. */
-export class OutageTruce {
+export class OutageGrace {
   readonly #heartbeat: Heartbeat;
   readonly #peers: Peers;
   readonly #clock: Clock;
@@ -34,7 +34,7 @@ export class OutageTruce {
   /** Until when this node spares others. */
   readonly #given: Map<string, number> = new Map();
 
-  constructor({ heartbeat, peers, clock, isHost }: TruceOptions) {
+  constructor({ heartbeat, peers, clock, isHost }: OutageGraceOptions) {
     this.#heartbeat = heartbeat;
     this.#peers = peers;
     this.#clock = clock;
@@ -64,7 +64,7 @@ export class OutageTruce {
       isInOutage,
       backForMs,
     });
-    if (agrees) this.#given.set(node, this.#clock.now() + TRUCE.promiseMs);
+    if (agrees) this.#given.set(node, this.#clock.now() + OUTAGE_GRACE.promiseMs);
     return agrees;
   }
 
@@ -78,9 +78,9 @@ export class OutageTruce {
 
   /** A promise counts from the question, so it ends here before it does for the rival. */
   async #ask(node: string): Promise<void> {
-    const until = this.#clock.now() + TRUCE.promiseMs;
-    const options = { timeout: TRUCE.promiseMs, about: { target: node, messageType: "owns" } };
-    const response = await this.#peers.ask(node, truceRequest(this.#peers.self), options);
+    const until = this.#clock.now() + OUTAGE_GRACE.promiseMs;
+    const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "owns" } };
+    const response = await this.#peers.ask(node, graceRequest(this.#peers.self), options);
     if (response.kind === "reply" && response.value === true) this.#got.set(node, until);
   }
 

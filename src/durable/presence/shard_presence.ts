@@ -18,7 +18,7 @@ import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
 import type { NoticeCheck, TabReport } from "./tabs.ts";
 
 /** Tells the actors of one shard which tabs are present, with a {@linkcode PresenceNotifier} for each that has any. */
-export class ShardAttendance implements Attendance {
+export class ShardPresence implements Attendance {
   readonly #store: IndexStore;
   readonly #runtime: Runtime;
   /** By stream. */
@@ -82,7 +82,7 @@ export class ShardAttendance implements Attendance {
   }
 
   async #restore(kind: string): Promise<void> {
-    const records = await this.#store.attendanceOf(kind);
+    const records = await this.#store.presenceOf(kind);
     for (const [key, text] of records) this.#open(streamOf(kind, key), JSON.parse(text));
   }
 
@@ -94,7 +94,7 @@ export class ShardAttendance implements Attendance {
     const room = new PresenceNotifier({
       clock: timers,
       confirm: () => store.commit(),
-      save: (text) => store.commit(store.writes().attendance(kindOf(stream), keyOf(stream), text)),
+      save: (text) => store.commit(store.writes().presence(kindOf(stream), keyOf(stream), text)),
       send: (notice) => store.shard.actors.send(stream, notice, { timeout: Infinity }),
       failed(error) {
         const message = `Cannot tell /${stream} who is present, and will try again: ${textOf(error)}`;

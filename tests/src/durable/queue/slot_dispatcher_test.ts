@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { AHEAD } from "../../../../src/durable/queue/limits.ts";
 import type { JobRequest } from "../../../../src/durable/queue/messages.ts";
-import { SlotDesk } from "../../../../src/durable/queue/slot_desk.ts";
+import { SlotDispatcher } from "../../../../src/durable/queue/slot_dispatcher.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { test } from "../workflow/jobs.ts";
 
@@ -11,46 +11,46 @@ import { test } from "../workflow/jobs.ts";
 const jobOf = (key: string): JobRequest => ({ key, startedAt: 0, group: key[0]!, priority: 0 });
 
 /** A desk with these jobs ahead, while other jobs have all slots. */
-function deskWith(...keys: string[]): { desk: SlotDesk; clock: ManualClock; states: () => string } {
+function deskWith(...keys: string[]): { dispatcher: SlotDispatcher; clock: ManualClock; states: () => string } {
   const clock = new ManualClock();
-  const desk = new SlotDesk(clock);
-  desk.update({ spare: -keys.length, stopped: [], admitted: keys.map(jobOf) });
+  const dispatcher = new SlotDispatcher(clock);
+  dispatcher.update({ spare: -keys.length, stopped: [], admitted: keys.map(jobOf) });
   return {
-    desk,
+    dispatcher,
     clock,
-    states: () => desk.withoutPass.map(({ ticket, state }) => `${ticket.key} ${state}`).join(", "),
+    states: () => dispatcher.withoutPass.map(({ request, state }) => `${request.key} ${state}`).join(", "),
   };
 }
 
 test("a free slot goes to the first job, whose pass only one delivery gets and only it can return", async () => {
-  const { desk, states } = deskWith("a1", "a2", "a3");
-  desk.update({ spare: -2, stopped: ["other"], admitted: [] });
-  assertEquals([await desk.takePass(jobOf("a1")), desk.takePass(jobOf("a1"))], [true, undefined]);
-  desk.returnPass(jobOf("a3"));
-  desk.returnPass({ key: "a1", startedAt: 1 });
+  const { dispatcher, states } = deskWith("a1", "a2", "a3");
+  dispatcher.update({ spare: -2, stopped: ["other"], admitted: [] });
+  assertEquals([await dispatcher.takePass(jobOf("a1")), dispatcher.takePass(jobOf("a1"))], [true, undefined]);
+  dispatcher.returnPass(jobOf("a3"));
+  dispatcher.returnPass({ key: "a1", startedAt: 1 });
   assertEquals(states(), "a2 waits, a3 waits");
-  desk.returnPass(jobOf("a1"));
+  dispatcher.returnPass(jobOf("a1"));
   assertEquals(states(), "a1 done, a3 waits");
 });
 
 test("jobs that wait too long are recalled, and so are those whose admission was being stored", async () => {
-  const { desk, clock, states } = deskWith("a1");
+  const { dispatcher, clock, states } = deskWith("a1");
   await clock.advance(AHEAD.waitMs);
-  desk.update({ spare: 0, stopped: [], admitted: [jobOf("a2")] });
-  assertEquals([states(), await desk.takePass(jobOf("a2"))], ["a1 recalled, a2 recalled", false]);
+  dispatcher.update({ spare: 0, stopped: [], admitted: [jobOf("a2")] });
+  assertEquals([states(), await dispatcher.takePass(jobOf("a2"))], ["a1 recalled, a2 recalled", false]);
   for (const [ms, window] of [[AHEAD.restMs - 1, 0], [1, 2 + 4]] as const) {
     await clock.advance(ms);
-    desk.ended();
-    desk.ended();
-    assertEquals(desk.windowFor(2), window);
+    dispatcher.ended();
+    dispatcher.ended();
+    assertEquals(dispatcher.windowFor(2), window);
   }
 });
 
 test("a new group recalls the jobs only if another group has a second turn among them", () => {
   const cases = [[["a1", "b1"], "c1", false], [["a1", "a2"], "a3", false], [["a1", "a2"], "c1", true]] as const;
   for (const [keys, newcomer, recalls] of cases) {
-    const { desk, states } = deskWith(...keys);
-    desk.arrived(jobOf(newcomer), true);
+    const { dispatcher, states } = deskWith(...keys);
+    dispatcher.arrived(jobOf(newcomer), true);
     assertEquals(states().includes("recalled"), recalls);
   }
   return Promise.resolve();

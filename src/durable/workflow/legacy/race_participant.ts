@@ -13,9 +13,9 @@ export interface Contest {
 }
 
 /** The execution in which a promise enters a race. */
-export interface EntrantWatcher {
+export interface ParticipantWatcher {
   /** The promise was fulfilled after its race was over. */
-  lost(entrant: RaceEntrant): void;
+  lost(participant: RaceParticipant): void;
 }
 
 type ThenCallback = (value: unknown) => unknown;
@@ -33,16 +33,16 @@ export interface Thenable {
  * this object is made only once something happens to the promise, and it shares the race's own call of `then`. A race
  * watches only as many promises as a workflow may have waits.
  */
-export class RaceEntrant {
+export class RaceParticipant {
   /** Whether a combinator is being called. What that does with a promise is not a use. */
   static isCombining: () => boolean;
 
-  static readonly #byPromise: WeakMap<object, RaceEntrant> = new WeakMap();
+  static readonly #byPromise: WeakMap<object, RaceParticipant> = new WeakMap();
   static readonly #relays: WeakMap<Contest, { readonly relay: Relay; watched: number }> = new WeakMap();
   static readonly #prototype: object = Object.create(Promise.prototype, {
     constructor: {
       get(this: object): unknown {
-        if (!RaceEntrant.isCombining()) RaceEntrant.#of(this).#isUsed = true;
+        if (!RaceParticipant.isCombining()) RaceParticipant.#of(this).#isUsed = true;
         return Promise;
       },
     },
@@ -60,34 +60,34 @@ export class RaceEntrant {
   }
 
   /** Notes that a promise enters a race, and returns what the race gets in its place. */
-  static enter(promise: Promise<unknown>, race: Contest, watcher: EntrantWatcher): Thenable {
+  static enter(promise: Promise<unknown>, race: Contest, watcher: ParticipantWatcher): Thenable {
     const prototype: unknown = Object.getPrototypeOf(promise);
-    if (prototype === RaceEntrant.#prototype) {
-      const known = RaceEntrant.#of(promise);
+    if (prototype === RaceParticipant.#prototype) {
+      const known = RaceParticipant.#of(promise);
       known.#race = race;
       known.#isUsed ||= known.#isFulfilled;
     }
     if (prototype !== Promise.prototype) return promise;
-    if (!RaceEntrant.#relays.has(race)) {
-      RaceEntrant.#relays.set(race, { relay: RaceEntrant.#newRelay(race, watcher), watched: 0 });
+    if (!RaceParticipant.#relays.has(race)) {
+      RaceParticipant.#relays.set(race, { relay: RaceParticipant.#newRelay(race, watcher), watched: 0 });
     }
-    const ofRace = RaceEntrant.#relays.get(race)!;
+    const ofRace = RaceParticipant.#relays.get(race)!;
     if (++ofRace.watched > WAITS_MAX) return promise;
-    Reflect.setPrototypeOf(promise, RaceEntrant.#prototype);
+    Reflect.setPrototypeOf(promise, RaceParticipant.#prototype);
     return { then: (fulfilled, rejected) => promise.then(ofRace.relay.bind(promise, fulfilled), rejected) };
   }
 
-  static #of(promise: object): RaceEntrant {
-    let entrant = RaceEntrant.#byPromise.get(promise);
-    if (entrant === undefined) RaceEntrant.#byPromise.set(promise, entrant = new RaceEntrant());
-    return entrant;
+  static #of(promise: object): RaceParticipant {
+    let participant = RaceParticipant.#byPromise.get(promise);
+    if (participant === undefined) RaceParticipant.#byPromise.set(promise, participant = new RaceParticipant());
+    return participant;
   }
 
-  static #newRelay(race: Contest, watcher: EntrantWatcher): Relay {
+  static #newRelay(race: Contest, watcher: ParticipantWatcher): Relay {
     return function (this: object, handler: ThenCallback, value: unknown): void {
-      const entrant = RaceEntrant.#of(this);
-      entrant.#isFulfilled = true;
-      if ((entrant.#race ?? race).isOver) watcher.lost(entrant);
+      const participant = RaceParticipant.#of(this);
+      participant.#isFulfilled = true;
+      if ((participant.#race ?? race).isOver) watcher.lost(participant);
       handler(value);
     };
   }

@@ -7,7 +7,7 @@ import { LEASE_MS } from "../common/limits.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
 
 /** Reports such nodes once, because their actors are unreachable. */
-export class StrangerWatch {
+export class NonMemberDetector {
   readonly #options: BalancerOptions;
   /** The non-members that use the store, and by when each should have joined. */
   #dueAt: ReadonlyMap<string, number> = new Map();

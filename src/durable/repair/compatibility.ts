@@ -7,7 +7,7 @@ import { systemClock, unixMs } from "../../clock.ts";
 import { hasReadState, makeWith, restoreState } from "../actor/durable_actor.ts";
 import { callHook, hasHook, isHandled } from "../actor/turn/handlers.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
-import { rowName } from "../collection/row_run.ts";
+import { rowName } from "../collection/invocation_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import { END, NEXT } from "../store/row_keys.ts";
@@ -26,10 +26,10 @@ import type { JournalHost } from "../workflow/journal/turn.ts";
 import { readActor } from "./read_actor.ts";
 
 /** Says what is wrong with a stream, if anything. Rejects only if the store fails. */
-export type Judge = (stream: string, store: ShardStore) => Promise<string | undefined>;
+export type CompatibilityChecker = (stream: string, store: ShardStore) => Promise<string | undefined>;
 
 /** Checks the workflows of a kind. */
-export function workflowMisfit(name: string, versions: Versions): Judge {
+export function workflowChecker(name: string, versions: Versions): CompatibilityChecker {
   // Only the handlers of a journal use its host.
   const journals = new HostedKind(name, () => new Journal({} as JournalHost), { isBuiltIn: true });
   return async (stream, store) => {
@@ -45,7 +45,7 @@ export function workflowMisfit(name: string, versions: Versions): Judge {
 }
 
 /** Checks the actors of a kind. */
-export function actorMisfit(kind: HostedKind): Judge {
+export function actorChecker(kind: HostedKind): CompatibilityChecker {
   const sample = kind.make();
   return async (stream, store) => {
     const { loaded, state, error, warnings } = await readActor(kind, stream, store);
