@@ -35,13 +35,13 @@ export class Tunnels {
 
   /** @throws {ClientFailure} If the request is invalid, or its tunnel is gone or out of reach. */
   async answer(request: Request): Promise<Response> {
-    const { door, limits } = this.#connections;
+    const { guard, limits } = this.#connections;
     if (this.#requests + this.#streams.size >= TUNNEL_REQUESTS_PER_SOCKET * limits.sockets) {
       throw unavailable("The gateway has too many connections");
     }
     this.#requests++;
     try {
-      const asked = parseRequest(await readBody(request, door, this.#bodyLimits));
+      const asked = parseRequest(await readBody(request, guard, this.#bodyLimits));
       if (this.#isClosed) throw unavailable("The gateway is closing");
       if (asked.op === "open") return Response.json(this.#open(request));
       if (asked.op === "read") return await this.#stream(asked);
@@ -62,7 +62,7 @@ export class Tunnels {
   }
 
   #open(request: Request): TunnelOpened {
-    const { door: { clock, relay }, limits: { frameBytes, framesPerSecond } } = this.#connections;
+    const { guard: { clock, relay }, limits: { frameBytes, framesPerSecond } } = this.#connections;
     const session = new SocketSession(this.#connections, request);
     const tunnel: Tunnel = new Tunnel(session, {
       clock,
@@ -76,7 +76,7 @@ export class Tunnels {
   }
 
   async #ask(tunnel: string, operation: TunnelOperation): Promise<readonly string[] | boolean> {
-    const reply = await this.#connections.door.relay.ask(tunnel, operation, WAIT_MS)
+    const reply = await this.#connections.guard.relay.ask(tunnel, operation, WAIT_MS)
       .catch(() => Promise.reject(unavailable("The server cannot reach the node that has this connection")));
     if (reply === undefined) throw refusal(410, "The connection was lost");
     return reply as readonly string[] | boolean;
@@ -104,7 +104,7 @@ export class Tunnels {
     // Only a stream that is read learns that its tunnel has ended. A client that is merely slow gets what is queued,
     // and then reads again.
     const offer = (out: ReadableStreamDefaultController<Uint8Array>, events: Uint8Array) => {
-      unread = this.#connections.door.clock.schedule(BEAT_MS, end);
+      unread = this.#connections.guard.clock.schedule(BEAT_MS, end);
       out.enqueue(events);
     };
     const body = new ReadableStream<Uint8Array>({
