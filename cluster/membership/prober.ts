@@ -6,7 +6,7 @@
 
 import type { MembershipConfig } from "./config.ts";
 import { INDIRECT_PINGS_MAX } from "./limits.ts";
-import type { LivedTime } from "./lived_time.ts";
+import type { ActiveTime } from "./active_time.ts";
 import { isAlive, type MemberRecord } from "./member.ts";
 import type { Body, Identity } from "./messages.ts";
 import type { View } from "./view.ts";
@@ -16,7 +16,7 @@ export interface ProberOptions {
   /** The membership settings. */
   readonly config: MembershipConfig;
   /** The clock. */
-  readonly time: LivedTime;
+  readonly time: ActiveTime;
   /** The members. */
   readonly view: View;
   /** Sends something to a member; with `isFresh` over a new connection. */

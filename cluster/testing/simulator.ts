@@ -9,7 +9,7 @@ import { checkConfig, type MembershipConfig, PRESETS } from "../membership/confi
 import type { NodeStatus } from "../membership/member.ts";
 import { Engine } from "./engine.ts";
 import type { SimulatedHost, Traffic } from "./host.ts";
-import { type FalseDown, Judge } from "./judge.ts";
+import { type FalseDown, InvariantChecker } from "./invariant_checker.ts";
 import { CALM_NETWORK, type NetworkFault, SimulatedNetwork, type SimulatedNetworkOptions } from "./network.ts";
 import type {
   ClusterSimulatorOptions,
@@ -55,7 +55,7 @@ export class ClusterSimulator {
   readonly #population: Population;
   readonly #network: SimulatedNetwork;
   readonly #trace: Trace;
-  readonly #judge: Judge;
+  readonly #checker: InvariantChecker;
   readonly #engine: Engine;
   readonly #faultedAt: Map<string, number> = new Map();
 
@@ -71,8 +71,14 @@ export class ClusterSimulator {
     this.#network = new SimulatedNetwork(random, now, { ...CALM_NETWORK, ...network });
     this.#trace = new Trace(traceMax);
     const shared = { hosts: this.#population.hosts, network: this.#network };
-    this.#judge = new Judge({ ...shared, now, countsFalseDowns, graceMs, fail: (message) => this.fail(message) });
-    this.#engine = new Engine({ ...shared, random, trace: this.#trace, judge: this.#judge });
+    this.#checker = new InvariantChecker({
+      ...shared,
+      now,
+      countsFalseDowns,
+      graceMs,
+      fail: (message) => this.fail(message),
+    });
+    this.#engine = new Engine({ ...shared, random, trace: this.#trace, checker: this.#checker });
     for (let i = 1; i <= nodes; i++) this.#boot(`node-${i}`, `node-${i}`);
     const introductions = isFormed ? this.#population.introductions() : [];
     for (const [host, message] of introductions) this.#engine.do(host, (core, at) => core.receive(message, at));
@@ -109,7 +115,7 @@ export class ClusterSimulator {
 
   /** The healthy members that were declared down. See the option `countsFalseDowns`. */
   get falseDowns(): readonly FalseDown[] {
-    return this.#judge.falseDowns;
+    return this.#checker.falseDowns;
   }
 
   /** Whether every running node sees all running nodes as up, and no other node as alive. */
@@ -150,7 +156,7 @@ export class ClusterSimulator {
     const isFast = options?.isFast !== false;
     this.#fault(dead, isFast ? "dies" : "is gone with its host");
     dead.state = isFast ? "closed" : "dark";
-    this.#judge.looked();
+    this.#checker.looked();
     if (isFast) this.#engine.endConnections(dead, false);
   }
 
@@ -158,7 +164,7 @@ export class ClusterSimulator {
   start(host: string, options?: StartOptions): void {
     const started = this.#boot(host, options?.id ?? host);
     this.#fault(started, "starts");
-    this.#judge.looked();
+    this.#checker.looked();
     const seeds = (options?.seeds ?? [FIRST]).filter((seed) => seed !== host);
     this.#engine.join(started, seeds.map(addrOf));
     this.#engine.do(started, (core, now) => core.start(now));
@@ -171,7 +177,7 @@ export class ClusterSimulator {
     this.#engine.do(leaving, (core, now) => core.leave(now));
     leaving.state = "closed";
     this.#engine.endConnections(leaving, true);
-    this.#judge.looked();
+    this.#checker.looked();
   }
 
   /** Pauses a process for `ms` virtual ms. Its input is queued, and delivered all at once when it resumes. */
@@ -230,11 +236,11 @@ export class ClusterSimulator {
   blockConnections(from: readonly string[], to: readonly string[]): NetworkFault {
     this.#trace.add(this.now, () => `${from} cannot connect to ${to}`);
     const fault = this.#network.close(from, to);
-    this.#judge.looked();
+    this.#checker.looked();
     const heal = () => {
       this.#trace.add(this.now, () => `${from} can connect to ${to} again`);
       fault.heal();
-      this.#judge.looked();
+      this.#checker.looked();
     };
     return { heal };
   }
@@ -282,7 +288,7 @@ export class ClusterSimulator {
    */
   saidAfter(id: string, status: NodeStatus): Map<string, number> {
     const faultedAt = this.#faultedAt.get(id) ?? 0;
-    return new Map([...this.#judge.firstAt(id, status)].map(([observer, at]) => [observer, at - faultedAt]));
+    return new Map([...this.#checker.firstAt(id, status)].map(([observer, at]) => [observer, at - faultedAt]));
   }
 
   /** The most recent lines of the event log. */
@@ -312,7 +318,7 @@ export class ClusterSimulator {
   #boot(host: string, id: string): SimulatedHost {
     const started = this.#population.start(host, id);
     this.#engine.boot(started, CLUSTER_TAG);
-    this.#judge.started(started.core.self);
+    this.#checker.started(started.core.self);
     return started;
   }
 
@@ -321,11 +327,11 @@ export class ClusterSimulator {
     this.#trace.add(this.now, () => `the network ${verb} from ${from} to ${to}${isOneWay ? "" : " and back"}`);
     const faults = [this.#network.cut(from, to, isClogged)];
     if (!isOneWay) faults.push(this.#network.cut(to, from, isClogged));
-    this.#judge.looked();
+    this.#checker.looked();
     const heal = () => {
       this.#trace.add(this.now, () => `the network is healed from ${from} to ${to}`);
       for (const fault of faults) fault.heal();
-      this.#judge.looked();
+      this.#checker.looked();
     };
     return { heal };
   }
@@ -333,7 +339,7 @@ export class ClusterSimulator {
   #fault({ name, id }: SimulatedHost, what: string): void {
     this.#trace.add(this.now, () => `${name} ${what}`);
     this.#faultedAt.set(id, this.now);
-    this.#judge.faulted(id);
+    this.#checker.faulted(id);
   }
 
   #host(name: string): SimulatedHost {

@@ -1,5 +1,5 @@
 import { type MembershipConfig, PRESETS } from "../../cluster/membership/config.ts";
-import { LivedTime } from "../../cluster/membership/lived_time.ts";
+import { ActiveTime } from "../../cluster/membership/active_time.ts";
 import type { MemberRecord, NodeStatus } from "../../cluster/membership/member.ts";
 import {
   type Body,
@@ -45,7 +45,7 @@ export function brief(events: readonly MemberEvent[]): string[] {
 /** A view of a node named "a", with what it has told. */
 export class Seen extends View {
   /** The time, which {@linkcode Seen.pass} moves. */
-  readonly time: LivedTime;
+  readonly time: ActiveTime;
   /** All events so far. */
   readonly events: MemberEvent[];
   /** Addresses that two members claim. */
@@ -54,7 +54,7 @@ export class Seen extends View {
 
   constructor(config: Partial<MembershipConfig> = {}, seed = 1) {
     const events: MemberEvent[] = [];
-    const time = new LivedTime(0, Infinity, () => {});
+    const time = new ActiveTime(0, Infinity, () => {});
     super(memberOf("a"), {
       config: { ...PRESETS.lan, ...config },
       random: new SeededRandom(seed),

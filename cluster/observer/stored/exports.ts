@@ -8,7 +8,7 @@ import type { DurableStores, DurableView } from "../../../src/durable/spi.ts";
 import { type Clock, ignore } from "../../../src/spi.ts";
 import { EXPORT_STALL_MS } from "../limits.ts";
 import { answer } from "../responses.ts";
-import type { Census } from "./census.ts";
+import type { Inventory } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";
 import { RequestFields, RouteError } from "./query.ts";
 
@@ -23,7 +23,7 @@ const HEADERS = {
 
 /** Options of {@linkcode Exports}. */
 export interface ExportsOptions {
-  readonly census: Census;
+  readonly inventory: Inventory;
   readonly stores: DurableStores;
   readonly disclosure: Disclosure;
   readonly admin: boolean;
@@ -71,8 +71,8 @@ export class Exports implements Disposable {
   }
 
   async #viewOf(kind: string | undefined): Promise<DurableView> {
-    const { census, stores: { views } } = this.#options;
-    if (kind !== undefined) return (await census.kind(kind)).view;
+    const { inventory, stores: { views } } = this.#options;
+    if (kind !== undefined) return (await inventory.kind(kind)).view;
     if (views.length === 1) return views[0]!;
     if (views.length === 0) throw new RouteError(404, "Cannot export: this system has no open store");
     throw new RouteError(400, `This system has ${views.length} stores: add ?kind=... to export the one with that kind`);

@@ -1,13 +1,13 @@
 import { assertEquals, assertGreater } from "@std/assert";
-import { LivedTime } from "../../../cluster/membership/lived_time.ts";
+import { ActiveTime } from "../../../cluster/membership/active_time.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import { pure } from "../../support/members.ts";
 
 /** A time that starts when the clock says 1,000, with a lag of 250 ms, and what it has noticed. */
-function make(): { time: LivedTime; fired: string[]; lost: number[]; at(outside: number): void } {
+function make(): { time: ActiveTime; fired: string[]; lost: number[]; at(outside: number): void } {
   const fired: string[] = [];
   const lost: number[] = [];
-  const time = new LivedTime(1_000, 250, (ms) => lost.push(ms));
+  const time = new ActiveTime(1_000, 250, (ms) => lost.push(ms));
   const at = (outside: number) => {
     time.pass(outside);
     time.run();
@@ -137,7 +137,7 @@ pure("a node that is always late still gets everything done", () => {
 pure("whoever wakes up exactly at nextAt finds the timer due, whatever the fractions are rounded to", () => {
   const random = new SeededRandom(1);
   for (let round = 0; round < 1_000; round++) {
-    const time = new LivedTime(random.next() * 1e6, 250, () => {});
+    const time = new ActiveTime(random.next() * 1e6, 250, () => {});
     let fired = 0;
     for (let i = 0; i < 20; i++) time.schedule(random.next() * 1_000, () => fired++);
     for (let wakes = 1; wakes <= 20; wakes++) {

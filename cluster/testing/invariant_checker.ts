@@ -9,7 +9,7 @@ import type { SimulatedHost } from "./host.ts";
 import type { SimulatedNetwork } from "./network.ts";
 
 /** What the judge needs to know. */
-export interface JudgeOptions {
+export interface InvariantCheckerOptions {
   /** All hosts. */
   readonly hosts: ReadonlyMap<string, SimulatedHost>;
   /** The network. */
@@ -37,10 +37,10 @@ export interface FalseDown {
 }
 
 /** Fails the simulation when a node's view contradicts what really happened. */
-export class Judge {
+export class InvariantChecker {
   /** Healthy members that were declared down. */
   readonly falseDowns: FalseDown[] = [];
-  readonly #options: JudgeOptions;
+  readonly #options: InvariantCheckerOptions;
   // By subject, status and observer: when the observer first said so since the last fault of the subject.
   readonly #firstAt: Map<string, Map<string, number>> = new Map();
   // When each run of a node started, by its id and uid.
@@ -52,7 +52,7 @@ export class Judge {
   // When the network has last changed.
   #changedAt = -Infinity;
 
-  constructor(options: JudgeOptions) {
+  constructor(options: InvariantCheckerOptions) {
     this.#options = options;
   }
 

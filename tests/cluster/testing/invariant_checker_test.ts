@@ -2,14 +2,14 @@ import { assertEquals, assertGreater, assertThrows } from "@std/assert";
 import { ClusterSimulator, SimulationError } from "../../../cluster/testing/mod.ts";
 import type { MemberRecord } from "../../../cluster/membership/member.ts";
 import type { SimulatedHost } from "../../../cluster/testing/host.ts";
-import { Judge, type JudgeOptions } from "../../../cluster/testing/judge.ts";
+import { InvariantChecker, type InvariantCheckerOptions } from "../../../cluster/testing/invariant_checker.ts";
 import { CALM_NETWORK, SimulatedNetwork } from "../../../cluster/testing/network.ts";
 import { Population } from "../../../cluster/testing/population.ts";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 
 /** A judge, three hosts, and what it objects to. */
-function court(options: Partial<JudgeOptions> = {}) {
+function court(options: Partial<InvariantCheckerOptions> = {}) {
   const random = new SeededRandom(1);
   const time = { now: 0 };
   const now = () => time.now;
@@ -19,16 +19,24 @@ function court(options: Partial<JudgeOptions> = {}) {
     throw new Error(message);
   };
   const { hosts } = population;
-  const judge = new Judge({ hosts, network, now, graceMs: 10_000, countsFalseDowns: false, fail, ...options });
+  const checker = new InvariantChecker({
+    hosts,
+    network,
+    now,
+    graceMs: 10_000,
+    countsFalseDowns: false,
+    fail,
+    ...options,
+  });
   const [a, b, c] = ["a", "b", "c"].map((name) => population.start(name, name)) as [
     SimulatedHost,
     SimulatedHost,
     SimulatedHost,
   ];
-  for (const host of [a, b, c]) judge.started(host.core.self);
+  for (const host of [a, b, c]) checker.started(host.core.self);
   const says = (observer: SimulatedHost, member: MemberRecord) =>
-    judge.heard(observer, { kind: "status", member, before: { ...member, status: "suspect" } });
-  return { a, b, c, time, network, judge, says };
+    checker.heard(observer, { kind: "status", member, before: { ...member, status: "suspect" } });
+  return { a, b, c, time, network, checker, says };
 }
 
 Deno.test({
@@ -46,23 +54,23 @@ Deno.test({
   name: "Judge lets a member that was stopped or cut off be taken for down for a while",
   permissions: "none",
   fn() {
-    const { a, b, c, time, network, judge, says } = court({ countsFalseDowns: true });
+    const { a, b, c, time, network, checker, says } = court({ countsFalseDowns: true });
     b.pausedAt = Infinity;
     says(a, { ...b.core.self, status: "down" });
     b.pausedAt = 0;
     says(a, { ...b.core.self, status: "down" });
     const fault = network.cut(["a", "b"], ["c"], false);
-    judge.looked();
+    checker.looked();
     says(a, { ...c.core.self, status: "down" });
     fault.heal();
-    judge.looked();
+    checker.looked();
     time.now = 9_000;
     says(a, { ...c.core.self, status: "down" });
-    assertEquals(judge.falseDowns, []);
+    assertEquals(checker.falseDowns, []);
     time.now = 10_000;
     c.pausedAt = 9_000;
     says(c, { ...b.core.self, status: "down" });
-    assertEquals(judge.falseDowns, [{ at: 10_000, observer: "c", subject: "b", isObserverHealthy: false }]);
+    assertEquals(checker.falseDowns, [{ at: 10_000, observer: "c", subject: "b", isObserverHealthy: false }]);
   },
 });
 
@@ -70,24 +78,24 @@ Deno.test({
   name: "Judge counts on no way through a host that is stopped, where two hosts have no direct one",
   permissions: "none",
   fn() {
-    const { a, b, c, time, network, judge, says } = court({ countsFalseDowns: true });
+    const { a, b, c, time, network, checker, says } = court({ countsFalseDowns: true });
     const down = () => {
       says(a, { ...b.core.self, status: "down" });
-      return judge.falseDowns.length;
+      return checker.falseDowns.length;
     };
     c.state = "paused";
-    judge.stopped();
+    checker.stopped();
     assertEquals(down(), 1, "they hear each other all the same");
     c.state = "running";
     const fault = network.cut(["a"], ["b"], false);
-    judge.looked();
+    checker.looked();
     assertEquals(down(), 2, "c reaches both");
     c.state = "paused";
-    judge.stopped();
+    checker.stopped();
     time.now = 100_000;
     assertEquals(down(), 2);
     c.state = "running";
-    judge.stopped();
+    checker.stopped();
     time.now = 109_000;
     assertEquals(down(), 2, "that was a moment ago");
     time.now = 110_000;
