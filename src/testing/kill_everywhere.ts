@@ -4,7 +4,7 @@
  */
 
 import { checkNumber } from "../internal/options/check_number.ts";
-import { play, type Story } from "./story.ts";
+import { play, type Story } from "./scenario_runner.ts";
 
 /** Options of {@linkcode killEverywhere}. */
 export interface KillOptions {

@@ -8,4 +8,4 @@ await import("../src/log_test.ts");
 await import("../src/mailbox_stream_test.ts");
 await import("../src/restart_listener_test.ts");
 await import("../src/two_copies_test.ts");
-await import("../src/unheard_test.ts");
+await import("../src/unhandled_asks_test.ts");

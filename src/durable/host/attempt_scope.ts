@@ -11,7 +11,7 @@ export interface AttemptScope {
   /** The name of its step, until the attempt is over. */
   readonly runningStep: string | undefined;
   /** Keeps an error from ending the process if the step awaits it late, or never. */
-  mayGoUnheard(error: unknown): void;
+  mayGoUnhandled(error: unknown): void;
 }
 
 /** Created by the first attempt, so that programs without workflows do not load the module. */
@@ -31,6 +31,6 @@ export function enclosingAttempt(): AttemptScope | undefined {
 
 /** Throws the error of a call. If a step has made the call, no promise that rejects with it ends the process. */
 export function failCall(error: unknown): never {
-  enclosingAttempt()?.mayGoUnheard(error);
+  enclosingAttempt()?.mayGoUnhandled(error);
   throw error;
 }

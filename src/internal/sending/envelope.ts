@@ -68,18 +68,18 @@ export class LocalEnvelope extends Wrapper {
 /** The envelope of a traced message. A subclass, so that other envelopes do not pay for the field. */
 export class TracedEnvelope extends LocalEnvelope {
   /** The message's send time and trace. */
-  readonly ticket: MessageTrace;
+  readonly trace: MessageTrace;
 
   /** Puts a message and its trace into an envelope. */
   constructor(message: AnyMessage, size: number, ask: PendingAsk | undefined, trace: MessageTrace) {
     super(message, size, ask, undefined);
-    this.ticket = trace;
+    this.trace = trace;
   }
 }
 
 /** The trace of a mailbox entry, if it has one. */
 export function traceIn(envelope: Wrapper): MessageTrace | undefined {
-  return envelope instanceof TracedEnvelope ? envelope.ticket : undefined;
+  return envelope instanceof TracedEnvelope ? envelope.trace : undefined;
 }
 
 /**

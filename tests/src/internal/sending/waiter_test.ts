@@ -21,21 +21,21 @@ Deno.test({
   permissions: "none",
   async fn() {
     await forSeeds(100, (random) => {
-      const { line } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
+      const { senderQueue } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
       let model: Waiter[] = [];
       for (let step = 0; step < 60; step++) {
         if (random.next() < 0.6) {
           const joined = waiter(step, 1 + random.below(5));
-          line.add(joined);
+          senderQueue.add(joined);
           model.push(joined);
         } else if (model.length > 0) {
           const leaving = random.pick(model);
           leaving.leave("aborted");
           model = model.filter((other) => other !== leaving);
         }
-        assertEquals(inLine(line), model);
-        assertEquals(line.senders, model.length);
-        assertEquals(line.size, model.reduce((sum, each) => sum + each.size, 0));
+        assertEquals(inLine(senderQueue), model);
+        assertEquals(senderQueue.senders, model.length);
+        assertEquals(senderQueue.size, model.reduce((sum, each) => sum + each.size, 0));
       }
     });
   },
@@ -45,11 +45,11 @@ Deno.test({
   name: "WaitingLine that became empty has no size left, also after fractions",
   permissions: "none",
   fn() {
-    const { line } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
+    const { senderQueue } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
     const waiters = [0.1, 0.2, 0.3].map((size, n) => waiter(n, size));
-    for (const each of waiters) line.add(each);
+    for (const each of waiters) senderQueue.add(each);
     for (const each of waiters) each.leave("sent");
-    assertEquals([line.senders, line.size, line.first], [0, 0, undefined]);
+    assertEquals([senderQueue.senders, senderQueue.size, senderQueue.first], [0, 0, undefined]);
   },
 });
 
@@ -57,16 +57,16 @@ Deno.test({
   name: "Waiter.leave() tells how the wait ended, once, and lets go of the line",
   permissions: "none",
   fn() {
-    const { line } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
+    const { senderQueue } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
     const told: WaitResult[] = [];
     const each = new Waiter(new LocalEnvelope(take(1), 1), undefined, 50);
     each.onLeave = (result) => told.push(result);
-    line.add(each);
+    senderQueue.add(each);
     each.leave("sent");
     each.leave("closed");
     each.expire();
-    assertEquals([told, each.isDone, line.senders], [["sent"], true, 0]);
-    assertStrictEquals(each.line, undefined);
+    assertEquals([told, each.isDone, senderQueue.senders], [["sent"], true, 0]);
+    assertStrictEquals(each.senderQueue, undefined);
   },
 });
 
