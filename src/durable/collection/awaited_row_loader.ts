@@ -1,5 +1,5 @@
 /**
- * Loads what the reads of one async handler miss.
+ * Loads rows from the store when the reads of an async handler miss the cache.
  * @module
  */
 
@@ -10,14 +10,14 @@ import type { RowCaches } from "./row_caches.ts";
 import { type InvocationRows, type Miss, tooManyReads } from "./invocation_rows.ts";
 
 /**
- * Loads the rows that one async turn reads and the cache lacks. It must be ended. The handler may wait for anything
- * between its reads, so permits are held only during a load, and the budget counts what was loaded instead.
+ * Loads the uncached rows that one async turn reads. The caller must call `end`. The handler may wait indefinitely
+ * between reads, so semaphore permits are held only during a load. The loaded size is charged to the budget instead.
  */
 export class AwaitedRowLoader {
   readonly #source: RowSource;
   readonly #stream: string;
   readonly #loading: RowLoader;
-  /** The characters that the budget counts for it. */
+  /** The number of loaded characters that are currently charged to the `RowBudget`. */
   #heldLength = 0;
   #isOver = false;
 
@@ -27,7 +27,7 @@ export class AwaitedRowLoader {
     this.#loading = new RowLoader(source, stream, () => this.#room());
   }
 
-  /** Loads misses into the caches. Returns an error for their reads if the turn has loaded too much. */
+  /** Loads the missing rows into the caches. Returns an error if the turn has exceeded its load limit. */
   async load(misses: readonly Miss[], run: InvocationRows, cache: RowCaches): Promise<RangeError | undefined> {
     try {
       for (const [name, missesOfName] of Map.groupBy(misses, ({ name }) => name)) {
@@ -41,7 +41,7 @@ export class AwaitedRowLoader {
     }
   }
 
-  /** Frees what the turn has held. A load that is under way stops at its next page. */
+  /** Releases the turn's share of the memory budget. A load in flight stops before its next page. */
   end(): void {
     this.#isOver = true;
     this.#source.rowBudget.release(this, this.#heldLength);
@@ -55,7 +55,7 @@ export class AwaitedRowLoader {
     const count = misses.find(({ asked }) => asked === "size");
     if (count === undefined) return;
     if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#stream), count.name);
-    // The cache has the turn's own writes for these keys, so what the store has for them is loaded beside it.
+    // The cache holds the turn's own writes to these keys, so load their stored rows into a temporary cache.
     const stored = new KnownRows(undefined);
     await this.#loading.load(count, stored);
     run.correctSize(count.name, stored);

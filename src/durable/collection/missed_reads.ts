@@ -1,6 +1,6 @@
 /**
- * Checks that a synchronous handler that runs again repeats the reads that stopped its earlier runs. If it does not,
- * its result depends on which rows were cached.
+ * Checks that a synchronous handler, when rerun after a cache miss, repeats the read that missed. If it does not, its
+ * result depends on which rows were cached.
  * @module
  */
 
@@ -9,12 +9,12 @@ import type { Span } from "../store/rows.ts";
 /** What a read asks a collection for: the rows of some keys, a range, or the number of rows. */
 export type CollectionRead = readonly string[] | Span | "size";
 
-/** The reads of one turn that have missed the cache, and that no later run has repeated. */
+/** The reads of one turn that missed the cache, and that no rerun of the handler has repeated yet. */
 export class MissedReads {
   /** The name of the collection, by the id of each read. */
   readonly #pending: Map<string, string> = new Map();
 
-  /** The collection of a read that was not repeated, if there is one. */
+  /** The name of a collection with a missed read that no rerun of the handler has repeated, if any. */
   get unrepeated(): string | undefined {
     return this.#pending.values().next().value;
   }
@@ -28,7 +28,7 @@ export class MissedReads {
   }
 }
 
-/** Keys count one by one, because a run may read them in other groups. A collection's name has no spaces. */
+/** Returns one id per key, as a rerun may group keys differently. Collection names cannot contain spaces. */
 function idsOf(name: string, read: CollectionRead): string[] {
   if (read === "size") return [name];
   return "low" in read ? [`${name} range ${JSON.stringify(read)}`] : read.map((key) => `${name} key ${key}`);

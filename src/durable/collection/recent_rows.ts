@@ -1,5 +1,5 @@
 /**
- * Notices a row that is changed after its async turn, by work that the handler did not await. The change is not stored.
+ * Detects rows mutated after an async turn by work that the handler did not await. Such changes are not stored.
  * @module
  */
 
@@ -15,19 +15,19 @@ interface RecentTurn {
   readonly report: (row: string) => void;
 }
 
-/** The rows of the last turn of each actor of a kind, if that turn was async. */
+/** Retains the rows used in each actor's latest turn, if it was async, to detect late mutations. One per kind. */
 export class RecentRows {
-  /** By actor, the oldest first. */
+  /** The retained turn of each actor, oldest first. */
   readonly #turns: Map<object, RecentTurn> = new Map();
   #length = 0;
 
-  /** Keeps the rows of a turn until `check`. If there is no room, older turns are checked now. */
+  /** Retains a turn's rows until `check`. Over the size limit, the oldest turns are checked and evicted now. */
   keep(actor: object, rows: readonly UsedRow[], report: (row: string) => void): void {
     const length = rows.reduce((sum, { text }) => sum + ROW_OVERHEAD + text.length, 0);
     if (this.#length + length > RECENT_ROWS_LENGTH_MAX) {
       for (const older of this.#turns.keys()) {
         this.check(older);
-        // Half of the room is freed at once, because a Map gets slow if each loop begins with many deleted entries.
+        // Evict down to half the limit, because iterating a Map that starts with many deleted entries is slow.
         if (this.#length + length <= RECENT_ROWS_LENGTH_MAX / 2) break;
       }
     }
@@ -35,7 +35,7 @@ export class RecentRows {
     this.#length += length;
   }
 
-  /** Reports a row of an actor that has changed since its turn, and forgets the rows. Call it before the next turn. */
+  /** Reports a row mutated since the actor's last turn, and releases the rows. Call it before the next turn. */
   check(actor: object): void {
     if (this.#length === 0) return;
     const turn = this.#turns.get(actor);
@@ -49,10 +49,10 @@ export class RecentRows {
 
 function isChanged({ name, key, value, text }: UsedRow): boolean {
   try {
-    // A getter may change by itself, and has a warning of its own.
+    // A getter's value can change without a mutation, so getters get a separate warning.
     return encode(value, "a row") !== text && !warnOfLostFields(value, () => rowName(name, key));
   } catch {
-    // It could be stored before.
+    // The row was encodable at the end of its turn, so an encoding error means that it has changed.
     return true;
   }
 }

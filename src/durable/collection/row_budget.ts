@@ -1,18 +1,18 @@
 /**
- * The memory that the collections of all actors of one `Entities` share.
+ * The memory budget shared by the row caches of all actors in one `Entities` instance.
  * @module
  */
 
 import { Semaphore } from "../../internal/waiting/semaphore.ts";
 import { HELD_ROWS_LENGTH_MAX, LARGE_LOADINGS_MAX, LOADINGS_MAX } from "./limits.ts";
 
-/** The cache of an actor. */
+/** An actor's row cache, which the budget can evict. */
 export interface Droppable {
-  /** Forgets all rows, and reports that with `resized`. */
+  /** Evicts all rows, and reports the size change to `RowBudget.resized`. */
   drop(): void;
 }
 
-/** Bounds the caches of rows. Among those that are not in use, the least recently used is dropped first. */
+/** Limits the total size of the row caches, by evicting idle caches in LRU order. */
 export class RowBudget {
   /** A turn that loads rows keeps them until it ends, so the number of such turns is limited. */
   readonly loadings: Semaphore = new Semaphore(LOADINGS_MAX);
@@ -20,7 +20,7 @@ export class RowBudget {
   readonly #lengthMax: number;
   readonly #resting: Set<Droppable> = new Set();
   #length = 0;
-  /** The characters that running async handlers have loaded, and the one turn that may load more beyond their limit. */
+  /** The total characters of rows loaded by running async handlers. */
   #heldLength = 0;
   #overdrawing: object | undefined;
   #released: PromiseWithResolvers<void> | undefined;
@@ -29,40 +29,40 @@ export class RowBudget {
     this.#lengthMax = lengthMax;
   }
 
-  /** Whether the caches that are in use have more than the budget. */
+  /** Whether the total size of the caches exceeds the budget. */
   get isExceeded(): boolean {
     return this.#length > this.#lengthMax;
   }
 
-  /** A cache has grown by this many characters, or shrunk. */
+  /** Records that a cache's size changed by `by` characters, and evicts idle caches if necessary. */
   resized(by: number): void {
     this.#length += by;
     if (by > 0) this.#trim();
   }
 
-  /** A cache must not be dropped from now on. */
+  /** Pins a cache, so that it is not evicted. */
   keep(cache: Droppable): void {
     this.#resting.delete(cache);
   }
 
-  /** A cache may be dropped from now on, also at once. */
+  /** Marks a cache as evictable. It is evicted immediately if the budget requires that. */
   offer(cache: Droppable): void {
     this.#resting.add(cache);
     this.#trim();
   }
 
-  /** An async turn has loaded this many characters, which stay in memory until it ends. */
+  /** Records that an async turn has loaded `length` characters, which stay in memory until the turn ends. */
   hold(length: number): void {
     this.#heldLength += length;
   }
 
-  /** Undefined if an async turn may load rows now. Otherwise resolves when it should ask again. */
+  /** Returns undefined if `turn` may load rows, or else a promise of when to retry. One turn may exceed the limit. */
   roomFor(turn: object): Promise<void> | undefined {
     if (this.#heldLength <= HELD_ROWS_LENGTH_MAX || (this.#overdrawing ??= turn) === turn) return undefined;
     return (this.#released ??= Promise.withResolvers()).promise;
   }
 
-  /** An async turn that held this many characters has ended. */
+  /** Releases the `length` characters of a finished async turn, and wakes waiting turns if one can proceed. */
   release(turn: object, length: number): void {
     this.#heldLength -= length;
     if (this.#overdrawing === turn) this.#overdrawing = undefined;

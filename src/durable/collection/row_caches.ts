@@ -5,15 +5,12 @@
 
 import { KnownRows } from "./known_rows.ts";
 
-/**
- * The caches of one actor, one for each declared collection. The cache of an empty collection is made on first use,
- * because many never get any.
- */
+/** One actor's row caches, one per collection. Those of empty collections are lazy, as many are never used. */
 export class RowCaches {
   readonly #names: readonly string[];
   #byName: Map<string, KnownRows> | undefined;
 
-  /** All collections begin as empty. */
+  /** All collections are initially assumed to be empty. */
   constructor(names: readonly string[]) {
     this.#names = names;
   }
@@ -34,7 +31,7 @@ export class RowCaches {
     (this.#byName ??= new Map()).set(name, known);
   }
 
-  /** The caches that were made, by name. The other collections are empty. */
+  /** The caches created so far, by collection name. Collections without a cache are empty. */
   made(): Iterable<[string, KnownRows]> {
     return this.#byName ?? [];
   }

@@ -1,5 +1,5 @@
 /**
- * Loads what the runs of one handler miss, until one of them has all that it reads.
+ * Loads rows from the store after each cache miss of a handler, with read-ahead and per-turn limits.
  * @module
  */
 
@@ -26,33 +26,33 @@ export interface RowSource {
   readonly rowBudget: RowBudget;
 }
 
-/** Loads the rows that the runs of one turn have missed in the cache. It must be ended. */
+/** Loads the rows for the cache misses of one turn. The caller must call `end` to release its permits. */
 export class RowLoader {
-  /** How often the handler has missed something. */
+  /** How many invocations of the handler have ended in a cache miss. */
   loads = 0;
   readonly #source: RowSource;
   readonly #stream: string;
   readonly #room: (() => Promise<void> | undefined) | undefined;
-  /** The permits that it holds: none, one of `loadings`, or also one of `largeLoadings`. */
+  /** The number of semaphore permits held: 0, 1 (from `loadings`) or 2 (also from `largeLoadings`). */
   #permits = 0;
-  /** The characters that were loaded, and how many that may become, with rows that the turn does not read. */
+  /** The characters loaded so far and their limit. Both include rows that the handler does not read. */
   #length = 0;
   #lengthMax = 2 * ROWS_LENGTH_MAX;
-  /** Up to that length the current load may read rows that nobody has asked for yet. */
+  /** Read-ahead stops once the total of loaded characters exceeds this value. */
   #aheadLengthMax = 0;
   #rereadRows = 0;
   #unsettledRuns = 0;
   #last: Miss | undefined;
   readonly #lastOf: Map<string, Miss> = new Map();
 
-  /** Before each page it waits until `room`, if there is one, returns undefined. */
+  /** `room` applies backpressure: before each page, the loader awaits its result until that is undefined. */
   constructor(source: RowSource, stream: string, room?: () => Promise<void> | undefined) {
     this.#source = source;
     this.#stream = stream;
     this.#room = room;
   }
 
-  /** The characters that were loaded. */
+  /** The total size of the rows loaded so far, in characters. */
   get length(): number {
     return this.#length;
   }
@@ -62,12 +62,12 @@ export class RowLoader {
     return this.#length > this.#lengthMax;
   }
 
-  /** Counts a run that has missed rows. Returns the error of its turn if that must not load any more. */
+  /** Counts a handler invocation that missed the cache. Returns an error if the turn has exceeded a load limit. */
   refusal({ miss, rows, length }: InvocationRows, messageType: string): RangeError | undefined {
     const { name, reads } = miss!;
     if (this.isExhausted) return tooManyReads(name);
     this.#lengthMax = Math.min(this.#length - length, ROWS_LENGTH_MAX) + ROWS_LENGTH_MAX;
-    // Each load takes a handler past the read that missed, unless it now reads something else.
+    // After a load, the rerun should get past the read that missed. If it does not, it is reading different keys.
     const hasStalled = reads <= (this.#last?.reads ?? 0);
     if (hasStalled && ++this.#unsettledRuns >= UNSETTLED_RUNS_MAX) {
       return new RangeError(
@@ -88,26 +88,26 @@ export class RowLoader {
     );
   }
 
-  /** Loads the rows of a miss into the cache of their collection. Stops early at the limit of a turn. */
+  /** Loads the rows for a cache miss into `known`. Stops early at the turn's load limit. */
   async load(miss: Miss, known: KnownRows): Promise<void> {
     const { name, span } = miss;
     const keys = [...new Set(miss.keys)].sort();
     const last = this.#lastOf.get(name);
     this.#lastOf.set(name, miss);
-    // A handler that walks through a collection gets twice as many rows as it used of the last load.
+    // For a handler that scans a collection, read ahead twice as many rows as it has used since the last load.
     const ahead = this.#aheadLengthMax > this.#length ? 2 * Math.max(0, miss.rows - (last?.rows ?? 0)) : 0;
     if (span !== undefined) {
       return await this.loadSpan(name, known, span, Math.max(ahead, this.#source.store.forgets ? 0 : READ_AHEAD_ROWS));
     }
     if (keys.length !== 1) return await this.loadKeys(name, known, keys);
-    // For a key without a row this also finds the gap behind it, so the next append needs no load.
+    // Use a range read: if the key is absent, this also caches the gap after it, so the next append needs no load.
     const key = keys[0]!;
     const isReverse = ahead > 0 && key < (last?.keys?.[0] ?? "");
     const bounds = isReverse ? { low: "", high: key + NEXT } : { low: key, high: END };
     await this.loadSpan(name, known, { ...bounds, isReverse, limit: 1 }, ahead);
   }
 
-  /** Returns its permits. */
+  /** Releases the loader's semaphore permits. */
   end(): void {
     const { loadings, largeLoadings } = this.#source.rowBudget;
     if (this.#permits > 0) loadings.release();
@@ -115,7 +115,7 @@ export class RowLoader {
     this.#permits = 0;
   }
 
-  /** Loads the rows of keys, which are sorted. */
+  /** Loads the rows for `keys`, which must be sorted. */
   async loadKeys(name: string, known: KnownRows, keys: readonly string[]): Promise<void> {
     for (let at = 0; at < keys.length && this.#length <= this.#lengthMax;) {
       const asked = keys.slice(at, at + PAGE_ROWS);
@@ -148,9 +148,7 @@ export class RowLoader {
     }
   }
 
-  /**
-   * Reads a page, and returns whether the length limit cut it short. Only a few turns at a time may read long pages.
-   */
+  /** Reads a page, and returns whether the length limit truncated it. Few turns may read long pages concurrently. */
   async #read(
     read: (lengthMax: number) => Promise<readonly CollectionRow[]>,
   ): Promise<{ readonly rows: readonly CollectionRow[]; readonly isCut: boolean }> {
@@ -172,7 +170,7 @@ export class RowLoader {
   }
 }
 
-/** A copy of a string. A store cuts its rows out of one long reply, which any of them would keep in memory. */
+/** Copies a string. Rows are slices of one long store response, which a cached slice would keep in memory. */
 function own(text: string): string {
   return `${text} `.slice(0, -1);
 }
