@@ -1,5 +1,5 @@
 /**
- * The entries of a loaded actor, which change in the same turn as its state.
+ * Maintains the index entries of a loaded actor, which are committed atomically with its state.
  * @module
  */
 
@@ -12,9 +12,9 @@ import type { IndexWrites } from "./layout.ts";
 interface IndexEntry {
   readonly index: OpenIndex;
   entry: string | undefined;
-  /** The values of the entry, once they are known. */
+  /** The values of the indexed fields. Undefined until a turn has computed them. */
   values: readonly unknown[] | undefined;
-  /** Whether it had a wrong value before there was an index. It keeps working, so that it can be repaired. */
+  /** Whether the actor already had an unindexable value when loaded. Its turns still succeed, to allow a repair. */
   isExcused: boolean;
 }
 
@@ -30,7 +30,7 @@ export class ActorEntries implements Entries {
     this.#entries = entries;
   }
 
-  /** Reads the entries of an actor, after adding those that a build has not reached yet. */
+  /** Reads an actor's index entries, after adding any that the background build has not written yet. */
   static async load(indexes: KindIndexes, key: string): Promise<ActorEntries> {
     await indexes.open();
     const entryErrors = indexes.incomplete.length === 0 ? undefined : await indexes.fill(key);

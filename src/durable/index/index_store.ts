@@ -11,7 +11,7 @@ import { sizeIn, type Span } from "../store/rows.ts";
 import { streamOf, Turn } from "../store/turn.ts";
 import { INDEX_KIND, type IndexCollections, IndexWrites, presenceName, type Stamp, STAMPS } from "./layout.ts";
 
-/** The indexes of a shard in the store, from its claim until it closes or there is an import. */
+/** Accesses the stored indexes of a shard. Valid from when the shard is claimed until it closes or an import runs. */
 export class IndexStore {
   readonly shard: Shard;
   readonly #stream: string;
@@ -26,12 +26,12 @@ export class IndexStore {
     this.#imports = shard.gate.imports;
   }
 
-  /** Whether an import has ended it. */
+  /** Whether an import has changed the store, which invalidates this object. */
   get isReplaced(): boolean {
     return this.#imports !== this.shard.gate.imports;
   }
 
-  /** The stamps that earlier owners have left, by kind. */
+  /** Reads the index metadata (stamps) that earlier owners of the shard stored, by kind. The result is cached. */
   stamps(): Promise<ReadonlyMap<string, Stamp>> {
     const all = { low: "", high: END, isReverse: false, limit: PAGE_ROWS };
     return this.#stamps ??= this.shard.store.rowsIn(this.#stream, STAMPS, all, PAGE_LENGTH).then(
@@ -43,24 +43,24 @@ export class IndexStore {
     );
   }
 
-  /** Whether the stamp is from the shard's previous epoch, with no import since, so that no write was missed. */
+  /** Whether stored indexes have missed no write: their stamp is from the previous epoch, with no import since. */
   follows({ epoch }: Stamp): boolean {
     return this.#imports === 0 && epoch === this.#firstEpoch - 1;
   }
 
-  /** The entry of an actor, if it has one. */
+  /** Reads an actor's entry in an index, if it has one. */
   async entryOf({ keys }: IndexCollections, key: string): Promise<string | undefined> {
     const [row] = await this.shard.store.rowsAt(this.#stream, keys, [encodePart(key)], PAGE_LENGTH);
     return row && JSON.parse(row.text);
   }
 
-  /** The entries of a span. */
+  /** Reads one page of the index entries in a key range. */
   async entries({ entries }: IndexCollections, span: Span): Promise<string[]> {
     if (span.low >= span.high) return [];
     return (await this.shard.store.rowsIn(this.#stream, entries, span, PAGE_LENGTH)).map(({ key }) => key);
   }
 
-  /** How many entries lie between the ends of a span. */
+  /** Counts the index entries from `low` up to but excluding `high`. */
   async count(index: IndexCollections, { low, high }: Span, signal: AbortSignal | undefined): Promise<number> {
     if (low === "" && high === END) return sizeIn(await this.shard.store.collections(this.#stream), index.entries);
     for (let count = 0;; count += PAGE_ROWS) {
@@ -71,7 +71,7 @@ export class IndexStore {
     }
   }
 
-  /** The records of who is present at the actors of a kind, by key. */
+  /** Reads the presence records (which browser tabs are connected) of a kind's actors, by actor key. */
   async presenceOf(kind: string): Promise<Map<string, string>> {
     const name = presenceName(kind);
     const records = new Map<string, string>();
@@ -85,12 +85,11 @@ export class IndexStore {
     }
   }
 
-  /** Begins a set of changes. */
   writes(): IndexWrites {
     return new IndexWrites(this.#stream);
   }
 
-  /** Stores changes. Without any, it confirms that no later owner and no import has changed what was read. */
+  /** Commits `writes`. Without writes, only verifies that no new shard owner or import has made earlier reads stale. */
   async commit(writes?: IndexWrites): Promise<void> {
     if (!this.isReplaced) {
       const turn = writes && Object.assign(new Turn(this.#stream), { collections: writes.rows });

@@ -15,32 +15,32 @@
 import { encodePart } from "../store/row_keys.ts";
 import type { RowWrites } from "../store/rows.ts";
 
-/** The kind of those streams. */
+/** The reserved kind under which each shard stores its indexes. */
 export const INDEX_KIND = "cinema.index";
 
-/** The collection of the stamps. */
+/** The name of the collection that holds the index metadata of each kind, a {@linkcode Stamp}. */
 export const STAMPS = "~";
 
-/** What a shard knows of one index. */
+/** The stored metadata of one index in a shard. */
 export interface StampedIndex {
   readonly name: string;
-  /** All that its entries depend on, besides the data of the actors. */
+  /** The kind's version and the indexed fields and types, as JSON: all that entries depend on besides actor data. */
   readonly definition: string;
   isComplete: boolean;
-  /** For each field, the tags of the types that it has had. */
+  /** For each indexed field, the type tags of all values seen so far. */
   readonly types: string[];
 }
 
 /**
- * Says that the owners of a shard have kept a kind's indexes up to date, to the end of an epoch. An owner that knows
- * nothing of them leaves the stamp behind, and so does an import.
+ * Stored metadata which certifies that a kind's indexes in a shard were maintained through the end of `epoch`. The
+ * stamp becomes stale after an import, or when the shard gets an owner that does not know the indexes.
  */
 export interface Stamp {
   readonly epoch: number;
   readonly indexes: readonly StampedIndex[];
 }
 
-/** The collections of one index. */
+/** The names of the two collections that store an index: the sorted entries, and each actor's entry by key. */
 export interface IndexCollections {
   readonly entries: string;
   readonly keys: string;
@@ -51,7 +51,7 @@ export function collectionsOf(kind: string, index: string): IndexCollections {
   return { entries: `~${kind}/${index}`, keys: `~${kind}/${index}/keys` };
 }
 
-/** Names the collection and the stamp of a kind's attendance. */
+/** Returns the name under which a kind's presence records, and the stamp that flags them, are stored. */
 export function presenceName(kind: string): string {
   return `~${kind}/~attendance`;
 }
@@ -65,13 +65,13 @@ export class IndexWrites {
     this.stream = stream;
   }
 
-  /** Sets or deletes the stamp of a kind. */
+  /** Sets the index metadata of a kind, or deletes it if `stamp` is undefined. */
   stamp(kind: string, stamp: Stamp | undefined): this {
     this.#put(STAMPS, encodePart(kind), stamp && JSON.stringify(stamp));
     return this;
   }
 
-  /** Sets or deletes the record of who is present at an actor. */
+  /** Sets or deletes an actor's presence record, which lists its connected browser tabs. */
   presence(kind: string, key: string, text: string | undefined): this {
     this.#put(presenceName(kind), encodePart(key), text);
     return this.stamp(presenceName(kind), { epoch: 0, indexes: [] });

@@ -3,8 +3,8 @@
  * @module
  */
 
-/** Actors that a shard remembers because they cannot be indexed. Once they are repaired, it searches for more. */
+/** How many unindexable actors a shard remembers per index. Once these are repaired, it scans for more. */
 export const ENTRY_ERRORS_MAX = 1_000;
 
-/** How often the build of an index logs its progress. A shorter one logs nothing. */
+/** The interval at which an index build logs its progress. A build that finishes sooner logs nothing. */
 export const BUILD_REPORT_MS = 10_000;
