@@ -1,5 +1,5 @@
 /**
- * Checks whether some code can continue a stored workflow or actor, without running a step or a handler.
+ * Checks whether code is compatible with a stored workflow or actor, without running a step or a handler.
  * @module
  */
 
@@ -25,12 +25,12 @@ import { Journal } from "../workflow/journal/journal.ts";
 import type { JournalHost } from "../workflow/journal/turn.ts";
 import { readActor } from "./read_actor.ts";
 
-/** Says what is wrong with a stream, if anything. Rejects only if the store fails. */
+/** Describes why a stored actor or workflow is incompatible with the code, if so. Rejects only if the store fails. */
 export type CompatibilityChecker = (stream: string, store: ShardStore) => Promise<string | undefined>;
 
-/** Checks the workflows of a kind. */
+/** Creates the compatibility check for a kind of workflow, which replays each unfinished history. */
 export function workflowChecker(name: string, versions: Versions): CompatibilityChecker {
-  // Only the handlers of a journal use its host.
+  // An empty `JournalHost` suffices: only the journal's handlers use it, and none runs here.
   const journals = new HostedKind(name, () => new Journal({} as JournalHost), { isBuiltIn: true });
   return async (stream, store) => {
     const { state, error } = await readActor(journals, stream, store);
@@ -44,7 +44,7 @@ export function workflowChecker(name: string, versions: Versions): Compatibility
   };
 }
 
-/** Checks the actors of a kind. */
+/** Creates the compatibility check for a kind of actor, which reads the stored state, timers and rows. */
 export function actorChecker(kind: HostedKind): CompatibilityChecker {
   const sample = kind.make();
   return async (stream, store) => {
@@ -69,7 +69,7 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
   };
 }
 
-/** Runs the code that a load runs before the first handler. */
+/** Runs the actor's constructor and `started` hook on `state`, as loading the actor would. */
 function start(kind: HostedKind, state: object): void {
   const fresh = kind.make();
   const actor = hasReadState(fresh) ? makeWith(state, kind.make) : fresh;
@@ -104,7 +104,7 @@ async function unreadableRow(
   }
 }
 
-/** Does what a `Run` does when it wakes, but stops before storing the code's reaction. */
+/** Replays a workflow as a resuming `Run` would, but stores nothing. Returns the error that would hold it, if any. */
 async function holdOf(key: string, history: HistoryView, versions: Versions): Promise<HeldError | undefined> {
   const { entries, heard, arrivals = [] } = history;
   let stray: HeldError | undefined;
@@ -118,7 +118,7 @@ async function holdOf(key: string, history: HistoryView, versions: Versions): Pr
   for (const entry of entries.slice(heard)) if (!("asked" in entry)) await replay.deliver(entry);
   for (const { outcome } of arrivals) await replay.deliver({ settled: outcome });
   await replay.conclude(false);
-  // Code that fails before it gets to a cancel is dropped.
+  // In a workflow that is being cancelled, a failure counts only if the replay has reached the cancellation.
   if (phaseOf(history) === "cancelling") return replay.hasSeenCancel ? replay.failure : undefined;
   return replay.failure ?? stray;
 }

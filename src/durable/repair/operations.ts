@@ -1,11 +1,11 @@
 /**
- * What an inspector asks of a shard. It travels as JSON, like the operations on workflows.
+ * The requests that an inspector sends to a shard. They are sent as JSON, like workflow operations.
  * @module
  */
 
 import type { TellId } from "../store/turn.ts";
 
-/** A read. `after` is the `next` of the page before. */
+/** The read requests of an inspector. `after` is the `next` cursor of the previous page. */
 type Reads =
   | {
     readonly part: "state";
@@ -20,10 +20,10 @@ type Reads =
     readonly after: { readonly name: string; readonly dueAt: number } | undefined;
     readonly limit: number;
   }
-  /** It goes to a shard that has sent tells to `target`. */
+  /** Lists pending tells. Tells are stored with their sender, so this request goes to a sender's shard. */
   | { readonly part: "tells"; readonly target: string; readonly after: TellId | undefined };
 
-/** The read of this part. */
+/** The read request for one part of an actor, such as `"state"` or `"timers"`. */
 export type RepairRead<P extends Reads["part"]> = Extract<Reads, { part: P }>;
 
 /** An operation on a durable actor. */
@@ -31,19 +31,19 @@ export type ActorOperation =
   | ({ readonly name: "inspect" } & Reads)
   | { readonly name: "deliverNow" | "drop"; readonly target: string; readonly id: DeliveryId };
 
-/** A part of a list, which may be empty. There is more if it has a `next`. */
+/** One page of a list, possibly empty. `next` is the cursor for the next page, or undefined on the last. */
 export interface RepairPage<T, C> {
   readonly items: readonly T[];
   readonly next: C | undefined;
 }
 
-/** Identifies a delivery among those to its actor. The `shard` of a store for one process is empty. */
+/** Identifies a pending delivery to an actor. `shard` is empty in a single-process store. */
 export type DeliveryId =
   | { readonly source: "timer"; readonly dueAt: number; readonly name: string }
   | { readonly source: "projection"; readonly id: number; readonly name: string }
   | { readonly source: "tell"; readonly position: number; readonly n: number; readonly shard: string };
 
-/** The id as users get it. */
+/** Formats a delivery id as the string that users see. */
 export function textOfId(id: DeliveryId): string {
   if (id.source === "tell") return `tell:${id.position}.${id.n}:${id.shard}`;
   return `${id.source}:${id.source === "timer" ? id.dueAt : id.id}:${id.name}`;

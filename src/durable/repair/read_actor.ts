@@ -1,5 +1,5 @@
 /**
- * Reads an actor as its next message would, without running a handler and without writing.
+ * A dry run of loading an actor, which runs no handler and writes nothing.
  * @module
  */
 
@@ -9,20 +9,20 @@ import { HeldBy } from "../common/errors.ts";
 import type { Loaded, ShardStore } from "../store/store.ts";
 import { describe } from "../workflow/api/errors.ts";
 
-/** An actor as the code of its kind reads it from the stored rows. */
+/** The result of reading a stored actor with the current code. */
 export interface ReadActor {
   readonly loaded: Loaded;
-  /** Undefined if it has no state, or the state cannot be read. */
+  /** Undefined if the actor has no stored state, or the state is unreadable. */
   readonly state: object | undefined;
-  /** The number of its last event; if the state cannot be read, that of the last one on the first page. */
+  /** The sequence number of the last event. If the state is unreadable, only the first page of events counts. */
   readonly seq: number;
-  /** Why it would be held. */
+  /** The error that would prevent the actor from loading, if any. */
   readonly error: string | undefined;
-  /** What would be reported without holding it, such as a field that seems renamed. */
+  /** Problems that would be reported but not prevent loading, such as a field that seems to be renamed. */
   readonly warnings: readonly string[];
 }
 
-/** Rejects only if the store fails. */
+/** Reads a stored actor. Unreadable data is reported in the result, so this rejects only if the store fails. */
 export async function readActor(kind: HostedKind, stream: string, store: ShardStore): Promise<ReadActor> {
   const loaded = await store.load(stream);
   const warnings: string[] = [];
