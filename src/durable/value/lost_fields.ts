@@ -1,6 +1,6 @@
 /**
- * Warns of getters, and of fields that are named by symbols, in a state or a row. Neither shows in the text of a value,
- * so only a search of their own finds them, and it costs as much as encoding the value.
+ * Warns about getters and symbol-keyed fields in a state or row, which do not survive storage. Neither is visible in
+ * the encoded text, so finding them takes a separate traversal that costs as much as encoding.
  * @module
  */
 
@@ -12,16 +12,16 @@ import { typeOfValue } from "../../values/classes.ts";
 import { type Path, pathText } from "./paths.ts";
 import { isFields } from "./storable.ts";
 
-/** Whether a getter is defined again when its value is loaded. */
+/** Tests whether a getter is recreated when its object is loaded, in which case it needs no warning. */
 export type IsRestored = (parent: object, name: string) => boolean;
 
-/** Getters of the library that only hold a value, so that nothing is lost with them. */
+/** The library's own getters that merely wrap a value. Storing that value loses nothing, so they get no warning. */
 export const holdingGetters: WeakSet<object> = new WeakSet();
 
-/** Fields may be named after data, so there may be no end of names. */
+/** Caps the number of warnings, because field names can come from data and so be unbounded. */
 const WARNINGS_MAX = 20;
 
-/** Unlike `Object.getOwnPropertyDescriptor`, it allocates nothing. */
+/** Looks up a property's getter. Unlike `Object.getOwnPropertyDescriptor`, it allocates nothing. */
 const getterOf: (this: object, name: string) => object | undefined = Reflect.get(Object.prototype, "__lookupGetter__");
 
 function isDue(name: string | symbol): boolean {
@@ -33,7 +33,7 @@ function warn(name: string | symbol, text: string): void {
   if (isDue(name)) warnOnce("lost-field", String(name), text);
 }
 
-/** Warns once for each name of a getter. `what` names the state or the row. */
+/** Warns, once per getter name, that a getter is stored as a plain value. `what` describes the state or row. */
 export function warnOfGetter(path: Path, getter: object, what: string): void {
   if (holdingGetters.has(getter)) return;
   warn(
@@ -43,7 +43,7 @@ export function warnOfGetter(path: Path, getter: object, what: string): void {
   );
 }
 
-/** Whether an object itself has a field that `warnOfLostFields` may warn of. */
+/** A shallow check for a getter or symbol-keyed field that `warnOfLostFields` may warn about. */
 export function hasLostField(part: object, isRestored: IsRestored): boolean {
   if (!isFields(part)) return false;
   for (const name in part) {
@@ -54,8 +54,8 @@ export function hasLostField(part: object, isRestored: IsRestored): boolean {
 }
 
 /**
- * Searches what is stored of a value, which `what` names, and warns of what it finds. The value must be storable.
- * Returns whether it has a getter.
+ * Traverses a storable value, and warns about its getters and symbol-keyed fields. `what` describes the value in the
+ * warnings. Returns whether the value contains a getter.
  */
 export function warnOfLostFields(value: object, what: () => string, isRestored?: IsRestored): boolean {
   const path: (string | number)[] = [];
@@ -104,7 +104,7 @@ export function warnOfLostFields(value: object, what: () => string, isRestored?:
   return hasGetter;
 }
 
-/** A field that is not enumerable is not meant to be stored. */
+/** Returns an object's enumerable symbol keys. Non-enumerable fields are not meant to be stored. */
 function symbolsOf(fields: object): symbol[] {
   const symbols = Object.getOwnPropertySymbols(fields);
   if (symbols.length === 0) return symbols;

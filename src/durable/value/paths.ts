@@ -29,7 +29,7 @@ export function setField(parent: object, name: string | number, value: unknown):
   Reflect.defineProperty(parent, name, { value, writable: true, enumerable: true, configurable: true });
 }
 
-/** All fields outside arrays with their values, parents first. Getters are not fields. */
+/** Yields the path and value of each nested field, parents first. Skips getters, and does not enter arrays. */
 export function* fieldsIn(parent: object, path: Path = []): IterableIterator<[Path, unknown]> {
   for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(parent))) {
     if (value === undefined) continue;
@@ -51,7 +51,7 @@ export function pathText(path: Path): string {
   return steps.join("").replace(/^\./, "");
 }
 
-/** The outermost fields in which two storable values differ. An array, or an object with other names, is one field. */
+/** Yields the paths at which two values differ. Arrays, and nested objects whose keys differ, are reported whole. */
 export function* differences(a: unknown, b: unknown, path: Path = []): IterableIterator<Path> {
   if (!isFields(a) || !isFields(b)) {
     if (!isEqual(a, b)) yield path;

@@ -7,21 +7,21 @@
 import { checkArray } from "../../values/array_fields.ts";
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
 
-/** Deeper values, and therefore cycles, are left to the codec. */
+/** The depth limit of the fast copy. Deeper values, and therefore cycles, go through the codec. */
 const LEVELS_COPIED = 64;
 
-/** The most characters that JSON needs for one character of a string, and for any other part with its punctuation. */
+/** Upper bounds on JSON length: per string character, and per other value including its punctuation. */
 const ESCAPE_LENGTH = 6;
 const PART_LENGTH = 32;
 
-/** How many more characters the JSON of the value could have without being too long. */
+/** The remaining size budget of the value being copied, in characters of JSON. */
 interface Room {
   length: number;
 }
 
 /**
- * Returns what the codec would make of a value, if the value has only plain objects, arrays and what JSON keeps, and is
- * certainly not too long. Returns `undefined` for any other value, which the codec must then write or refuse.
+ * A fast path that equals encoding and decoding, for plain JSON data that is certainly within the size limit. Returns
+ * `undefined` for any other value, which must then go through the codec.
  */
 export function plainCopyOf<T>(value: T): T | undefined {
   return copyPart(value, { length: VALUE_LENGTH_MAX }, 0) as T | undefined;
@@ -45,9 +45,9 @@ function copyPart(value: unknown, room: Room, level: number): unknown {
 
 function copyFields(fields: object, room: Room, level: number): object | undefined {
   if (Object.getOwnPropertySymbols(fields).length > 0) return undefined;
-  // The copy has `__proto__` as a field of its own, if the original has, so no assignment below sets a prototype.
+  // Spreading copies an own `__proto__` key as an own property, so no assignment below can set the prototype.
   const copy: Record<string, unknown> = { ...fields };
-  // In a for-in loop V8 reads fields by index.
+  // `for...in` is used for speed: V8 reads the fields by index in such a loop.
   for (const name in copy) {
     if (!Object.prototype.hasOwnProperty.call(copy, name)) continue;
     const field = copy[name];

@@ -12,7 +12,7 @@ export function typeOf(value: unknown): string {
   if (Array.isArray(value)) return "array";
   const name = typeOfValue(value)?.name;
   if (name === undefined) return "object";
-  // These subclasses count as their base class, because users do not think of them as different types.
+  // `Error` subclasses and `Buffer` count as their base class, because users do not see them as different types.
   return value instanceof Error ? "Error" : name === "Buffer" ? "Uint8Array" : name;
 }
 
@@ -21,7 +21,7 @@ export function areOtherTypes(a: string, b: string): boolean {
   return a !== b && !fitsAll(a) && !fitsAll(b);
 }
 
-/** Whether it is the type of a built-in or a registered class, such as `"Map"`. */
+/** Whether a type name denotes a built-in or registered class, such as `"Map"`. */
 export function isClassType(type: string): boolean {
   return type.startsWith(CLASS_PREFIX) || /^[A-Z]/.test(type);
 }
@@ -30,7 +30,7 @@ function fitsAll(type: string): boolean {
   return type === "null" || type === "undefined";
 }
 
-/** A type as a sentence names it: `a number`, `an array`, `an object of the class Money`. */
+/** Describes a type for error messages: `a number`, `an array`, `an object of the class Money`. */
 export function typeText(type: string): string {
   if (type.startsWith(CLASS_PREFIX)) return `an object of the ${type}`;
   return `${/^[aeio]/i.test(type) ? "an" : "a"} ${type}`;
