@@ -1,36 +1,36 @@
 /**
- * How a store makes the outcome of a `transaction` step commit with the step's writes.
+ * How a store commits the outcome of a `transaction` step atomically with the step's own SQL writes.
  *
- * A step has two rows in the table of answers. Whoever commits its *commit record* first decides the step: an attempt,
- * together with its writes, or the runner, when it gives the step up. The same commit adds the *outcome*, which is
- * deleted as soon as the history has it. The record holds no data, and stays if another attempt may still wake up.
+ * A step has two rows in the `answered` table. The first transaction to commit the *commit record* decides the step:
+ * either an attempt, with its writes, or the runner, when it abandons the step. The same commit adds the *outcome*,
+ * which is deleted once it is in the history. The record holds no data, and is kept if a stale attempt may resume.
  * @module
  */
 
 import type { Transaction } from "./postgres/transaction.ts";
 import type { AnsweredId } from "./turn.ts";
 
-/** The rows of one `transaction` step, or of its undo. */
+/** The ids of the commit record (`mark`) and the outcome row of one `transaction` step, or of its undo. */
 export interface CommitRecordRows {
   readonly mark: AnsweredId;
   readonly outcome: AnsweredId;
 }
 
-/** The rows for the step of the workflow `stream` that has this idempotency key. */
+/** Returns the row ids for the step with idempotency key `id` in the workflow `stream`. */
 export function commitRecordRowsOf(stream: string, id: string): CommitRecordRows {
   return { mark: { stream, id: `transaction ${id}` }, outcome: { stream, id: `transaction outcome ${id}` } };
 }
 
 /**
- * The `content` of a commit record without an outcome. Others see it only if a step has committed its transaction
- * itself.
+ * The `content` of a commit record that has no outcome yet. Other transactions see this value only if the step's own
+ * code has issued a `commit`.
  */
 export const UNDECIDED = "undecided";
 
-/** The `content` of any other commit record. */
+/** The `content` of a commit record whose step has an outcome. */
 export const DECIDED = "decided";
 
-/** The commit records of the workflows in one shard. */
+/** A shard's commit records: the rows that ensure that each `transaction` step commits at most once. */
 export interface CommitRecords {
   /**
    * Adds the record within the transaction of an attempt, after any other attempt has ended. Returns nothing if the
@@ -39,13 +39,13 @@ export interface CommitRecords {
    * @throws {ForeignDatabaseError} If the transaction certainly is not in the database of the store.
    */
   open(rows: CommitRecordRows, attempt: TransactionAttempt): Promise<OpenCommitRecord | undefined>;
-  /** Commits the record with this outcome, unless the step is decided. Returns `false` while an attempt has it open. */
+  /** Commits the record with `outcome`, unless the step has one. Returns `false` while an attempt locks the record. */
   close(rows: CommitRecordRows, outcome: string): Promise<boolean>;
 }
 
 /** One attempt of a step. */
 export interface TransactionAttempt {
-  /** Runs SQL in its transaction. A fake database has none. */
+  /** The attempt's database transaction. Undefined if a test uses a fake database. */
   readonly transaction: Transaction | undefined;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -63,6 +63,5 @@ export interface OpenCommitRecord {
 
 /** The error for a transaction that is in another database than the store. */
 export class ForeignDatabaseError extends Error {
-  /** The name of the class. */
   override name = "ForeignDatabaseError";
 }

@@ -1,10 +1,10 @@
 /**
- * Removes the answers to a workflow's step that the step could not delete by their ids: those to attempts of an earlier
- * run, and to messages that were still on their way at its end.
+ * Garbage-collects the stored replies to a workflow step's messages that the step could not delete by id: replies to
+ * attempts of an earlier run, and to messages still in flight when the step ended.
  *
- * The id of each such answer has the idempotency key of the step. Once no attempt can follow, the workflow stores a
- * note with that key among its own answers. The note expires after a day, by which time late duplicates have arrived,
- * and housekeeping then removes the answers with it. An earlier release removes only the note, which is safe.
+ * The id of each such reply contains the step's idempotency key. After the last attempt, the workflow stores a marker
+ * (a _note_) with that key in the `answered` table. The note expires after a day, when late duplicates have arrived,
+ * and housekeeping then deletes the replies too. An earlier release deletes only the note, which is safe.
  * @module
  */
 
@@ -12,42 +12,42 @@ import { randomUuid } from "../../random.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "../common/limits.ts";
 import type { AnsweredId, AnsweredRow } from "./turn.ts";
 
-/** The `stream` of a spent answer that stands for all answers to the step whose idempotency key is its `id`. */
+/** A wildcard for `AnsweredId.stream`: selects every actor's stored replies to the step with idempotency key `id`. */
 export const EVERY_ACTOR = "";
 
 const NOTE_PREFIX = "ended-step:";
 
-/** The id of a note. That of an answer to a message has a space. */
+/** Matches the id of an ended-step marker. The id of a stored reply never matches, because it contains a space. */
 const NOTE_ID = /^ended-step:([\w-]+):[\w-]+$/;
 
 /** The end of the id that `AttemptSends` gives to a message: the key of the step, and a number. */
 const STEP_ANSWER_ID = / ([\w-]+) [\d.]+$/;
 
-/** The position of an answer in the order of expiry. */
+/** A pagination cursor over stored replies, which are sorted by expiry time. */
 export type AnswerPosition = readonly [until: number, stream: string, id: string];
 
-/** The answers of a whole store. */
+/** Access to the stored replies (idempotency records) of all shards. */
 export interface AnswerTable {
-  /** The next page of the answers that expire by `untilMax`, and whose id begins with `prefix`. */
+  /** Reads the next page of stored replies that expire by `untilMax`, and whose id starts with `prefix`. */
   page(prefix: string, untilMax: number, after: AnswerPosition): Promise<readonly AnswerPosition[]>;
   delete(answers: readonly AnsweredId[]): Promise<unknown>;
 }
 
-/** The note that a step or an undo has ended. Its id is unique, because a store refuses a commit that repeats one. */
+/** Creates the marker row for an ended step or undo. Its id is random, because stores reject a duplicate id. */
 export function endedStepNote(idempotencyKey: string, now: number): AnsweredRow {
   const id = `${NOTE_PREFIX}${idempotencyKey}:${randomUuid()}`;
   const at = Math.floor(now);
   return { id, content: "", answer: "{}", at, until: at + ANSWER_KEPT_MS };
 }
 
-/** Removes the answers to the steps whose notes have expired at `now`. Call it before expired rows are removed. */
+/** Deletes the stored replies to steps whose end markers have expired. Call it before deleting expired rows. */
 export async function removeAnswersToEndedSteps(table: AnswerTable, now: number): Promise<void> {
   const ended = new Set<string>();
   for await (const notes of pagesOf(table, NOTE_PREFIX, { from: 0, to: now })) {
     for (const key of notes.flatMap(({ id }) => NOTE_ID.exec(id)?.[1] ?? [])) ended.add(key);
   }
   if (ended.size === 0) return;
-  // Only answers to steps are kept this long, so the many that have the keys of clients are not read.
+  // Only replies to steps expire this late, so the scan skips the many replies stored for clients' idempotency keys.
   const expiry = { from: now + 2 * ANSWER_KEPT_MS, to: now + STEP_ANSWER_KEPT_MS };
   for await (const answers of pagesOf(table, "", expiry)) {
     const spent = answers.filter(({ id }) => ended.has(STEP_ANSWER_ID.exec(id)?.[1] ?? ""));

@@ -34,10 +34,10 @@ import type { AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow } from 
 /** The latest version of exports. This release reads all earlier ones. */
 export const EXPORT_VERSION = 4;
 
-/** The SQL condition for a collection of an actor. It leaves out detached ones, and those of indexes. */
+/** The SQL condition that selects the collections of actors, excluding cleared (detached) ones and indexes. */
 export const IS_OF_ACTOR = "stream is not null and name not like '~%'";
 
-/** Characters of two, three and four bytes, which no other encoding reads as the same text. */
+/** Characters of two, three and four UTF-8 bytes, with which an import detects a wrong encoding conversion. */
 export const UNICODE_SAMPLE = "é€😀";
 
 /**
@@ -48,46 +48,41 @@ export class ExportWriter {
   #lines = 0;
   #order = 0;
 
-  /**
-   * The first line. It has the lowest version that fits, so earlier releases refuse only exports with lines that they
-   * do not know.
-   */
+  /** Formats the header, with the lowest sufficient format version, so that older releases can import if possible. */
   start(hasRows: boolean, hasInbox = false): string {
     const version = hasInbox ? 4 : hasRows ? 3 : 2;
     return this.#line(`"format":"cinema-durable","version":${version},"unicode":"${UNICODE_SAMPLE}"`);
   }
 
-  /** A release of a kind's code. Those of a kind must come oldest first. */
+  /** Formats a recorded version of a kind's code. The releases of a kind must be written oldest first. */
   release(kind: string, { id, version, text }: ReleaseRow): string {
     const release = `"release":${JSON.stringify(id)},"version":${version},"data":${text}`;
     return this.#orderedLine(`"kind":${JSON.stringify(kind)},${release}`);
   }
 
-  /** A state or a snapshot. */
   state(part: "state" | "snapshot", stream: string, { seq, version, text, missing }: StateRow): string {
     const more = missing === "" ? "" : `,"missing":${missing}`;
     return this.#line(`${about(stream)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`);
   }
 
-  /** The answer for an idempotency key. */
+  /** Formats the reply stored for an idempotency key. */
   answered(stream: string, { id, content, answer, at, until }: AnsweredRow): string {
     const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;
     return this.#line(`${about(stream)},${key},"answer":${answer},"at":${at},"until":${until}`);
   }
 
-  /** A timer. */
   timer(stream: string, { name, dueAt, text, version, tries }: TimerRow): string {
     const timer = `"timer":${JSON.stringify(name)},"dueAt":${dueAt},"message":${text}`;
     return this.#line(`${about(stream)},${timer}${optional({ version, tries })}`);
   }
 
-  /** An event. Projections get events in the order of their lines, so those of an actor must come by `seq`. */
+  /** Formats an event. Projections receive events in line order, so write each actor's events in `seq` order. */
   event(stream: string, { name, seq, at, version, text }: EventRow): string {
     const event = `"event":${JSON.stringify(name)},"seq":${seq},"at":${at},"version":${version}`;
     return this.#orderedLine(`${about(stream)},${event},"data":${text}`);
   }
 
-  /** A projection that has processed the events before this line, and none after it. */
+  /** Formats a projection's cursor: the projection has processed exactly the events before this line. */
   projection(name: string): string {
     return this.#orderedLine(`"projection":${JSON.stringify(name)}`);
   }
@@ -104,13 +99,12 @@ export class ExportWriter {
     return this.#orderedLine(`${about(stream)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}${key}`);
   }
 
-  /** A row of a collection. */
   row(stream: string, collection: string, { key, version, text }: CollectionRow): string {
     const place = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
     return this.#line(`${about(stream)},${place},"value":${text},"version":${version}`);
   }
 
-  /** The last line. */
+  /** Formats the last line, which holds the line count. */
   end(): string {
     return this.#line(`"end":true,"lines":${this.#lines + 1}`);
   }
@@ -125,7 +119,7 @@ export class ExportWriter {
   }
 }
 
-/** Avoids `kindOf` and `keyOf`, so that their module is not compiled into the SQLite thread. */
+/** Formats the `kind` and `key` fields. Avoids `kindOf` and `keyOf` to keep their module out of the SQLite worker. */
 function about(stream: string): string {
   const slash = stream.indexOf("/");
   return `"kind":${JSON.stringify(stream.slice(0, slash))},"key":${JSON.stringify(stream.slice(slash + 1))}`;

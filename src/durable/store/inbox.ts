@@ -1,15 +1,15 @@
 /**
- * The inbox of a store: starts, messages and cancels that were stored from outside the cluster.
+ * The inbox is a table through which programs outside the cluster start or cancel workflows and send messages.
  * @module
  */
 
-/** The built-in kind that turns rows into tells. The key of one of its actors is the kind that it serves. */
+/** The built-in kind of the _forwarders_, which turn inbox rows into tells. Each is keyed by the kind it serves. */
 export const INBOX_KIND = "cinema.inbox";
 
-/** What a row can ask for. */
+/** The operations that an inbox row can request. */
 export const VERBS = ["start", "tell", "cancel"] as const;
 
-/** A start, a message or a cancel. */
+/** A request added to the inbox: a workflow start, a message or a cancellation. */
 export interface Posted {
   readonly verb: typeof VERBS[number];
   readonly kind: string;
@@ -20,18 +20,18 @@ export interface Posted {
   readonly idempotencyKey?: string | undefined;
 }
 
-/** A row that waits. */
+/** An inbox row that is waiting to be forwarded. */
 export interface InboxRow extends Posted {
-  /** Its id together with its time, because a restored sequence may give the same id again. */
+  /** Identifies the row by its id and timestamp, because a sequence may reuse ids after a database restore. */
   readonly mark: string;
 }
 
-/** The oldest row of a kind. */
+/** The oldest inbox row of a kind, without its payload. */
 export type InboxHead = Omit<InboxRow, "text" | "idempotencyKey">;
 
-/** The oldest rows that a forwarder has not taken. */
+/** The oldest inbox rows of a kind that have not been forwarded yet. */
 export interface InboxPage {
-  /** The round of the forwarder in which it may take them. */
+  /** The forwarding actor's round number when the page was read. The page is valid only in that round. */
   readonly round: number;
   readonly rows: readonly InboxRow[];
 }
@@ -40,8 +40,8 @@ export interface InboxPage {
 export interface Inbox {
   /** The oldest row of each of these kinds, and of a limited number of other kinds. It runs one statement. */
   heads(kinds: readonly string[]): Promise<readonly InboxHead[]>;
-  /** Deletes the rows that the stored state of the kind's forwarder names, and reads at most `limit` further ones. */
+  /** Deletes the rows that the forwarder's stored state lists as forwarded, and reads up to `limit` more. */
   page(kind: string, limit: number): Promise<InboxPage>;
-  /** Lets the idempotency key of a refused row be used again, if it has one. */
+  /** Frees the idempotency key of a rejected row, if it has one, for reuse. */
   forgetKey(row: Posted): Promise<void>;
 }

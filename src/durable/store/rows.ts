@@ -27,33 +27,33 @@ export interface Span {
   readonly limit: number;
 }
 
-/** A collection that has rows. */
+/** The name and row count of a non-empty collection. */
 export interface StoredCollection {
   readonly name: string;
   readonly size: number;
 }
 
 /**
- * Reads collections. A read returns at most `PAGE_ROWS` rows, and ends with the row that brings the characters of the
- * texts to `lengthMax`, which is at most `PAGE_LENGTH`.
+ * Reads collections. A read returns at most `PAGE_ROWS` rows, and stops after the row at which the total text length
+ * reaches `lengthMax`, which must not exceed `PAGE_LENGTH`.
  */
 export interface RowStore {
-  /** The collections of an actor that have rows, in the order of their names. Its cost does not grow with them. */
+  /** Lists an actor's non-empty collections, sorted by name. The cost does not depend on their sizes. */
   collections(stream: string): Promise<readonly StoredCollection[]>;
-  /** The rows that have one of these keys, in their order. The keys are sorted and distinct, at most `PAGE_ROWS`. */
+  /** Reads the rows for `keys`, in key order. The keys must be sorted, distinct, and at most `PAGE_ROWS`. */
   rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): Promise<readonly CollectionRow[]>;
-  /** The rows of a span, in its direction. Its limit is from 1 to `PAGE_ROWS`. */
+  /** Reads the rows of a key range, in the span's direction. `span.limit` must be from 1 to `PAGE_ROWS`. */
   rowsIn(stream: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]>;
 }
 
-/** The first rows of a page, up to the one that brings the characters of their texts to `lengthMax`. */
+/** Truncates a page after the row at which the total text length reaches `lengthMax`. */
 export function rowsWithin(page: readonly CollectionRow[], lengthMax: number): readonly CollectionRow[] {
   let length = 0;
   const last = page.findIndex(({ text }) => (length += text.length) >= lengthMax);
   return last === -1 ? page : page.slice(0, last + 1);
 }
 
-/** What a row counts besides its characters: about its bytes in memory. It also keeps commits of tiny rows short. */
+/** The size added per row in limits: about its memory overhead in bytes. It also bounds commits of tiny rows. */
 export const ROW_OVERHEAD = 150;
 
 /** The characters of these writes, with the overhead of each row. */
@@ -65,7 +65,7 @@ export function lengthOfRows(writes: ReadonlyMap<string, RowWrites>): number {
   return length;
 }
 
-/** Adds later writes to earlier ones. It copies them, because a turn goes into another batch if its own is split. */
+/** Merges `later` into `into`. Copies the maps, because a turn's writes are reused if its batch is split. */
 export function mergeRows(into: Map<string, RowWrites>, later: ReadonlyMap<string, RowWrites>): void {
   for (const [name, { isCleared, rows }] of later) {
     const earlier = isCleared ? undefined : into.get(name);

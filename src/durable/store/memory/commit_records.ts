@@ -15,22 +15,22 @@ import {
 import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
 import type { AnsweredRow } from "../turn.ts";
 
-/** It can be released only in the same transaction, and only if that has not failed. */
+/** A savepoint that detects an ended or failed transaction, in which releasing it is an error. */
 const SAVEPOINT = "savepoint cinema_step";
 
 /** The SQLSTATEs for a statement outside of a transaction, and for a savepoint that does not exist. */
 const ENDED: readonly unknown[] = ["25P01", "3B001"];
 
-/** The attempt that has a commit record open. */
+/** The step attempt that holds the lock on a commit record. */
 interface Holder {
-  /** Whether its commit is under way. Until then the record can be taken from it, and it rolls back. */
+  /** Whether the attempt's commit is in flight. Until then its lock can be revoked, which makes it roll back. */
   isCommitting: boolean;
   readonly released: PromiseWithResolvers<void>;
 }
 
 /**
- * The commit records of one shard in memory. It adds one when the database reports the commit. A simulated kill never
- * happens between the two.
+ * The in-memory commit records of one shard. A record is added when the database acknowledges the step's commit. A
+ * simulated kill never happens between the commit and the record.
  */
 export class MemoryCommitRecords implements CommitRecords {
   readonly #answersOf: (stream: string) => Map<string, AnsweredRow>;
@@ -48,7 +48,7 @@ export class MemoryCommitRecords implements CommitRecords {
     if (run !== undefined && !await isInside(run(SAVEPOINT))) throw noTransactionError();
     const key = keyOf(rows);
     for (let other; (other = this.#holders.get(key)) !== undefined;) {
-      // A server would by now have ended the transaction of a process that no longer answers.
+      // If this wait is aborted, revoke the other attempt's lock, as a server would time out a frozen transaction.
       const forget = onAbort(signal, () => this.#evict(key));
       await other.released.promise;
       forget();
@@ -60,7 +60,7 @@ export class MemoryCommitRecords implements CommitRecords {
     let written = "";
     return {
       write: async (outcome) => {
-        // PostgreSQL answers the commit of a failed transaction with a rollback, and no error.
+        // Check the transaction now: PostgreSQL silently turns the `commit` of a failed transaction into a rollback.
         if (run !== undefined && !await isInside(run(`release ${SAVEPOINT}`))) return false;
         if (this.#holders.get(key) !== holder) throw new Error("The transaction was aborted");
         written = outcome;
@@ -91,7 +91,7 @@ export class MemoryCommitRecords implements CommitRecords {
       .set(outcome.id, { ...row, id: outcome.id, answer });
   }
 
-  /** Takes the record from its holder if that is possible, and returns whether it is free. */
+  /** Revokes the lock on a record, unless its holder is committing. Returns whether the record is now unlocked. */
   #evict(key: string): boolean {
     const holder = this.#holders.get(key);
     if (holder?.isCommitting === false) this.#release(key, holder);
@@ -104,7 +104,7 @@ export class MemoryCommitRecords implements CommitRecords {
   }
 }
 
-/** Whether a statement on the savepoint has run within the transaction of the attempt. */
+/** Awaits a savepoint statement, and returns `false` if its error shows that the step's transaction is not open. */
 function isInside(statement: Promise<unknown>): Promise<boolean> {
   return statement.then(() => true, (error) => ENDED.includes(error?.code) ? false : Promise.reject(error));
 }

@@ -20,7 +20,7 @@ import { type EventRow, kindOf } from "../turn.ts";
 export class MemoryRuns {
   readonly #rows: Map<string, FoundRun> = new Map();
 
-  /** Adds or replaces a row. `events` are those of its journal. */
+  /** Upserts a workflow's row. `events` are the workflow's journal, and supply missing start and end times. */
   put(stream: string, row: RunRow, events: readonly EventRow[]): void {
     const { status, version, text, tags = NO_TAGS } = row;
     const startedAt = this.#rows.get(stream)?.startedAt ?? row.startedAt ?? events[0]?.at ?? 0;
@@ -32,7 +32,6 @@ export class MemoryRuns {
     this.#rows.delete(stream);
   }
 
-  /** Whether there is a row which says that the workflow has ended. */
   hasEnded(stream: string): boolean {
     return isEnded(this.#rows.get(stream)?.status ?? "running");
   }
@@ -46,13 +45,12 @@ export class MemoryRuns {
       .toArray().sort(compareRuns);
   }
 
-  /** See `RunStore.unfinishedKinds`. */
   unfinishedKinds(): string[] {
     const unfinished = this.#rows.values().filter(({ status }) => !isEnded(status));
     return [...new Set(unfinished.map(({ stream }) => kindOf(stream)))];
   }
 
-  /** See `RunStore.findRuns`. */
+  /** Finds the workflows in a range that have one of `statuses`, newest first. */
   find({ kind, tag, since, before, limit }: RunRange, statuses: readonly RunRow["status"][]): FoundRun[] {
     const found = this.#rows.values()
       .filter((row) => statuses.includes(row.status) && kindOf(row.stream) === kind)
@@ -62,7 +60,7 @@ export class MemoryRuns {
   }
 }
 
-/** The newest of some rows, newest first. */
+/** Returns the `limit` most recently started workflows, newest first. */
 export function newest(rows: readonly FoundRun[], limit: number): FoundRun[] {
   return rows.toSorted((a, b) => compareRuns(b, a)).slice(0, limit);
 }

@@ -36,7 +36,6 @@ export class SharedMemory implements SharedStore {
   readonly #beats: Map<string, { readonly id: string; readonly at: number }> = new Map();
   #beatCount = 0;
 
-  /** Creates an empty store that uses `clock`. */
   constructor(commons: MemoryCommons, shards: number, clock: Clock) {
     this.#commons = commons;
     this.shards = shards;
@@ -149,7 +148,7 @@ export class SharedMemory implements SharedStore {
   }
 }
 
-/** What a shard needs to know besides its rows. */
+/** A shard's identity, its store's timeline, and a liveness check for nodes. */
 interface ShardSetting {
   readonly kind: string;
   readonly index: number;

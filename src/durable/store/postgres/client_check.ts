@@ -1,5 +1,5 @@
 /**
- * Recognizes the program's client, and refuses one that the store would misunderstand.
+ * Detects which PostgreSQL client the application has passed, and rejects incompatible ones.
  * @module
  */
 
@@ -33,7 +33,7 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
   throw refusal(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
 }
 
-/** Values that parsers and transforms like to change. */
+/** Test values that a client's custom parsers and transforms are likely to alter. */
 const SAMPLES = [' {"snake_case":"2001-02-03T04:05:06Z"} ', "42", "", null, "9007199254740991"] as const;
 
 /**
@@ -47,14 +47,14 @@ export async function checkClient(client: AnyPostgresClient, database: Statement
   const isUnchanged = (sample: string | null, value: unknown): boolean => sample === (value ? `${value}` : value);
   const isSame = Array.isArray(row) && SAMPLES.every((sample, at) => isUnchanged(sample, row[at]));
   if (!isSame) throw refusal("a client that changes the values of rows");
-  // The error would appear in the server's log at every start, so the two known clients are spared.
+  // Skip the error test for the two known clients, because it would add an error to the server's log at each start.
   if (client.isKnown) return;
   const { fault } = await database.write("select 'a test of the client'::text::int", []);
   if (fault?.outcome === "unsent") throw storeError(`Cannot open a store in ${database.name}`, fault);
   if (fault?.code !== "22P02") throw refusal("a client that reports errors in its own way, such as Bun's SQL,");
 }
 
-/** A warning about the private parts that a client lacks, if any. The client must have run a statement. */
+/** Returns a warning if the client lacks internals that the store uses. The client must have run a statement. */
 export function warningsAbout({ lacks }: AnyPostgresClient): readonly string[] {
   if (lacks.size === 0) return [];
   const advice = "Pass the client itself instead of a wrapper. If you already do, its version is not fully supported";

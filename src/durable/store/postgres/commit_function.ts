@@ -6,15 +6,15 @@
 
 import { DURABLY, FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
 
-/** Stands for a time of a workflow that is to be looked up in its journal. */
+/** The sentinel for a workflow's unknown start or end time, which the server then takes from its journal. */
 export const NO_TIME = -1;
 
-/** Why a shard's part was not stored: its claim no longer holds. */
+/** The SQLSTATE for a shard's commit that was rejected because the node's claim on the shard is no longer valid. */
 export const FENCED = "ZC001";
-/** Why a shard's part was not stored: a message or idempotency key was already handled. */
+/** The SQLSTATE for a shard's commit that was rejected because a tell or idempotency key was already handled. */
 export const HANDLED = "ZC002";
 
-/** Why a shard's part was not stored: it has a collection, and a live node does not know collections. */
+/** The SQLSTATE for a commit that creates a collection while a live node runs a release without collections. */
 export const OLD_NODE = "23Z01";
 
 /**
@@ -23,7 +23,7 @@ export const OLD_NODE = "23Z01";
  * is passed as a text with one line per row, which is faster for both client and server.
  */
 export const LISTS = {
-  /** The expected claim and position of each shard, and how many turns it adds. */
+  /** The fencing check for each shard: its expected claim and position, and the number of turns to add. */
   claims: { shard: "text", epoch: "bigint", claim: "text", position: "bigint", turns: "int", timeline: "text" },
   handled: { shard: "text", position: "bigint", n: "int" },
   deleted: { stream: "text" },
@@ -43,7 +43,7 @@ export const LISTS = {
   },
   obsolete: { shard: "text", stream: "text", seq: "bigint" },
   answers: { stream: "text", id: "text", content: "text", answer: "json", at: "bigint", until: "bigint" },
-  /** Answers that nobody will ask for again. */
+  /** The stored replies to delete, because their messages will not be retried. */
   spent: { stream: "text", id: "text" },
   cancelled: { stream: "text", name: "text" },
   timers: { shard: "text", stream: "text", name: "text", due_at: "bigint", text: "json", version: "int", tries: "int" },
@@ -66,7 +66,7 @@ export const LISTS = {
     ended_at: "bigint",
     error: "json",
   },
-  /** Since format 3, in place of `runs`. */
+  /** Workflow rows with their tags. Replaces `runs` since format 3. */
   tagged: {
     shard: "text",
     stream: "text",
@@ -79,7 +79,7 @@ export const LISTS = {
   },
   /** Collections whose earlier items are dropped. */
   cleared: { stream: "text", name: "text" },
-  /** Collections that change. Their `items` and `removed` keys lie in those lists after one index and up to another. */
+  /** The changed collections. Each row gives the index ranges of its entries in the lists `items` and `removed`. */
   changed: {
     stream: "text",
     name: "text",
@@ -92,21 +92,21 @@ export const LISTS = {
   removed: { key: "text" },
 } as const;
 
-/** The name of a list. */
+/** The name of one of the row lists that make up a commit. */
 export type ListName = keyof typeof LISTS;
 
-/** The columns of a list. The last one numbers the shard that a row is part of, from 1. */
+/** The columns of a list, plus `part`: the 1-based index of the row's shard within the commit. */
 export function columnsOf(list: ListName): Readonly<Record<string, string>> {
   return { ...LISTS[list], part: "int" };
 }
 
-/** The arguments of the function for a list. A call leaves out those of the lists that have no rows. */
+/** The SQL parameter declarations for a list. They default to null, so that a call can omit empty lists. */
 function argumentsOf(list: ListName): string {
   return Object.entries(columnsOf(list))
     .map(([column, type]) => `${list}_${column} ${type === "json" ? "text" : `${type}[]`} = null`).join(", ");
 }
 
-/** All rows of a list, as `r`. */
+/** A SQL `from` item, aliased `r`, that unnests all rows of a list. */
 function allRows(list: ListName): string {
   const columns = columnsOf(list);
   const arrays = Object.entries(columns).map(([column, type]) => {
@@ -117,15 +117,15 @@ function allRows(list: ListName): string {
   return `unnest(${arrays.join(", ")}) as r(${Object.keys(columns).join(", ")})`;
 }
 
-/** Whether a row belongs to one of the parts that are being written. */
+/** The SQL condition that row `r` belongs to a shard in the range being written, and that its claim is valid. */
 const IS_WRITTEN = "r.part between low and high and is_held[r.part]";
 
-/** The rows of a list that are being written, as `r`. */
+/** A SQL subquery, aliased `r`, with a list's rows for the shards that are currently being written. */
 function rows(list: ListName): string {
   return `(select * from ${allRows(list)} where ${IS_WRITTEN}) as r`;
 }
 
-/** Raises `HANDLED` unless the last statement has changed a row for each one of a list. */
+/** SQL that raises `HANDLED` (a duplicate) unless the previous statement changed one row per row of the list. */
 function requireAll(list: ListName): string {
   return `get diagnostics changed = row_count;
         if changed < cardinality(${list}_part)
@@ -157,8 +157,8 @@ function remove(list: ListName, table: string, first: string, ...rest: readonly 
 }
 
 /**
- * Like {@linkcode remove}, for a table with a second index that contains the key. While the table is small the planner
- * likes that one as much, unless it has to keep an order, which only a range gives it reason to.
+ * Like {@linkcode remove}, for a table with a second index that contains the key. On a small table the planner may pick
+ * that index. `order by` forces the right one, but only if the ordered column is not compared with `=`.
  */
 function removeInOrder(list: ListName, table: string, condition: string, order: string): string {
   return `delete from cinema.${table} where ctid = any (array(select found.ctid from ${rows(list)},
@@ -181,7 +181,7 @@ function putRuns(list: "runs" | "tagged"): string {
       end if;`;
 }
 
-/** Detaches and changes collections. One is added with its first item. */
+/** SQL that detaches deleted or cleared collections, and writes items. A collection is created with its first item. */
 const PUT_COLLECTIONS = `if deleted_stream is not null then
         update cinema.collection set stream = null where ctid = any (array(select found.ctid from ${rows("deleted")},
           lateral (select ctid from cinema.collection where stream = r.stream order by name offset 0) as found));
@@ -235,16 +235,16 @@ const PUT_COLLECTIONS = `if deleted_stream is not null then
         end;
       end if;`;
 
-/** What the function of each format has of its own: the lists that it does not take, and its last steps. */
+/** How the commit function differs between formats: the lists that it omits, and its final statements. */
 const VARIANTS: Readonly<Record<2 | 3, { readonly without: readonly ListName[]; readonly steps: string }>> = {
   2: { without: ["tagged", "cleared", "changed", "items", "removed"], steps: putRuns("runs") },
   3: { without: ["runs"], steps: `${putRuns("tagged")}\n      ${PUT_COLLECTIONS}` },
 };
 
 /**
- * The function that writes a commit. Calling it is one statement, and the server keeps its plans without prepared
- * statements, which some poolers do not allow. A part that cannot be stored costs the others no round trip: the
- * function halves the parts until it has found it.
+ * Generates the SQL function that writes a commit. A call is one statement, and the server caches its plans without
+ * prepared statements, which some poolers do not allow. If one shard's part cannot be stored, the function finds it by
+ * bisection, so the other shards need no extra round trip.
  */
 export function commitFunction(format: 2 | 3): string {
   const { without, steps } = VARIANTS[format];

@@ -8,7 +8,7 @@ import { IMPORT_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
 
-/** Waiting for a lock holds up every statement behind it, so the migration soon gives up and can be tried again. */
+/** Locks the `shard` table with a short timeout, because a migration waiting for a lock blocks all later queries. */
 export const LOCK =
   `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
 do $lock$ begin
@@ -16,7 +16,7 @@ do $lock$ begin
   lock table cinema.shard;
 end $lock$;`;
 
-/** A grant on "all tables" or "all functions" covers only those that existed when it was given. */
+/** Grants the new objects to existing writers. A grant on "all tables" does not cover objects created later. */
 const GRANTS = `-- Whoever could write to the store can use what is new.
 do $grants$
 declare
@@ -31,8 +31,8 @@ begin
 end $grants$;`;
 
 /**
- * Nodes of format 1 keep running while and after it is applied, so it only adds. They insert without naming the new
- * columns, which therefore have a constant default or allow null; that also spares the server a rewrite of the table.
+ * The migration is purely additive, because format 1 nodes keep running during and after it. Their inserts omit the new
+ * columns, which therefore have a constant default or allow null. That also avoids a table rewrite.
  */
 export const FORMAT_2 = `${LOCK}
 

@@ -17,8 +17,8 @@ create table cinema.item(collection bigint not null, key text collate "C" not nu
   text text not null, primary key (collection, key));`;
 
 /**
- * An earlier release would delete an actor and leave its items to the next one with that key, or answer without them.
- * Its statements cannot be changed, so triggers refuse them. The first one also runs for an upsert of an existing row.
+ * Triggers that lock out releases without collections. Such a node would reply without an actor's rows, or delete the
+ * actor and leave its rows to the next one with that key. `old_lease` also fires for an upsert of an existing row.
  */
 const OLD_NODES = `-- Nodes that do not know collections are kept out of a store that has any.
 alter table cinema.node add column format int not null default 0;
@@ -35,7 +35,7 @@ create trigger old_take after update of owner on cinema.shard
   for each row when (new.owner is not null and not starts_with(new.claim, '${CLAIM_PREFIX}'))
   execute function cinema.refuse_old_node();`;
 
-/** The trigger function is planned with the settings of the function that writes the commit. */
+/** Adds workflow tags and their index table. The trigger inherits the planner settings of the commit function. */
 const TAGS =
   `-- The tags of a workflow, as a JSON array. The table "tag" is an index of them, in the order of "run_status".
 alter table cinema.run add column tags text not null default '[]';
@@ -62,7 +62,7 @@ create trigger run_changed after update on cinema.run
 create trigger run_deleted after delete on cinema.run
   for each row when (old.tags <> '[]') execute function cinema.index_tags();`;
 
-/** A grant on "all tables" or "all functions" covers only those that existed when it was given. */
+/** Grants the new objects to existing writers. A grant on "all tables" does not cover objects created later. */
 const GRANTS = `-- Whoever could write to the store can use what is new.
 do $grants$
 declare
@@ -76,7 +76,7 @@ begin
   end loop;
 end $grants$;`;
 
-/** Nodes of formats 1 and 2 keep running while and after it is applied, so it only adds, and rewrites no table. */
+/** The migration is additive and rewrites no table, because nodes of formats 1 and 2 keep running throughout. */
 export const FORMAT_3: string =
   [LOCK, COLLECTIONS, OLD_NODES, TAGS, commitFunction(3), readFunction(3), IMPORT_ROWS_FUNCTION, GRANTS]
     .join("\n\n") + "\n";

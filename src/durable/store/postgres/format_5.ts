@@ -1,6 +1,6 @@
 /**
- * The migration from format 4 to format 5, which adds the inbox. Its numbers are written out, because a format must
- * not change along with a limit.
+ * The migration from format 4 to format 5, which adds the inbox. Limits are hard-coded here, because a released format
+ * must not change when a constant does.
  *
  * A `Caller` accepts later formats, so those must keep `cinema.post` and the read function that it calls.
  * @module
@@ -8,10 +8,10 @@
 
 import { FIXED_PLANS } from "./sql.ts";
 
-/** Identifies the row `i`; see `InboxRow.mark`. */
+/** SQL for the unique id of the inbox row aliased `i`: its sequence number and timestamp. See `InboxRow.mark`. */
 export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
 
-/** What the index of starts has in place of a stream, which may be too long for it. */
+/** SQL that hashes a stream name for the index of pending starts, because the name may be too long to index. */
 export function startHash(stream: string): string {
   return `hashtextextended((${stream}) collate "C", 0)`;
 }
@@ -21,17 +21,17 @@ export function answerId(idempotencyKey: string): string {
   return `'inbox ' || encode(sha256(convert_to(${idempotencyKey}, 'UTF8')), 'hex')`;
 }
 
-/** The length of a text as JavaScript counts it. */
+/** SQL for the length of a text in UTF-16 code units, as JavaScript counts it. */
 function lengthOf(text: string): string {
   return String.raw`length(regexp_replace(${text} collate "C", e'[\\U00010000-\\U0010FFFF]', 'xx', 'g'))`;
 }
 
-/** The role that calls such a function needs no rights on the tables, and cannot put its own objects in their place. */
+/** Runs a function as its owner, so callers need no table privileges. The fixed search path prevents shadowing. */
 const AS_OWNER = "security definer set search_path = pg_catalog, pg_temp";
 
 const INVALID = "using errcode = 'invalid_parameter_value'";
 
-/** Rows come and go quickly. Truncating the table after a vacuum would lock out the program's transactions. */
+/** The inbox table has high churn. Vacuum truncation is off, because its lock would block the application. */
 const TABLE = `-- Starts, messages and cancels from outside the cluster, until a node that hosts their kind takes them.
 create table if not exists cinema.inbox(kind text collate "C" not null, id bigint generated always as identity,
   at timestamptz not null default clock_timestamp(), verb text not null, key text collate "C" not null, text text,
@@ -39,7 +39,7 @@ create table if not exists cinema.inbox(kind text collate "C" not null, id bigin
   with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, vacuum_truncate = false);
 create index if not exists inbox_start on cinema.inbox(${startHash("kind || '/' || key")}) where verb = 'start';`;
 
-/** It reads no row unless it has an idempotency key, so it makes no serializable transaction fail. */
+/** `cinema.post` reads no row unless it is given an idempotency key, so it causes no serialization failures. */
 const POST = `-- Adds a row. The class Caller calls it with an encoded value; other programs use the functions below.
 create or replace function cinema.post(verb text, kind text, key text, value text, idempotency_key text) returns text
 language plpgsql ${AS_OWNER} as $post$
@@ -93,7 +93,7 @@ begin
   return 'added';
 end $post$;`;
 
-/** The text of a `jsonb` never begins with the sign of an encoded value, so it is only ever read as plain data. */
+/** The public SQL functions. `jsonb` text never has the codec's tag prefix, so it always decodes as plain data. */
 const PLAIN_SQL = `-- The text of a value, if JavaScript reads it unchanged.
 create or replace function cinema.checked_json_5(value jsonb) returns text language plpgsql
 set extra_float_digits = 1 as $json$
@@ -217,7 +217,7 @@ begin
   perform cinema.take_in_3(this_import);
 end $take_in$;`;
 
-/** The functions that run with the rights of their owner. PostgreSQL would let everybody call them. */
+/** The `security definer` functions. PostgreSQL lets every role call them by default, so that grant is revoked. */
 const PRIVILEGED = ["post", "start", "tell", "cancel", "inbox_sequence_5"];
 
 /** The names of the functions of this format. */
@@ -246,7 +246,7 @@ begin
 end $grants$;`;
 
 /**
- * It locks no table that nodes use, and changes nothing that they call. Its objects may exist already, if the rows of a
- * store of an earlier format were copied into the tables of a later script.
+ * The migration locks no table and changes no function that running nodes use. Its objects may already exist, if the
+ * rows of an older store were copied into tables created by a later script.
  */
 export const FORMAT_5: string = [TABLE, POST, PLAIN_SQL, READING, IMPORT, GRANTS].join("\n\n") + "\n";

@@ -109,9 +109,7 @@ begin
   delete from cinema.incoming where import = this_import;
 end $take_in$;` as string;
 
-/**
- * The function of format 3. It adds the rows of collections; `take_in` then refuses repeated lines and known actors.
- */
+/** The format 3 import function. It inserts collection rows; `take_in` then rejects duplicates and existing actors. */
 export const IMPORT_ROWS_FUNCTION = `-- Puts the lines of an import into their places, including those of collections.
 create function cinema.take_in_3(this_import text) returns void language plpgsql as $take_in$
 #variable_conflict use_column

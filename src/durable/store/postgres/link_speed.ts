@@ -1,19 +1,19 @@
 /**
- * Adapts large statements to a slow link. A slow link and a dead connection are both silent, so a link counts as fast
- * until it has proved otherwise.
+ * Adapts timeouts and batch sizes to a slow network link. A slow link looks like a dead connection at first, so the
+ * link is assumed to be fast until it proves otherwise.
  * @module
  */
 
-/** The slowest upload that is waited for, in characters per ms: on a fast link, and on the slowest. */
+/** The upload rate that timeouts allow for, in characters per millisecond: initially, and at the lowest. */
 const UPLOAD_RATE = { fast: 1_000, least: 15 } as const;
 
-/** Characters from which a statement or a reply can be late for its size. */
+/** The size in characters from which a delay may be due to the size of a statement or response. */
 const LARGE_TRANSFER_LENGTH = 65_536;
 
-/** Ms for which a link counts as slow after the last sign of that. Reads end sooner, because their limit costs time. */
+/** How long a link counts as slow after the last evidence. Shorter for reads, whose limit reduces throughput. */
 const SLOW_KEPT_MS = { uploads: 600_000, reads: 120_000 } as const;
 
-/** How a statement has used the link. */
+/** The size and timing of one upload or download. */
 export interface Transfer {
   /** The characters that were sent or received. */
   readonly length: number;
@@ -21,7 +21,7 @@ export interface Transfer {
   readonly endedAt: number;
 }
 
-/** Says how much time the upload of a statement gets. */
+/** Computes the timeout of a statement from its size and the observed speed of the link. */
 export class UploadAllowance {
   readonly #silenceMs: number;
   readonly #onSlow: () => void;
@@ -30,20 +30,20 @@ export class UploadAllowance {
   #lastTimeout: Transfer | undefined;
   #slowUntil = -Infinity;
 
-  /** A small statement gets `silenceMs`. `onSlow` is called when a large one has needed its extra time. */
+  /** `silenceMs` is the base timeout. `onSlow` is called when a large statement has needed its extended timeout. */
   constructor(silenceMs: number, onSlow: () => void) {
     this.#silenceMs = silenceMs;
     this.#onSlow = onSlow;
   }
 
-  /** The ms that a statement gets. A failover explains one timeout, so only further ones add time. */
+  /** The timeout for a statement of `length` characters. One timeout may be a failover, so only repeats extend it. */
   msFor(length: number, now: number): number {
     if (now > this.#slowUntil) this.#timeouts = 0;
     const rate = Math.max(UPLOAD_RATE.fast / 4 ** Math.max(0, this.#timeouts - 1), UPLOAD_RATE.least);
     return this.#silenceMs + length / rate;
   }
 
-  /** A statement was given up. Those that were under way together count once. */
+  /** Records that a statement timed out. Statements that were in flight together count as one timeout. */
   timedOut(upload: Transfer): void {
     if (upload.length < LARGE_TRANSFER_LENGTH || upload.sentAt < (this.#lastTimeout?.endedAt ?? -Infinity)) return;
     this.#timeouts++;
@@ -51,7 +51,7 @@ export class UploadAllowance {
     this.#slowUntil = upload.endedAt + SLOW_KEPT_MS.uploads;
   }
 
-  /** A statement was answered. */
+  /** Records that a statement succeeded, and updates whether the link counts as slow. */
   answered({ length, sentAt, endedAt }: Transfer): void {
     if (length < LARGE_TRANSFER_LENGTH || this.#timeouts === 0) return;
     const lateMs = endedAt - sentAt - length / UPLOAD_RATE.fast;
@@ -64,7 +64,7 @@ export class UploadAllowance {
   }
 }
 
-/** Says how many reads a statement takes, so that its reply arrives before its connection is given up. */
+/** Limits the number of reads per statement, so that the response arrives before the timeout. */
 export class ReadAllowance {
   readonly #targetMs: number;
   readonly #onSlow: () => void;
@@ -72,26 +72,26 @@ export class ReadAllowance {
   #hasTimedOut = false;
   #slowUntil = -Infinity;
 
-  /** `silenceMs` is the time that a statement gets. `onSlow` is called when a slow reply explains a timeout. */
+  /** `silenceMs` is the statement timeout. `onSlow` is called when a slow response explains an earlier timeout. */
   constructor(silenceMs: number, onSlow: () => void) {
     this.#targetMs = silenceMs / 2;
     this.#onSlow = onSlow;
   }
 
-  /** The reads of the next statement. */
+  /** The maximum number of reads in the next statement. */
   mostAt(now: number): number {
     if (now > this.#slowUntil) [this.#most, this.#hasTimedOut] = [Infinity, false];
     return this.#most;
   }
 
-  /** A statement with so many reads has failed, perhaps for the size of its reply. */
+  /** Lowers the limit after a statement with `reads` reads failed, possibly because its response was too large. */
   timedOut(reads: number, now: number): void {
     this.#slowUntil = now + SLOW_KEPT_MS.reads;
     this.#hasTimedOut = true;
     this.#most = Math.min(this.#most, Math.ceil(reads / 16));
   }
 
-  /** A statement has answered so many reads. A small reply that is late says nothing about the link. */
+  /** Adjusts the limit after a successful statement. Only a large, late response indicates a slow link. */
   answered(reads: number, { length, sentAt, endedAt }: Transfer, isRepeated: boolean): void {
     const ms = endedAt - sentAt;
     if (length >= LARGE_TRANSFER_LENGTH && ms > this.#targetMs) {

@@ -1,5 +1,5 @@
 /**
- * The store's use of a `Pool` of `npm:pg`.
+ * The adapter for a `Pool` of `npm:pg`.
  * @module
  */
 
@@ -15,11 +15,11 @@ import {
   UNCONFIRMED,
 } from "./client.ts";
 
-/** What a real pool has. A program's wrapper may have only what `PgPool` asks for. */
+/** The members of a real `pg` pool. They are optional, because an application's wrapper may implement only `PgPool`. */
 interface Pool extends PgPool {
   readonly options?: { readonly max?: number; readonly "query_timeout"?: number; readonly connectionString?: string };
   readonly connect?: (callback?: (error: unknown, client?: PoolClient) => void) => Promise<PoolClient>;
-  /** Private to the pool, which has no other way to reach a client that is connecting. */
+  /** A private field of the pool, and the only way to reach a client that is still connecting. */
   readonly _clients?: readonly PoolClient[];
 }
 
@@ -30,7 +30,7 @@ interface Emitter {
 
 interface PoolClient extends Emitter, Pick<PgPool, "query"> {
   release(destroys?: boolean): void;
-  /** Missing in older versions. */
+  /** Missing in older versions of `pg`. */
   getTransactionStatus?(): string | null;
   readonly connection?: Emitter & { readonly stream?: { destroy?(): void } };
   readonly _connecting?: boolean;
@@ -83,7 +83,7 @@ export class PgClient implements AnyPostgresClient {
       const client = await this.#checkOut();
       this.#inspect(client);
       if ((client.getTransactionStatus?.() ?? IDLE) === IDLE) return this.#connectionOf(client, isSession);
-      // The program has released it without a commit or rollback, and nobody else can end that transaction.
+      // Destroy the connection: the application released it in an open transaction, which nothing else would end.
       client.release(true);
     }
   }
@@ -101,7 +101,7 @@ export class PgClient implements AnyPostgresClient {
     this.#pool.off("error", this.#onError);
   }
 
-  /** Listens for errors at once: the packet that completes a new connection may also end it, before any microtask. */
+  /** Checks out a client, and adds its error listener synchronously: it can fail before any microtask runs. */
   #checkOut(): Promise<PoolClient> {
     const listening = (client: PoolClient): PoolClient => {
       client.on("error", this.#onError);
@@ -113,7 +113,7 @@ export class PgClient implements AnyPostgresClient {
     });
   }
 
-  /** Notes which private fields a connected client does not have. */
+  /** Records which of the required `pg` internals a connected client lacks, for a warning. */
   #inspect({ connection, getTransactionStatus, _connecting }: PoolClient): void {
     if (connection === undefined && getTransactionStatus === undefined) {
       this.lacks.add(`client.connection, to ${UNABLE.seeTransaction}`);
@@ -161,7 +161,7 @@ export class PgClient implements AnyPostgresClient {
       types: AS_TEXT,
       // A text without parameters may hold several statements, which cannot be prepared and have several results.
       ...isPrepared && values.length > 0 ? { name: this.#nameOf(text) } : {},
-      // The store has its own time-outs, and an import takes longer than the program's queries may.
+      // Override the application's query timeout: the store has its own, and an import needs more time.
       ...this.#hasQueryTimeout ? { "query_timeout": NEVER_MS } : {},
     };
     return ((await on.query(query)).rows ?? []) as readonly PostgresRow[];
@@ -178,7 +178,7 @@ export class PgClient implements AnyPostgresClient {
   }
 }
 
-/** 64 bits of a text, by FNV-1a. */
+/** The 64-bit FNV-1a hash of a text, in base 36. */
 function digest(text: string): string {
   let hash = 0xcbf29ce484222325n;
   for (let at = 0; at < text.length; at++) {

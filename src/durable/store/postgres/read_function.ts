@@ -1,6 +1,6 @@
 /**
- * The SQL function that answers many reads, of any sorts and shards, in one statement. Formats 2 and 3 each have
- * one, so what this module generates for them must never change.
+ * Generates the SQL function that serves a batch of reads, of any types and shards, in one statement. The output is
+ * part of formats 2 and 3, so it must never change.
  * @module
  */
 
@@ -8,22 +8,22 @@ import { PAGE_LENGTH, PAGE_ROWS } from "../../common/limits.ts";
 import type { ReadName } from "./reads.ts";
 import { FIXED_PLANS, tagHash } from "./sql.ts";
 
-/** The SQL of one sort of read. */
+/** The SQL for one type of read. */
 interface Read {
-  /** The columns of a request `r`. */
+  /** The SQL column definitions of the request, which `query` refers to as `r`. */
   readonly request: string;
   /** Selects the small columns of each row as a JSON array, and then its one text that may be large. */
   readonly query: string;
-  /** Which rows `q` count towards the length of a page, if the answer is one. They come last. */
+  /** For a paged read, the SQL condition for the rows `q` that count towards the page size. They must come last. */
   readonly paged?: string;
 }
 
-/** A JSON array of values that are JSON and never null. It takes half the time of `json_build_array`. */
+/** SQL that concatenates non-null JSON values into an array. It takes half the time of `json_build_array`. */
 function array(values: string): string {
   return `concat('[', ${values.replaceAll(", ", ", ',', ")}, ']')`;
 }
 
-/** A page of ordered rows. */
+/** A query that selects one page of ordered rows. */
 function page(fields: string, from: string, order: string, text = "text"): string {
   return `select ${array(fields)}, ${text} from ${from} order by ${order} limit ${PAGE_ROWS}`;
 }
@@ -114,7 +114,7 @@ const READS_2 = {
     ),
     paged: "true",
   },
-  // A condition on the column `kind` would let the planner use the index over all shards.
+  // Filter by stream prefix, because a condition on `kind` would let the planner pick the index over all shards.
   runs: {
     request: "shard text, kind text, status text, started_at bigint, stream text",
     query: page(
@@ -140,7 +140,7 @@ const READS_2 = {
   },
 } satisfies Partial<Record<ReadName, Read>>;
 
-/** The id of the collection of a request. */
+/** A subquery for the id of the collection that the request `r` names. */
 const COLLECTION = "(select id from cinema.collection where stream = r.stream and name = r.name)";
 
 function itemsIn(direction: "asc" | "desc"): Read {
@@ -154,7 +154,7 @@ function itemsIn(direction: "asc" | "desc"): Read {
 
 const RUN_REQUEST = "kind text, tag text, since bigint, started_at bigint, stream text, count int";
 
-/** The positions of the workflows with a status in the range `r`, newest first. */
+/** A query for the sort keys of the workflows with `status` in the requested range `r`, newest first. */
 function newestRuns(index: "run" | "tag", status: string): string {
   const among = index === "run" ? "kind = r.kind" : `tag = ${tagHash("r.kind", "r.tag")}`;
   return `select started_at, stream from cinema.${index} where ${among} and status = ${status}
@@ -207,34 +207,34 @@ const READS: Readonly<Record<ReadName, Read>> = {
   tallyTagged: tallyRuns("tag"),
 };
 
-/** The sorts of reads, in the order in which the function answers them. */
+/** The types of reads, in the order in which the SQL function serves them. */
 export const READ_NAMES: readonly string[] = Object.keys(READS);
 
-/** Bytes after which a statement begins no further request. */
+/** Once a response reaches this size, the remaining requests are left for the next statement. */
 const REPLY_BYTES = 4 * PAGE_LENGTH;
 
-/** The most bytes that a page can take. The server knows them without reading a text, unlike its characters. */
+/** The upper bound of a page in bytes. The server can count bytes without reading a value, but not characters. */
 const PAGE_BYTES = 3 * PAGE_LENGTH;
 
-/** Stands between the texts of an answer. JSON cannot contain it. */
+/** Separates the row texts in a read's result. JSON cannot contain this character. */
 export const SEPARATOR = "\x1e";
 
-/** The size of the texts before a row that count towards its page. */
+/** A window expression for the total size of the preceding rows that count towards the page. */
 function before(size: string, paged: string): string {
   return `coalesce(sum(${size}(content)) filter (where ${paged})
             over (rows between unbounded preceding and 1 preceding), 0)`;
 }
 
-/** Texts of at most so many bytes cannot fill a page. */
+/** If no text exceeds this many bytes, a page cannot exceed its length limit, and need not be measured. */
 const SHORT_BYTES = Math.floor(PAGE_LENGTH / PAGE_ROWS);
 
-/** Joins the rows `q` into the two columns of an answer. */
+/** SQL that aggregates the rows `q` into the two result columns, `fields` and `content`. */
 function joined(content: string): string {
   return `concat('[', string_agg(fields::text, ','), ']') as fields,
         string_agg(${content}, chr(${SEPARATOR.charCodeAt(0)})) as content`;
 }
 
-/** Answers the request `again`, if there is one, with a page that ends where its texts fill it. */
+/** SQL that reruns a request whose rows had long texts (`again`), and truncates the page at its length limit. */
 function measured({ request, query, paged }: Read): string {
   if (paged === undefined) return "";
   return `if again is not null then
@@ -247,8 +247,8 @@ function measured({ request, query, paged }: Read): string {
 }
 
 /**
- * Answers the requests of one sort. A `for` loop would fetch dozens of answers ahead, however large. Measuring a page
- * doubles its cost, so it is first read without its long texts, and again only if it has any.
+ * SQL that serves all requests of one type. It uses a cursor, as a `for` loop would prefetch dozens of large results.
+ * Measuring a page doubles its cost, so a page is first read without long texts, and reread only if it has any.
  */
 function loopOf([name, read]: readonly [string, Read]): string {
   const { request, query, paged } = read;
@@ -275,7 +275,7 @@ function loopOf([name, read]: readonly [string, Read]): string {
   end if;`;
 }
 
-/** The function that reads. Its reply is bounded, however many requests there are and however large their rows. */
+/** Generates the SQL read function. Its response size is bounded, whatever the requests and row sizes. */
 export function readFunction(format: 2 | 3): string {
   return `-- Answers requests, by sort and then in their order, as of one moment: one row for each that finds anything.
 -- A last row without fields names the first request for which the reply had no room.

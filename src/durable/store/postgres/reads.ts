@@ -3,7 +3,7 @@
  * @module
  */
 
-/** A `RunRange`. */
+/** A range of workflows (`RunRange`), flattened for the SQL read function. */
 export interface RunRequest {
   kind: string;
   tag: string | undefined;
@@ -24,7 +24,7 @@ interface SpanRequest {
 
 /** The fields of each sort of request. */
 export interface ReadRequests {
-  /** A shard's claim and position, and where one of its epochs ended. */
+  /** Reads a shard's current claim and position, and the position at which the ownership period `epoch` ended. */
   shard: { shard: string; epoch: number };
   cursor: { shard: string; projection: string };
   nextTimer: { shard: string; now: number };
@@ -33,20 +33,20 @@ export interface ReadRequests {
   /** The shards of a kind that were ever taken. */
   owned: { kind: string };
   releases: { kind: string };
-  /** All that is known of an actor, with the first page of its events. */
+  /** Reads an actor's state, snapshot, timers and first page of events. */
   actor: { stream: string };
   events: { stream: string; seq: number };
   dueTimers: { shard: string; now: number; "due_at": number; stream: string; name: string };
   tells: { shard: string; position: number; n: number };
   runs: { shard: string; kind: string; status: string; "started_at": number; stream: string };
-  /** The actors from both `first` and `next` on, and before `beyond`. */
+  /** Lists the actors whose stream name is at least `first` and `next`, and less than `beyond`. */
   streams: { first: string; next: string; beyond: string; count: number };
   history: { shard: string; id: number };
   collections: { stream: string };
   itemsAt: { stream: string; name: string; keys: readonly string[] };
   itemsUp: SpanRequest;
   itemsDown: SpanRequest;
-  /** A shard of a kind whose rows in `run` are behind. */
+  /** Returns a row if the `run` table is out of date for any shard of the kind. */
   unindexed: { kind: string };
   findRuns: RunRequest & { statuses: readonly string[] };
   findTagged: RunRequest & { statuses: readonly string[] };
@@ -54,19 +54,19 @@ export interface ReadRequests {
   tallyTagged: RunRequest & { status: string };
 }
 
-/** The name of a sort of read. */
+/** The name of a type of read. */
 export type ReadName = keyof ReadRequests;
 
-/** The small columns of an event. */
+/** The columns of an event, without its payload. */
 export type EventFields = [seq: number, id: number, version: number, name: string, at: number];
 
-/** The small columns of a timer. */
+/** The columns of a timer, without its message. */
 export type TimerFields = [name: string, dueAt: number, version: number, tries: number];
 
-/** The small columns of a row of a collection. */
+/** The columns of a collection row, without its value. */
 export type ItemFields = [key: string, version: number];
 
-/** The small columns of a workflow. */
+/** The columns of a workflow's `run` row, without its error text. */
 type RunFields = [
   stream: string,
   status: string,
@@ -76,10 +76,10 @@ type RunFields = [
   tags: string,
 ];
 
-/** How many workflows there are, and the last one. */
+/** A count of workflows, and the sort key of the oldest one counted. */
 type TallyFields = [count: number, startedAt: number, stream: string];
 
-/** The small columns of the rows that each read finds. */
+/** The result columns of each type of read, except the potentially large text, which is returned separately. */
 export interface ReadFields {
   shard: [epoch: number, id: string, position: number, ended: [id: string, at: number] | null];
   cursor: [id: number];

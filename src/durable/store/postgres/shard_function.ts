@@ -5,15 +5,15 @@
 
 import { DURABLY, FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
 
-/** A claim, as a change names it. */
+/** Identifies the claim (the fencing token) under which a shard change is requested. */
 interface Held {
   readonly epoch: number;
   readonly claim: string;
 }
 
-/** The fields of each sort of change, besides its shard. Each can be repeated without harm. */
+/** The arguments of each type of shard change, besides the shard id. All changes are idempotent. */
 export interface ShardChanges {
-  /** Takes the shard under the claim `next`. Answers with its row, and its owner if that one is alive. */
+  /** Tries to claim the shard with the claim id `next`. Returns the shard's row, and any other live owner. */
   readonly take: {
     readonly node: string;
     readonly next: string;
@@ -22,9 +22,9 @@ export interface ShardChanges {
     readonly "is_newest": boolean;
   };
   readonly release: Held;
-  /** Ends an epoch, and begins the next one under the claim `next`. Answers with the row, and where the epoch ended. */
+  /** Ends an epoch, and starts the next with the claim id `next`. Returns the shard's row and the end position. */
   readonly settle: Held & { readonly next: string };
-  /** Without a claim it is not fenced. */
+  /** Advances a projection's cursor. The update is fenced only if `claim` is given. */
   readonly moveCursor: {
     readonly projection: string;
     readonly id: number;
@@ -33,15 +33,15 @@ export interface ShardChanges {
     readonly timeline: string | undefined;
   };
   readonly markIndexed: Held;
-  /** Adds a release after the others of a kind, whose name stands in for the shard. */
+  /** Appends a code release to those of a kind. The kind's name is passed in place of the shard id. */
   readonly addRelease: { readonly name: string; readonly version: number; readonly text: string };
   /** Makes an actor's snapshot its base state, so that the events before it are obsolete. */
   readonly compact: { readonly stream: string };
 }
 
 /**
- * The function that changes shards. A take or a settlement always locks the row. That waits for a commit in progress,
- * and makes the transaction wait for the standby even if it only finds what an earlier, unconfirmed attempt has done.
+ * The SQL function that changes shards. `take` and `settle` always lock the row. That waits for a commit in flight, and
+ * makes the transaction wait for the standby even if an earlier, unacknowledged attempt already did the work.
  */
 export const SHARD_FUNCTION =
   `-- Changes shards, in the order of the requests. An answer is a list of rows, as for a read.

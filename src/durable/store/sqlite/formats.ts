@@ -9,11 +9,11 @@ import { NO_ID } from "./chain.ts";
 /** Marks a file as a store of Cinema: "CINE". */
 export const APPLICATION_ID = 0x43494e45;
 
-/** Restores the pointer map, which erasing needs. The store cannot run it: on Deno that takes every permission. */
+/** SQL for operators that restores the pointer map, which erasing needs. On Deno, `vacuum` needs all permissions. */
 export const RESTORE_MAP = "pragma auto_vacuum = incremental; vacuum;";
 
 const FORMAT_1: readonly string[] = [
-  // Who may write, and how many turns were stored.
+  // The current writer's fencing token (`epoch`, `claim`), and the number of stored turns (`position`).
   "create table shard(shard integer primary key, epoch integer not null, claim text not null, position integer not null)",
   "create table epoch(epoch integer primary key, ended_at integer not null)",
   // A plain state, or the base state of an actor with events. An empty text marks a deleted actor.
@@ -48,7 +48,7 @@ const FORMAT_2: readonly string[] = [
   "alter table tell add column tries integer not null default 0",
   "alter table tell add column at integer not null default 0",
 
-  // The defaults of each release of a kind's code. `n` is the order in which they came.
+  // The default values of each release of a kind's code. `n` is the order in which the releases were recorded.
   `create table release(kind text not null, id text not null, n integer not null, version integer not null,
     text text not null, primary key (kind, id))`,
 
@@ -73,7 +73,7 @@ const FORMAT_3: readonly string[] = [
   "create table item(collection integer not null, key text not null, version integer not null, text text not null)",
   "create unique index item_of on item(collection, key)",
 
-  // A JSON array of texts. The table `tag` is an index of them, in the order of `run_status`.
+  // A workflow's tags, as a JSON array. The `tag` table indexes them, in the same order as `run_status`.
   "alter table run add column tags text not null default '[]'",
   `create table tag(kind text not null, tag text not null, status text not null, started_at integer not null,
     stream text not null, primary key (kind, tag, status, started_at, stream)) without rowid`,
@@ -93,7 +93,7 @@ export const FORMAT_VERSION: number = FORMATS.length;
 /** The statements that bring a file up to date. They are one transaction, so a kill leaves the old format whole. */
 export function migrationFrom(version: number): readonly string[] {
   return [
-    // These cannot be part of a transaction, and must come before the first table.
+    // These pragmas cannot run in a transaction, and must run before the first table is created.
     ...(version === 0 ? ["pragma auto_vacuum = incremental", "pragma journal_mode = wal"] : []),
     "begin immediate",
     ...FORMATS.slice(version).flat(),
@@ -102,7 +102,7 @@ export function migrationFrom(version: number): readonly string[] {
   ];
 }
 
-/** The names of the tables, indexes and triggers that some of these statements create. */
+/** The names of the tables, indexes and triggers that `statements` create. */
 export function objectsOf(statements: readonly string[]): readonly string[] {
   return statements.flatMap((sql) => /^create (?:unique )?\w+ (\w+)/.exec(sql)?.[1] ?? []);
 }

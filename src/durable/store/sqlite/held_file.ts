@@ -26,10 +26,10 @@ const handles: Set<Handle> = new Set();
 /** The files that belong to a store that is open, or is being opened. */
 const inUse: Set<HeldFile> = new Set();
 
-/** Deno has this module too. It is loaded at the first use, which most stores never come to. */
+/** Loads `node:fs`, which Deno has too, on first use. Most stores never need it. */
 const fs = () => process.getBuiltinModule("node:fs");
 
-/** The bytes of a store's file. The file is opened at the first use. */
+/** Raw access to a database file that preserves SQLite's POSIX locks. The file is opened on first use. */
 export class HeldFile implements Readable {
   readonly path: string;
   #handle: Handle | undefined;
@@ -51,7 +51,7 @@ export class HeldFile implements Readable {
     return new Uint8Array(this.read(0, Math.min(length, size))?.buffer ?? new ArrayBuffer(0));
   }
 
-  /** It does not wait for the disk. SQLite's next checkpoint does, for the whole file. */
+  /** Writes without `fsync`. SQLite's next checkpoint syncs the whole file. */
   write(position: number, bytes: Uint8Array): void {
     for (let done = 0; done < bytes.length;) {
       done += fs().writeSync(this.#descriptor(), bytes, done, bytes.length - done, position + done);
@@ -84,14 +84,14 @@ function handleOf(path: string): Handle {
   return handle;
 }
 
-/** A connection keeps its lock for as long as it is open, and the last one to close removes the log. */
+/** Whether any connection may hold a lock on the file. The last one to close deletes the WAL, so check for that. */
 function mayHaveLocks({ descriptor, path, id }: Handle): boolean {
   if (!hasPosixLocks()) return false;
   const files = platformFiles();
   try {
     const names = fs().fstatSync(descriptor).nlink;
     if (names === 0) return false;
-    // A connection that uses another name of the file has its log elsewhere.
+    // Assume locks if the file was hard-linked or renamed: a connection through another name has its WAL elsewhere.
     if (names > 1 || files.identify(path) !== id) return true;
     return unlessMissing(() => files.lstat(`${path}-wal`)) !== undefined;
   } catch {

@@ -1,18 +1,18 @@
 /**
- * How a store notices that another process has opened its file in spite of the lock, which happens if the lock file was
- * deleted or the lock was released by accident.
+ * Detects that another process has opened the database despite the lock, which happens if the lock file was deleted or
+ * the lock was released by accident.
  *
- * Whoever takes the lock stamps the lock file by changing it, and waits for `STAMP_VALID_MS` before it continues. The
- * earlier owner answers from memory only if it has seen its own stamp within that time, so it gives no stale answer.
+ * A process that takes the lock updates the lock file's modification time (the _stamp_), and waits `STAMP_VALID_MS`.
+ * The previous owner replies from memory only if it saw its own stamp within that time, so no reply is stale.
  * @module
  */
 
 import { type Files, platformFiles } from "./platform.ts";
 
-/** How long a check of the stamp stays valid. A check takes a few µs, which is too slow to repeat for every message. */
+/** How long a check of the lock file is cached. A check takes a few µs, too slow to repeat for every message. */
 export const STAMP_VALID_MS = 1;
 
-/** The stamp on the lock of the store at `path`; empty if the lock file cannot be found. */
+/** Returns the identity and modification time of the lock file for `path`, or "" if they cannot be read. */
 export function stampOf(files: Files, path: string): string {
   try {
     return `${files.identify(`${path}-lock`)} ${files.lstat(`${path}-lock`).changedAt}`;
@@ -21,9 +21,7 @@ export function stampOf(files: Files, path: string): string {
   }
 }
 
-/**
- * Notices that another process has opened the store, by watching the stamp that this process has put on the lock file.
- */
+/** Detects that another process has opened the store, by checking whether the lock file has changed. */
 export class StampWatch {
   readonly #files: Files = platformFiles();
   readonly #path: string;
@@ -31,7 +29,6 @@ export class StampWatch {
   #lookedAt = -Infinity;
   #hasChanged = false;
 
-  /** Watches the lock of the store at `path`. */
   constructor(path: string, stamp: string) {
     this.#path = path;
     this.#stamp = stamp;

@@ -1,5 +1,5 @@
 /**
- * Knows which files this process has open as stores, to explain the error that hot reload runs into.
+ * Tracks the stores that this process has open, to explain the lock error that hot reload causes.
  * @module
  */
 
@@ -13,7 +13,7 @@ export function openPaths(): Set<string> {
   return (globalThis as { [PATHS]?: Set<string> })[PATHS] ??= new Set();
 }
 
-/** The error of opening `path`, with better advice if this process itself has the file. */
+/** Adds advice about hot reload to a "locked" error, if this process itself has the file open. */
 export function withReloadAdvice(error: StoreError, path: string): StoreError {
   if (error.reason !== "locked" || !isOpenHere(path)) return error;
   return new StoreError(

@@ -1,11 +1,11 @@
 /**
- * The names that people give for a store's file.
+ * Validates the path or URL that a user gives for a database file.
  * @module
  */
 
 const MEMORY = "use MemoryStore for a store in memory";
 
-/** What a shell or another library would have interpreted. As a path it would silently give a new, empty store. */
+/** Common path mistakes, such as unexpanded shell syntax. Taken literally, they would silently open an empty store. */
 const MISTAKES: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^$/, "it is empty"],
   [/^:memory:$/, MEMORY],

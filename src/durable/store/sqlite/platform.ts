@@ -26,8 +26,8 @@ export interface Channel {
 }
 
 /**
- * Runs the program that it is sent. As a module, the program would take the thread twice as long to start, so it is one
- * only if a flag of V8 forbids `eval`.
+ * The worker bootstrap on Deno, which evaluates the source that it receives. Importing the source as a module doubles
+ * the startup time, so that is only the fallback for when a V8 flag forbids `eval`.
  */
 const DENO_LOADER = `import * as sqlite from "node:sqlite";
   onmessage = async ({ data }) => {
@@ -100,8 +100,8 @@ export function hasPosixLocks(): boolean {
 }
 
 /**
- * Whether a lock that survives other handles has to be a socket. Node.js and Bun have no call that locks a file, and
- * only Linux has sockets whose name disappears with their process.
+ * Whether the second lock, which survives the closing of other file handles, must be a socket. Node.js and Bun have no
+ * file locking API, and only Linux has sockets whose name disappears with their process.
  */
 export function locksBySocket(): boolean {
   return typeof Deno === "undefined" && process.platform === "linux";
@@ -123,9 +123,9 @@ export interface Files {
   open(path: string, mode: "read" | "write"): OpenFile;
 }
 
-/** What a path names. */
+/** The metadata of a file or folder. */
 export interface FileInfo {
-  /** In ms since 1970; `NaN` if it is unknown. */
+  /** The modification time in Unix milliseconds, or `NaN` if it is unknown. */
   readonly changedAt: number;
   readonly isFolder: boolean;
   /** The number of hard links. */
@@ -134,7 +134,7 @@ export interface FileInfo {
 
 /** Bytes that can be read at any position. */
 export interface Readable {
-  /** Returns the bytes in a buffer of their own; undefined if the file ends before them. */
+  /** Reads `length` bytes into a new buffer. Returns undefined if the file is too short. */
   read(position: number, length: number): DataView | undefined;
 }
 
@@ -145,7 +145,7 @@ export interface OpenFile extends Readable {
   tryLock?(): boolean;
   /** Makes the file empty, which also sets the time of its last change. */
   truncate(): void;
-  /** Waits until the disk has what was written. */
+  /** Flushes written data to disk (`fsync`). */
   sync(): void;
   close(): void;
 }
@@ -218,7 +218,7 @@ function nodeFiles(): Files {
   };
 }
 
-/** Wraps a system call that may read only some of the bytes, and returns how many. */
+/** Builds a `Readable` from a read call that may be partial, and that returns the number of bytes read. */
 export function readableBy(readSome: (bytes: Uint8Array, position: number) => number): Readable {
   return {
     read(position, length) {
@@ -233,7 +233,7 @@ export function readableBy(readSome: (bytes: Uint8Array, position: number) => nu
   };
 }
 
-/** Returns what a look at a file finds, or undefined if there is no such file. */
+/** Runs a file operation, and returns undefined if it fails because the file does not exist. */
 export function unlessMissing<T>(look: () => T): T | undefined {
   try {
     return look();

@@ -30,7 +30,7 @@ export class ReadBatcher {
   #waiting: Waiting[] = [];
   #requests = 0;
 
-  /** Asks a thread that has its statements prepared. */
+  /** `thread` must already have its statements prepared. */
   constructor(thread: SqliteThread) {
     this.#thread = thread;
   }

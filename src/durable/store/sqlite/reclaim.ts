@@ -1,6 +1,6 @@
 /**
- * What a compaction does to the file once the rows are deleted. Both parts work in small steps, so that commits can run
- * in between.
+ * Shrinks the file and erases deleted data after a compaction. Both work in small steps, so that commits can run in
+ * between.
  * @module
  */
 
@@ -32,7 +32,7 @@ export async function eraseFile(thread: SqliteThread, file: HeldFile, signal: Ab
     next = await thread.whileFrozen(() => withFileErrors(() => eraseStep(file, page)));
   }
   if (next === "impossible") {
-    // Unlike a reader, this cause does not go away by itself.
+    // Warn, because disabled `auto_vacuum` prevents erasing permanently, unlike a reader that blocks a checkpoint.
     const remedy = `Close the store, and run this with the sqlite3 shell: ${RESTORE_MAP}`;
     warn(
       "not-erased",
@@ -41,7 +41,7 @@ export async function eraseFile(thread: SqliteThread, file: HeldFile, signal: Ab
     );
   }
   if (next !== "done") return false;
-  // A commit makes other connections forget their cached pages, and its checkpoint takes the zeros to the disk.
+  // A commit invalidates the page caches of other connections, and its checkpoint syncs the zeroed bytes to disk.
   await thread.ask("run", [ADD_LINK]);
   return await thread.ask("emptyLog");
 }

@@ -7,15 +7,15 @@ import type { ChannelMemory } from "./shared_memory_channel.ts";
 
 /** A file that a thread has locked. */
 export interface LockedFile {
-  /** Its absolute path, without symbolic links. */
+  /** The database's absolute path, with symbolic links resolved. */
   readonly path: string;
-  /** The stamp that this process has put on the lock file; see `lock_stamp.ts`. */
+  /** The lock file's identity and modification time when this process locked it. See `lock_stamp.ts`. */
   readonly stamp: string;
-  /** Whether there is a log beside it that SQLite would apply. */
+  /** Whether the database has a non-empty WAL, which SQLite would apply. */
   readonly hasLog: boolean;
 }
 
-/** A connection to make. */
+/** A request to open a database connection. */
 export interface OpenRequest {
   readonly path: string;
   /** Whether to open the file read-only, alongside the thread that holds the lock. */
@@ -23,7 +23,7 @@ export interface OpenRequest {
   readonly slot?: ChannelMemory | undefined;
 }
 
-/** A file whose log is to be checked, with its first `HEAD_BYTES` bytes. */
+/** A request to check that a WAL belongs to its database. `head` is the database's first `HEAD_BYTES` bytes. */
 export interface LogRequest {
   readonly path: string;
   readonly head: Uint8Array;
@@ -35,13 +35,13 @@ export interface CopyRequest {
   readonly stop: Int32Array;
 }
 
-/** The source of another thread, and the port on which it receives requests. */
+/** A request to start another thread, with its source code and the port on which it will receive requests. */
 export interface StartRequest {
   readonly program: string;
   readonly port: MessagePort;
 }
 
-/** What a connection needs before it is used. */
+/** The pragmas to apply to a connection, and the SQL of its prepared statements. */
 export interface Setup {
   readonly settings: readonly string[];
   readonly statements: readonly string[];
@@ -53,15 +53,15 @@ export interface Setup {
  */
 export type ThreadQuery = readonly [statement: number, keys: number, ...parameters: (string | number)[]];
 
-/** What the thread can do. */
+/** The requests that the SQLite worker thread handles. */
 export interface Requests {
   /** Keeps other stores from opening a file, until `close`. */
   lock(path: string): Promise<LockedFile>;
-  /** Throws if SQLite would apply a log to the file that belongs to another file. It comes before `open`. */
+  /** Throws if the WAL beside the database belongs to a different database. Must be called before `open`. */
   checkLog(request: LogRequest): void;
   open(request: OpenRequest): void;
   run(statements: readonly string[]): void;
-  /** Each value of the rows is followed by `\0`. */
+  /** Runs a query, and returns its rows as one string in which each value is followed by `\0`. */
   query(sql: string): string;
   /** Sets up the connection, and takes the statements that `write` and `read` name by their number. */
   prepare(setup: Setup): void;
@@ -75,20 +75,20 @@ export interface Requests {
    */
   write(steps: string | readonly Uint8Array[]): { readonly stoppedAt: number } | undefined;
   /**
-   * Runs groups of prepared queries, and formats the rows as `query` does. It takes `Query[][]` as JSON, because one
-   * string is cheaper to send than many small arrays.
+   * Runs groups of prepared queries, and formats the rows as `query` does. It takes `ThreadQuery[][]` as JSON, because
+   * one string is cheaper to send than many small arrays.
    *
    * A page ends early once its last column totals `PAGE_LENGTH` characters. The reply has the same limit, so it may
    * have fewer results than groups. An error always belongs to the first group.
    */
   read(groupsAsJson: string): string[][];
-  /** Moves the log into the file, and returns false if a reader prevents that. */
+  /** Checkpoints and truncates the WAL. Returns false if a reader prevents that. */
   emptyLog(): boolean;
-  /** Empties the log and keeps all writers out until `thaw`. Returns false, and keeps nobody out, if it cannot. */
+  /** Empties the WAL, and blocks all writers until `thaw`. Returns false, without blocking, if it cannot be emptied. */
   freeze(): boolean;
-  /** Lets writers in again, and forgets the cached pages. */
+  /** Releases the write lock taken by `freeze`, and drops SQLite's page cache. */
   thaw(): void;
-  /** Copies the file as it is now. */
+  /** Writes a backup of the current database contents. */
   copy(request: CopyRequest): Promise<void>;
   /** The next lines of an export, or nothing after the last one. */
   export(): Uint8Array<ArrayBuffer> | undefined;
@@ -110,7 +110,7 @@ export interface ThreadFailure {
   readonly name: string;
 }
 
-/** What can be sent of an error of SQLite, of the system or of the store. */
+/** Converts an error to a plain object that can be sent between threads. */
 export function failureOf(error: unknown): ThreadFailure {
   const { message, errcode = -1, name, code } = error as Error & { readonly errcode?: number; readonly code?: string };
   return { message, code: errcode, name: name === "Error" ? code ?? name : name };

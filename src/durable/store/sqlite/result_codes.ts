@@ -24,12 +24,12 @@ export const SQLITE_MISMATCH = 20;
 /** The file does not begin with the header of a database. */
 export const SQLITE_NOTADB = 26;
 
-/** The code above that an extended code belongs to. */
+/** Extracts the primary result code from an extended one. */
 export function primaryCode(extended: number): number {
   return extended & 0xff;
 }
 
-/** Whether `node:sqlite` has thrown this error for one of the codes above. */
+/** Whether a `node:sqlite` error has the primary result code `code`. */
 export function hasCode(error: unknown, code: number): boolean {
   return primaryCode((error as { errcode?: number }).errcode ?? 0) === code;
 }

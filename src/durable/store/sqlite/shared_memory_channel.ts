@@ -1,30 +1,30 @@
 /**
- * A shortcut to the store's thread for commits and reads that follow each other closely. A message there and back takes
- * about as long as a commit on a fast disk. So after a commit or a read, the thread waits briefly for the next
- * one in shared memory.
+ * A shared-memory fast path to the SQLite thread, for back-to-back commits and reads. A `postMessage` round trip takes
+ * about as long as a commit on a fast disk, so after each commit or read the thread briefly waits for the next one in
+ * shared memory.
  *
- * Everything else goes by messages: other requests, those that overlap, large requests and results, and failures.
+ * Everything else uses `postMessage`: other request types, concurrent requests, large payloads, and failures.
  * @module
  */
 
-/** The largest request that fits: some hundred turns. For larger ones the time of a message does not matter. */
+/** The buffer size, enough for a few hundred turns. For larger requests the `postMessage` overhead is negligible. */
 const CHANNEL_BYTES = 131_072;
 
-/** The most characters of a result. The channel takes it as JSON, which for larger ones costs more than a message. */
+/** The size limit for a result in shared memory. For larger ones, JSON encoding costs more than `postMessage`. */
 const RESULT_LENGTH_MAX = 8_192;
 
-/** The requests that can take the channel. The argument of each is a text. */
+/** The requests that can be sent through shared memory. Each takes a string argument. */
 export const CHANNEL_REQUESTS: readonly string[] = ["write", "read"];
 
 /** The memory that both threads share. Each `Int32Array` is one word. Ids of requests wrap around at 32 bits. */
 export interface ChannelMemory {
-  /** 0 while the thread does not wait here, -1 while it does, and then the length of the request in `bytes`. */
+  /** 0 if the worker is not waiting, -1 if it is waiting, or else the length of the request in `bytes`. */
   readonly state: Int32Array;
   /** The index of the request in `CHANNEL_REQUESTS`. */
   readonly request: Int32Array;
-  /** The id of the last request that was sent as a message. */
+  /** The id of the last request sent with `postMessage`. */
   readonly posted: Int32Array;
-  /** The id of the last request that was answered here, and the length of its result in `bytes`. */
+  /** The id of the last request completed through shared memory, and the length of its result in `bytes`. */
   readonly answered: Int32Array;
   readonly resultLength: Int32Array;
   readonly bytes: Uint8Array;
@@ -33,7 +33,7 @@ export interface ChannelMemory {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The store's side of the channel through which requests reach its thread in shared memory. */
+/** The main thread's end of the shared-memory channel to the SQLite worker. */
 export class SharedMemoryChannel {
   readonly memory: ChannelMemory;
   readonly #onResult: (id: number, result: unknown) => void;
@@ -49,7 +49,7 @@ export class SharedMemoryChannel {
     this.#watch();
   }
 
-  /** Hands a request over if it fits and the thread is waiting. No other request may be unanswered. */
+  /** Sends a request if it fits and the worker is waiting, or else returns false. No other request may be in flight. */
   offer(id: number, name: string, argument: unknown): boolean {
     const { state, request, bytes } = this.memory;
     const index = CHANNEL_REQUESTS.indexOf(name);
@@ -63,14 +63,14 @@ export class SharedMemoryChannel {
     return true;
   }
 
-  /** A request was sent as a message: the thread must return to its event loop. */
+  /** Wakes the worker so that it returns to its event loop, to receive the request `id` through `postMessage`. */
   interrupt(id: number): void {
     const { state, posted } = this.memory;
     Atomics.store(posted, 0, id);
     if (Atomics.compareExchange(state, 0, -1, 0) === -1) Atomics.notify(state, 0);
   }
 
-  /** Reports a result that has come. Call it before handling a message, so that answers keep their order. */
+  /** Delivers the pending result, if it is ready. Call it before handling a message, to keep replies in order. */
   poll(): void {
     const { answered, resultLength, bytes } = this.memory;
     const id = this.#pendingId;
@@ -95,34 +95,34 @@ export class SharedMemoryChannel {
   }
 }
 
-/** What the thread does with a request from the channel. */
+/** The worker's callbacks for handling requests from shared memory. */
 export interface ChannelServer {
   /** Returns the result of a request, or throws. */
   perform(name: string, argument: string): unknown;
-  /** Answer with a message. */
+  /** Sends a result with `postMessage` instead of through shared memory. */
   reply(id: number, result: unknown): void;
   fail(id: number, error: unknown): void;
 }
 
 /**
- * The side of the thread, after it has answered the message `lastId`: runs requests from the channel until none comes
- * in time, or a message comes or goes.
+ * The worker's end of the channel, called after it has replied to the message `lastId`. Serves requests from shared
+ * memory until none arrives in time, or either side falls back to `postMessage`.
  */
 export function serveChannel(memory: ChannelMemory, lastId: number, { perform, reply, fail }: ChannelServer): void {
-  /** The thread sleeps meanwhile, and a message ends the wait at once. */
+  /** How long the worker sleeps while waiting for the next request. A posted message wakes it immediately. */
   const WAIT_MS = 5;
   const { state, request, posted, answered, resultLength, bytes } = memory;
   Atomics.store(state, 0, -1);
   // Request ids are consecutive, and any message ends this loop, so the thread can count the ids itself.
   for (let id = lastId + 1;; id++) {
-    // The state is set before this check, and `interrupt` does the opposite, so no message is missed.
+    // This side writes `state` and then reads `posted`, and `interrupt` does the reverse, so no wakeup is lost.
     if (Atomics.load(posted, 0) === (lastId | 0)) Atomics.wait(state, 0, -1, WAIT_MS);
     const length = Atomics.exchange(state, 0, 0);
     if (length <= 0) return;
     try {
       const result = perform(CHANNEL_REQUESTS[request[0]!]!, textIn(bytes, length));
       if (lengthOf(result) > RESULT_LENGTH_MAX) return reply(id, result);
-      // JSON takes at most six bytes for a character, so it fits.
+      // JSON takes at most six bytes per character, so a result within the limit fits in the buffer.
       resultLength[0] = result === undefined ? 0 : encoder.encodeInto(JSON.stringify(result), bytes).written;
     } catch (error) {
       return fail(id, error);
@@ -138,7 +138,7 @@ function textIn(bytes: Uint8Array, length: number): string {
   return decoder.decode(bytes.slice(0, length));
 }
 
-/** The characters of the texts in a result, and one more for each of its parts. */
+/** Estimates a result's size: the total length of its strings, plus one per element. */
 function lengthOf(result: unknown): number {
   if (Array.isArray(result)) return result.reduce((sum, part) => sum + lengthOf(part), 1);
   return typeof result === "string" ? result.length + 1 : 1;

@@ -17,7 +17,7 @@ import {
 } from "./result_codes.ts";
 import { SqliteError } from "./thread.ts";
 
-/** For the errors of SQLite. */
+/** The `StoreError` reason and message for each SQLite result code. */
 const BY_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text: string]>> = {
   [SQLITE_BUSY]: ["locked", "it is already open, in this process or in another one"],
   [SQLITE_LOCKED]: ["locked", "it is already open, in this process or in another one"],
@@ -41,7 +41,7 @@ const BY_NAME: Readonly<Record<string, StoreErrorReason>> = {
   PermissionDenied: "read-only",
 };
 
-/** The error for something that a store could not do; `action` says what, as in "Cannot open counters.db". */
+/** Converts an error to a `StoreError`. `action` starts the message, as in "Cannot open counters.db". */
 export function storeError(action: string, cause: unknown): StoreError {
   if (cause instanceof StoreError) return cause;
   if (!(cause instanceof SqliteError)) {

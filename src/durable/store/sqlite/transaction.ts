@@ -9,24 +9,24 @@ import { NO_TAGS } from "../runs.ts";
 import { DELETED, kindOf } from "../turn.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
 
-/** More than a full batch has. A workflow that calls 100,000 children at once has a million. */
+/** The values per encoded chunk, more than a full batch has. A workflow that calls 100,000 children has a million. */
 const PARTS_PER_PIECE = 65_536;
 
-/** The characters from which a value is not copied into the text. An event may have 16 million. */
+/** Values of this length or more are encoded separately, to avoid a copy. An event may have 16 million characters. */
 const LONG_PART_LENGTH = 2_097_152;
 
 /** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
 export class TransactionEncoder {
   readonly #parts: (string | number)[] = [];
-  /** The earlier parts of a very large transaction, as UTF-8. Unlike a text, they take no room on the heap. */
+  /** The completed chunks of a very large transaction, as UTF-8. Unlike strings, they use no JavaScript heap. */
   #pieces: Uint8Array[] | undefined;
 
-  /** The text of a transaction with a few statements. */
+  /** The encoded transaction as one string. Only valid for small transactions; otherwise use `steps`. */
   get text(): string {
     return this.#parts.join("\0");
   }
 
-  /** The text of any transaction, in pieces if it has very many statements or a very long value. */
+  /** The encoded transaction: one string, or UTF-8 chunks if it has very many statements or a very long value. */
   get steps(): string | readonly Uint8Array[] {
     if (this.#pieces === undefined && !this.#parts.some(isLong)) return this.text;
     return [...this.#pieces ?? [], bytesOf(this.#parts)];

@@ -8,7 +8,7 @@ import { IMPORT_STEP_BYTES, readImport } from "../import_source.ts";
 import { storeError } from "./store_error.ts";
 import type { SqliteThread } from "./thread.ts";
 
-/** What a transfer needs of its store. */
+/** The context of a backup, export or import. */
 export interface Transfer {
   readonly thread: SqliteThread;
   /** The store's file. */
@@ -92,7 +92,7 @@ export async function importStream(
   { thread, path, signal, onProgress }: Transfer,
   commit: () => Promise<void>,
 ): Promise<void> {
-  /** Stops reading once a line is refused, even if the source is silent. */
+  /** Aborts reading as soon as a line is rejected, even while waiting for the source's next chunk. */
   const refused = new AbortController();
   let chunks: Uint8Array[] = [];
   let waitingBytes = 0;

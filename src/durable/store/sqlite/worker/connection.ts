@@ -1,8 +1,8 @@
 /**
- * A connection that writes only while its files are the ones that other connections would find.
+ * A SQLite connection that writes only while its database, WAL and WAL index are still at their paths.
  *
- * An operator can delete them. So can SQLite in another process: if code in this process reads the database as a plain
- * file, POSIX releases SQLite's locks, and the other process takes itself for the last user and removes the log.
+ * An operator can delete these files. So can SQLite in another process: if this process reads the database as a plain
+ * file, POSIX releases SQLite's locks, and the other process assumes that it is the last user and deletes the WAL.
  * @module
  */
 
@@ -14,9 +14,9 @@ import { PreparedStatements } from "./prepared.ts";
 import { nowMs, repeat } from "./time.ts";
 import { FileWatch, type Suffix } from "./watch.ts";
 
-/** How long a transaction of another program is waited for. */
+/** The busy timeout: how long to wait for another program's transaction. */
 const BUSY_MS = 5_000;
-/** How long other connections are given to close, when this one needs the file to itself. */
+/** How long to wait for other connections to close when this one needs exclusive access. */
 const ALONE_MS = 300;
 /** The minimum time between two checks of the files before writes. A check takes longer than a statement. */
 const CHECK_INTERVAL_MS = 50;
@@ -32,29 +32,29 @@ export class FileConnection {
   #watch: FileWatch | undefined;
   #endIdleChecks: (() => void) | undefined;
   #checkedAt = -Infinity;
-  /** `"lost"`: the log or its index is gone. `"saved"`: its commits are in the file, but no new log can start yet. */
+  /** `"lost"`: the WAL or its index is gone. `"saved"`: it was checkpointed, but no new WAL can be started yet. */
   #log: "in-place" | "lost" | "saved" = "in-place";
-  /** Why nothing can be read or written any more. */
+  /** The fatal error after which the connection rejects all reads and writes. */
   #stopped: Error | undefined;
 
-  /** Connects. A reader only makes backups and exports, and is not watched. */
+  /** Opens the database. A read-only connection serves only backups and exports, and its files are not watched. */
   constructor(path: string, isReader: boolean) {
     this.#path = path;
     this.#database = new DatabaseSync(path, { readOnly: isReader, timeout: BUSY_MS });
   }
 
-  /** It is replaced when a new log starts, so do not keep it. */
+  /** The underlying connection. Do not cache it, because recovery from a lost WAL replaces it. */
   get database(): DatabaseSync {
     return this.#database;
   }
 
-  /** The statements of `prepare`. Throws if the connection has stopped. */
+  /** The statements registered with `prepare`. Throws after a fatal error. */
   get statements(): PreparedStatements {
     if (this.#stopped !== undefined) throw this.#stopped;
     return this.#statements!;
   }
 
-  /** Runs statements, not with `exec`, whose errors have no code. A transaction that fails is rolled back. */
+  /** Runs statements, and rolls back on failure. Avoids `exec`, whose errors have no result code. */
   run(texts: readonly string[]): void {
     try {
       for (const sql of texts) this.#database.prepare(sql).all();
@@ -64,7 +64,7 @@ export class FileConnection {
     }
   }
 
-  /** Throws if the file has hard links and is in use. Each name has its own log and lock file, so none must be. */
+  /** Throws if the file has hard links and another connection, because each name gets its own WAL and lock file. */
   checkOtherNames(): void {
     const names = infoOf(this.#path)?.names ?? 1;
     if (names === 1 || this.#isAlone(ALONE_MS)) return;
@@ -75,22 +75,22 @@ export class FileConnection {
   /** Applies the settings to a file in WAL mode, and starts to watch it. */
   prepare(setup: Setup): void {
     this.#setup = setup;
-    // The transaction creates the log.
+    // The empty transaction makes SQLite create the WAL file.
     this.run([...setup.settings, "begin immediate", "commit"]);
     this.#statements = new PreparedStatements(this.#database, setup.statements);
     this.#watch = new FileWatch(this.#path);
-    // The connections of a process share one index, so a new one inherits an index that was deleted.
+    // Connections in one process share the WAL index (`-shm`), so a new connection can inherit a deleted one.
     if (this.#watch.findLost() !== undefined) throw this.#lostLogError("-shm");
     this.#endIdleChecks ??= repeat(() => this.#checkIdle(), IDLE_CHECK_INTERVAL_MS);
   }
 
-  /** Moves the log into the file and truncates it. Returns false if a reader still needs it after `waitMs`. */
+  /** Checkpoints and truncates the WAL. Returns false if a reader still blocks that after `waitMs`. */
   emptyLog(waitMs = 0): boolean {
     const checkpoint = this.#database.prepare("pragma wal_checkpoint(truncate)");
     return this.#waitingAtMost(waitMs, () => checkpoint.get()!["busy"] === 0);
   }
 
-  /** See `Requests.freeze`. */
+  /** Empties the WAL, and holds the write lock until `thaw`. Returns false if the WAL cannot be emptied. */
   freeze(): boolean {
     this.checkPath();
     if (!this.emptyLog()) return false;
@@ -101,13 +101,13 @@ export class FileConnection {
     return isEmpty;
   }
 
-  /** See `Requests.thaw`. */
+  /** Releases the write lock taken by `freeze`. */
   thaw(): void {
-    // SQLite would write the erased bytes back from its cache.
+    // Drop the page cache, or SQLite would write the erased bytes back from it.
     this.run(["rollback", "pragma shrink_memory"]);
   }
 
-  /** Throws unless the files are in place. A lost log is replaced by a new one, if that is safe. */
+  /** Throws unless the database files are still at their paths. Replaces a deleted WAL, if that is safe. */
   checkFiles(waitMs: number = BUSY_MS): void {
     if (this.#stopped !== undefined) throw this.#stopped;
     const watch = this.#watch!;
@@ -118,9 +118,9 @@ export class FileConnection {
     const isFirstAttempt = this.#log === "in-place";
     this.#log = "lost";
     this.#checkNoRivalLog();
-    // This connection still has the old log open, so no commit is lost.
+    // This connection still has the old WAL open, so a checkpoint saves all its commits.
     if (this.emptyLog(isFirstAttempt ? waitMs : 0)) this.#log = "saved";
-    // A connection that stays open would keep the old index, and share no locks with those that come later.
+    // Reconnect only if no other connection is open. It would keep the old WAL index, and share no locks with new ones.
     if (this.#log !== "saved" || !this.#isAlone(isFirstAttempt ? ALONE_MS : 0)) {
       throw this.#lostLogError(lost ?? "-wal");
     }
@@ -128,14 +128,14 @@ export class FileConnection {
     this.#reconnect();
   }
 
-  /** Throws unless the path leads to this connection's files. Call it before they are opened once more. */
+  /** Throws unless the path still leads to this connection's files. Call it before opening them again by name. */
   checkPath(): void {
     if (this.#watch === undefined && this.#stopped === undefined) return;
     this.checkFiles();
     if (this.#watch!.hasMoved()) throw fileError("Unusable", "its folder was moved; open the store at its new path");
   }
 
-  /** Call it before a write. */
+  /** Runs `checkFiles`, at most once per `CHECK_INTERVAL_MS` while the WAL is intact. */
   checkBeforeWrite(): void {
     const now = nowMs();
     if (this.#log === "in-place" && now - this.#checkedAt < CHECK_INTERVAL_MS) return;
@@ -143,7 +143,7 @@ export class FileConnection {
     this.checkFiles();
   }
 
-  /** Call it after a commit, and before that is confirmed. Throws unless the commit will be found again. */
+  /** Throws if a commit may not be durable because files were deleted. Call it before acknowledging the commit. */
   checkAfterCommit(): void {
     const watch = this.#watch!;
     if (!watch.mayHaveLost()) return;
@@ -153,7 +153,7 @@ export class FileConnection {
       if (this.#stopped === undefined && this.#log === "saved") return;
       const isCommitGone = this.#stopped !== undefined && this.#watch === watch && watch.isLogDeleted();
       if (isCommitGone) throw error;
-      // This code tells the engine that the outcome is unknown.
+      // `SQLITE_IOERR` tells the engine that the commit's outcome is unknown.
       throw Object.assign(fileError("Damaged", (error as Error).message), { errcode: SQLITE_IOERR });
     }
   }
@@ -182,14 +182,14 @@ export class FileConnection {
     try {
       this.checkFiles(0);
     } catch {
-      // The next write finds the same, and reports it.
+      // Ignore the error: the next write detects the same problem and reports it.
     }
   }
 
   #stopWithoutFile(): never {
     const watch = this.#watch!;
     this.#stopped = fileError("Damaged", "the file was deleted or replaced while it was open");
-    // A file that was renamed has left its log behind, and would lack the latest commits.
+    // If the database was renamed without its WAL, checkpoint so that it gets the latest commits.
     if (watch.isPathFree() && !watch.isLogDeleted()) this.emptyLog();
     throw this.#stopped;
   }
@@ -221,7 +221,7 @@ export class FileConnection {
 
   /** Whether no other connection has the file open, in this process or another one, by whatever name. */
   #isAlone(waitMs: number): boolean {
-    // After a read in the normal mode, SQLite can give the exclusive lock back. It does so at the next read.
+    // Read in normal locking mode first, so that SQLite can release the exclusive lock, which it does at the next read.
     const read = "select count(*) from sqlite_schema";
     this.run([read, "pragma locking_mode = exclusive"]);
     try {
@@ -236,8 +236,8 @@ export class FileConnection {
   }
 
   /**
-   * The last connection to close moves its log into the file and deletes the log of that name. A stopped one must do
-   * neither, so a reader, which cannot, stays open until it has closed.
+   * Opens a read-only connection to outlive this one. The last connection to close checkpoints and deletes the WAL at
+   * its path. After a fatal error neither must happen, and a read-only connection can do neither.
    */
   #tryReader(): DatabaseSync | undefined {
     let reader: DatabaseSync | undefined;
@@ -247,7 +247,7 @@ export class FileConnection {
       reader = new DatabaseSync(this.#path, { readOnly: true });
       reader.prepare("pragma user_version").all();
     } catch {
-      // The reader has its lock even if the log cannot be read.
+      // Ignore the error: the read-only connection holds its file lock even if it cannot read the WAL.
     }
     return reader;
   }

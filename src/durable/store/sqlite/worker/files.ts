@@ -1,5 +1,5 @@
 /**
- * The files of a store, as the thread finds, checks and removes them.
+ * File system helpers for the SQLite worker thread.
  * @module
  */
 
@@ -15,7 +15,7 @@ export function fileError(name: "AlreadyExists" | "Damaged" | "Locked" | "Unusab
   return Object.assign(new Error(message), { name });
 }
 
-/** Undefined if there is nothing at the path. A symbolic link is not followed. */
+/** Returns a path's metadata without following symbolic links, or undefined if the path does not exist. */
 export function infoOf(path: string): FileInfo | undefined {
   return unlessMissing(() => files.lstat(path));
 }
@@ -38,7 +38,7 @@ export function fullNameOf(path: string): string {
   }
   const link = files.readLink(path);
   const target = /^([/\\]|[a-z]:)/i.test(link) ? link : `${files.realPath(folder)}/${link}`;
-  // Making the folder would put a new store where a volume should have been mounted.
+  // Do not create the link target's folder: it may be an unmounted volume, and would get a new, empty store.
   if (infoOf(split(target)[0]) !== undefined) return fullNameOf(target);
   throw fileError("Unusable", `it is a link to ${link}, whose folder does not exist`);
 }
@@ -50,12 +50,12 @@ export function split(path: string): readonly [folder: string, name: string] {
   return [/^([a-z]:)?$/i.test(folder) ? `${folder}/` : folder, name!];
 }
 
-/** Whether the file at `path` has a log that is not empty. */
+/** Whether the database at `path` has a non-empty WAL. */
 export function hasLog(path: string): boolean {
   return readLog(path, (log) => log.read(0, 1) !== undefined) ?? false;
 }
 
-/** Undefined if there is no log. SQLite has no locks on the log, so it may be opened and closed. */
+/** Calls `read` on the WAL, if there is one. SQLite holds no locks on that file, so closing it is safe. */
 function readLog<T>(path: string, read: (log: Readable) => T): T | undefined {
   const log = unlessMissing(() => files.open(`${path}-wal`, "read"));
   try {
@@ -65,7 +65,7 @@ function readLog<T>(path: string, read: (log: Readable) => T): T | undefined {
   }
 }
 
-/** Throws if SQLite would apply a log to the file that belongs to another. Call it before the file is opened. */
+/** Throws if the WAL beside the database belongs to a different database. Call it before SQLite opens the file. */
 export function checkLog({ path, head }: LogRequest): void {
   if (!readLog(path, (log) => isForeignLog(log, head))) return;
   const cause =

@@ -30,7 +30,7 @@ export async function lockStore(name: string): Promise<readonly [Lock, LockedFil
   if (lock === undefined) throw Object.assign(new Error("The file is locked"), { errcode: SQLITE_BUSY });
   try {
     const stamp = stampOf(files, path);
-    // After this, an earlier owner looks at the stamp before its next answer.
+    // Wait until a previous owner's cached check of the lock file expires, so that it cannot send a stale reply.
     sleep(STAMP_VALID_MS);
     return [lock, { path, stamp, hasLog: infoOf(path) !== undefined && hasLog(path) }];
   } catch (error) {
@@ -39,14 +39,14 @@ export async function lockStore(name: string): Promise<readonly [Lock, LockedFil
   }
 }
 
-/** Locks and stamps an empty file, creating it if necessary. Returns undefined if somebody else holds the lock. */
+/** Locks an empty file, creating it if needed, and updates its mtime. Returns undefined if it is already locked. */
 export async function tryLock(path: string): Promise<Lock | undefined> {
   const database = connectTo(path);
   let file: OpenFile | undefined;
   let socket: Lock | undefined;
   async function release(): Promise<undefined> {
     await socket?.release();
-    // In this order, no other store of this process can have taken a lock that closing the handle would release.
+    // Close the handle first. Closing it drops all POSIX locks of this process, which could later be another store's.
     file?.close();
     if (database.isOpen) database.close();
   }
@@ -54,7 +54,7 @@ export async function tryLock(path: string): Promise<Lock | undefined> {
     for (const sql of ["pragma journal_mode = memory", "begin immediate"]) database.prepare(sql).all();
     file = files.open(path, "write");
     if (file.tryLock?.() === false) {
-      // On some systems the two kinds of lock exclude each other. There the second one is enough.
+      // On some systems SQLite's lock conflicts with the file handle's lock. There the handle's lock alone is enough.
       database.close();
       if (!file.tryLock()) return await release();
     }
@@ -75,18 +75,18 @@ function connectTo(path: string): DatabaseSync {
   try {
     return new DatabaseSync(path);
   } catch (error) {
-    // SQLite does not say why it cannot create a file, but the system does.
+    // SQLite does not report why it cannot create a file, so try to create it directly to get the system's error.
     if (infoOf(path) === undefined) files.touch(path);
     throw error;
   }
 }
 
-/** Takes a name in Linux's abstract namespace, which is no file and no port. Undefined if somebody else has it. */
+/** Locks by binding a Linux abstract socket, which needs no file or port. Returns undefined if the name is taken. */
 async function trySocket(name: string): Promise<Lock | undefined> {
   try {
     return isNode() ? await listenOnNode(name) : listenOnBun(name);
   } catch (error) {
-    // A process that may not listen has only the first part of the lock.
+    // If the process is not allowed to listen, continue with only the SQLite lock.
     return (error as { code?: string }).code === "EADDRINUSE" ? undefined : { release: () => Promise.resolve() };
   }
 }
@@ -101,7 +101,7 @@ function listenOnNode(name: string): Promise<Lock> {
   });
 }
 
-/** As much of Bun's own sockets as is used here. */
+/** The subset of Bun's socket API that this module uses. */
 interface BunSockets {
   listen(options: { unix: string; socket: object }): { stop(closesConnections: boolean): void };
 }

@@ -14,10 +14,10 @@ export interface Prepared {
   all(...parameters: SqliteRow): SqliteRow[];
 }
 
-/** Rows that are in memory at a time. */
+/** The maximum number of rows fetched at a time. */
 const BATCH_ROWS_MAX = 250;
 
-/** A value with more bytes is read alone. */
+/** A row whose value exceeds this size is fetched on its own. */
 const LARGE_BYTES = 16_384;
 
 /** Whether the runtime binds `?1` by position. Node.js before 24.7 takes it for a name. */
@@ -63,13 +63,12 @@ function canBindNumbers(database: DatabaseSync): boolean {
  * column that may be large comes last, and is marked in the SQL by a comment `large` before its name.
  */
 export class PagedQuery {
-  /** Has null in place of large values; SQLite knows their size without reading them. */
+  /** A variant of the query that returns null for large values. SQLite knows their size without reading them. */
   readonly #batch: Prepared;
   readonly #whole: Prepared;
-  /** Shrinks among large rows: a page has room for few of them, and SQLite is slow to look them up. */
+  /** The adaptive batch size. It drops after a large row: few of those fit in a page, and they are slow to look up. */
   #batchRows = BATCH_ROWS_MAX;
 
-  /** Prepares the query. */
   constructor(database: DatabaseSync, sql: string) {
     const bounded = sql.replace(/\/\* large \*\/ (\w+)/, `iif(octet_length($1) > ${LARGE_BYTES}, null, $1)`);
     this.#batch = prepareRows(database, bounded);

@@ -17,17 +17,20 @@ export type Suffix = typeof SUFFIXES[number];
 /** The coarsest resolution of timestamps in file systems. */
 const TIMESTAMP_STEP_MS = 2_000;
 
-/** Watches the files of a connection that has read in WAL mode. It opens only the log, on which SQLite has no locks. */
+/**
+ * Detects the deletion or replacement of a connection's files. Create it after the connection's first read in WAL mode.
+ * It opens only the WAL, on which SQLite holds no locks.
+ */
 export class FileWatch {
   readonly #path: string;
   readonly #folder: string;
   readonly #folderId: string | undefined;
   readonly #ids: ReadonlyMap<Suffix, string | undefined>;
   readonly #log: OpenFile | undefined;
-  /** The folder's latest timestamp, when that was first seen, and whether a further change would get a new one. */
+  /** The folder's last mtime, when it was first seen, and whether it is old enough that any change would alter it. */
   #change = { changedAt: NaN, seenAt: 0, isSettled: false };
 
-  /** Takes the files that are there now as those of the connection. */
+  /** Records the identities of the files now at `path`, which are assumed to be the connection's. */
   constructor(path: string) {
     this.#path = path;
     this.#folder = split(path)[0];
@@ -55,12 +58,12 @@ export class FileWatch {
     return this.#idOf("") === undefined;
   }
 
-  /** Whether the connection's log has no name any more. */
+  /** Whether the connection's WAL file has been unlinked. */
   isLogDeleted(): boolean {
     return this.#log?.isDeleted() ?? true;
   }
 
-  /** Whether another connection has written to a new log of the same name. */
+  /** Whether the WAL was replaced by a new file, to which another connection has written. */
   hasRivalLog(): boolean {
     return !this.#isAtPath("-wal") && hasLog(this.#path);
   }
@@ -80,7 +83,6 @@ export class FileWatch {
     return this.isLogDeleted();
   }
 
-  /** Ends the watch. */
   close(): void {
     this.#log?.close();
   }
@@ -94,13 +96,13 @@ export class FileWatch {
     try {
       return unlessMissing(() => files.identify(this.#path + suffix));
     } catch (error) {
-      // SQLite itself needs no permission of Deno for the index, so a program may have granted none.
+      // SQLite needs no Deno permission for the `-shm` file, so the application may not have granted one.
       if ((error as Error).name === "NotCapable") return "unknown";
       throw error;
     }
   }
 
-  /** Undefined if the folder is gone, or if the process may only read the files in it. */
+  /** Calls `inspect` on the database's folder. Returns undefined if the folder is gone or access is denied. */
   #inspectFolder<T>(inspect: (path: string) => T): T | undefined {
     try {
       return inspect(this.#folder);
