@@ -1,5 +1,5 @@
 /**
- * A job, which is a workflow in a queue: what is stored of it, and the orders in which it stands.
+ * The stored record of a job, which is a workflow in a queue, and its keys in the queue's sorted indexes.
  * @module
  */
 
@@ -9,8 +9,8 @@ import type { JobRequest } from "./messages.ts";
 import type { ReadyWork, Work } from "./work.ts";
 
 /**
- * A job needs two slots: one of the queue and one of its group. It may borrow each from a caller. It borrows them
- * in this order, so that two siblings cannot each hold what the other needs.
+ * A job needs two slots: one of the queue and one of its group. It may borrow each from a workflow that called it.
+ * Slots are always borrowed in this order, so that two sibling jobs cannot deadlock.
  */
 export const SLOTS = ["slot", "groupSlot"] as const;
 export type SlotName = typeof SLOTS[number];
@@ -18,76 +18,76 @@ export type SlotName = typeof SLOTS[number];
 /** The state of one of the two slots of a job. Other jobs are named by their ids. */
 export interface JobSlot {
   readonly isHeld?: boolean;
-  /** The job that may lend it. */
+  /** The id of the calling job that may lend this slot. */
   readonly lender?: string | undefined;
-  /** The jobs from which it is borrowed, and to which it is lent. */
+  /** `from` is the job that this slot is borrowed from, and `to` is the job that it is lent to. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
 }
 
-/** A job that runs or waits, as its queue stores it. Field names are stored. */
+/** The stored record of a running or waiting job. The field names must not change. */
 export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot>> {
   readonly id: string;
-  /** Orders those that started within one ms. */
+  /** A sequence number that orders jobs which started in the same millisecond. */
   readonly serial: number;
   readonly isRunning?: boolean;
   readonly isReplaced?: boolean;
-  /** It has borrowed both slots, and has stepped aside until the rate of its group has room. */
+  /** Set if the job has borrowed both slots, but is waiting for the rate limit of its group. */
   readonly isThrottled?: true | undefined;
-  /** Set if it was admitted, and counts for a `concurrency` or stands aside. */
+  /** Set for an admitted job that counts toward a `concurrency`, or that was postponed and has released its slots. */
   readonly work?: Work | undefined;
-  /** Its real priority while it goes first; see {@linkcode goingFirst}. */
+  /** The job's original priority while it is moved to the front of the queue; see {@linkcode goingFirst}. */
   readonly ownPriority?: number;
-  /** From how many postponements it has returned. */
+  /** How many times the job was requeued after a draining shard had postponed its start. */
   readonly postponements?: number;
 }
 
-/** A job that has begun, and waits to work again. */
+/** A job that has already started, and is waiting for a `concurrency` slot to resume. */
 export interface ReturningJob extends QueuedJob {
   readonly work: ReadyWork;
 }
 
-/** What is admitted first: a job that has borrowed a slot (0) before those that need one (1), then by priority. */
+/** The sort key for admission: jobs with a borrowed slot (0) precede those that need one (1), then by priority. */
 export type Rank = [needsSlot: number, priority: number];
 
 /**
- * The orders in which a queue keeps its jobs. Their names are stored, and some are spelled like a `WorkState` that
- * means something else: a job whose work is `"ready"` stands in `"returning"`, and `"ready"` holds jobs that have not
- * begun. Two more orders have the names in {@linkcode SLOTS}, and hold the jobs that wait to borrow such a slot.
+ * The sorted indexes ("orders") of a queue's jobs. Their names are stored, and some resemble an unrelated `WorkState`:
+ * a job whose work is `"ready"` is in `"returning"`, while `"ready"` holds jobs that have not started. Two more
+ * indexes, named as in {@linkcode SLOTS}, hold the jobs that are waiting to borrow that slot.
  */
 export const ORDERS = {
-  /** The admitted jobs that are at work, by group; see {@linkcode isAtWork}. */
+  /** Admitted jobs that are working, by group; see {@linkcode isAtWork}. */
   atWork: "running",
-  /** The other admitted jobs, by group. */
+  /** Admitted jobs that are idle or waiting to resume, by group. */
   resting: "resting",
-  /** The resting jobs that wait to work again, by group and priority. */
+  /** Admitted jobs that are waiting to resume, by group and priority. */
   returning: "returning",
-  /** The returning jobs, by how long they have waited. */
+  /** Admitted jobs that are waiting to resume, by how long they have waited. */
   returningByAge: "returningSince",
-  /** All jobs that wait to be admitted, the oldest first. Each is also in one of the next three. */
+  /** All jobs that await admission, oldest first. Each is also in one of the three indexes below. */
   waitingByAge: "waiting",
   /** The waiting jobs that lack a slot, by group and rank. */
   lackingSlot: "group",
   /** The waiting jobs that have borrowed both slots, by priority. */
   withBothSlots: "ready",
-  /** The waiting jobs that have both slots, but have stepped aside for the rate of their group. */
+  /** Waiting jobs that have both slots, but are delayed by the rate limit of their group. */
   throttled: "throttled",
 } as const;
 
-/** The name of an order, and then what sorts its jobs. */
+/** A key in a sorted index of jobs: the name of the index, followed by the sort fields. */
 export type OrderKey = (string | number)[];
 
-/** A key or the name of a group, short enough for the key of a row. */
+/** Shortens a job key or a group name so that it fits into a row key. */
 export function idOf(text: string): string {
   return keepDistinct(text, QUEUE_ID_LENGTH_MAX);
 }
 
-/** Whether a job counts for `busy`. One that was called from its own group counts as a part of its caller. */
+/** Whether a job counts for the `busy` policy. A job called from its own group counts as part of its caller. */
 export function isActive({ isReplaced, groupSlot }: QueuedJob): boolean {
   return !isReplaced && groupSlot.lender === undefined;
 }
 
-/** Whether a job was admitted, and has not told a `concurrency` that it waits. */
+/** Whether a job is admitted, and is neither idle nor waiting to resume. */
 export function isAtWork({ isRunning = false, work }: QueuedJob): boolean {
   return isRunning && (work === undefined || work.is === "working");
 }
@@ -97,7 +97,7 @@ export function isOwn({ isHeld = false, from }: JobSlot): boolean {
   return isHeld && from === undefined;
 }
 
-/** The job with a priority that comes before all others, until it works. Older nodes keep such a job in order too. */
+/** Returns a copy of the job with top priority, which it keeps until it runs. Older nodes honor that order too. */
 export function goingFirst(job: QueuedJob): QueuedJob {
   return { ...job, priority: -Number.MAX_VALUE, ownPriority: job.ownPriority ?? job.priority };
 }
@@ -109,12 +109,11 @@ export function withOwnPriority(job: QueuedJob): QueuedJob {
   return { ...rest, priority: ownPriority };
 }
 
-/** The rank of a job that waits. */
 export function rankOf({ slot, priority }: QueuedJob): Rank {
   return [slot.isHeld ? 0 : 1, priority];
 }
 
-/** The keys of a job in the orders. One that lacks a slot stands in its group's order, and in its next lender's. */
+/** Returns a job's keys in the sorted indexes. A job that lacks a slot is listed under its group and its lender. */
 export function orderKeysOf(job: QueuedJob | undefined): OrderKey[] {
   if (job === undefined) return [];
   const { group, priority, startedAt, serial, slot, groupSlot, work } = job;
@@ -134,7 +133,6 @@ export function orderKeysOf(job: QueuedJob | undefined): OrderKey[] {
   return lender === undefined ? keys : [...keys, [needed, lender, priority, startedAt, serial]];
 }
 
-/** Whether two keys are equal. */
 export function isSame(one: OrderKey, other: OrderKey): boolean {
   return one.length === other.length && one.every((part, at) => part === other[at]);
 }

@@ -1,5 +1,5 @@
 /**
- * Connects the desks of the queues in one shard to its outbox, and to the jobs on any node.
+ * Connects the slot dispatchers of one shard's queues to the shard's outbox, and to jobs on any node.
  * @module
  */
 
@@ -13,41 +13,39 @@ import { HURRIED_MAX, QUEUE_LAG_MS } from "./limits.ts";
 import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
 import { SlotDispatcher } from "./slot_dispatcher.ts";
 
-/** What the node of a job tells a desk. Each only saves time, so it does no harm that older nodes refuse them. */
+/** Requests from a job's node to a slot dispatcher. They are only optimizations, so older nodes may reject them. */
 export type DispatcherOperation =
   | { readonly name: "desk.returnPass"; readonly job: JobId }
   | { readonly name: "desk.hurry"; readonly tell: Leave | ChangeWork };
 
-/** Whether an operation is for a desk. */
 export function isDispatcherOperation(operation: Operation): operation is DispatcherOperation {
   return operation.name.startsWith("desk.");
 }
 
-/** The desks of a shard. */
 export function dispatchersIn(shard: Shard): ShardDispatchers {
-  // A shard knows only a part of their interface.
+  // `Shard` knows the dispatchers only by the narrower `TellPacer` interface.
   return shard.pacer as ShardDispatchers;
 }
 
-/** The slot desks of the queues in one shard. They hold back the tells to the jobs that were admitted ahead. */
+/** The slot dispatchers of the queues in one shard. Delays the `takeSlot` messages of pre-admitted jobs. */
 export class ShardDispatchers implements TellPacer {
   readonly #shard: Shard;
   readonly #routes: Pick<OperationRoutes, "operate">;
   readonly #others: Pick<TellPacer, "deliver">;
   readonly #dispatchers: Map<string, SlotDispatcher> = new Map();
 
-  /** `routes` reach the other shards, if the store is shared. `others` paces all other tells. */
+  /** `routes` reaches other shards if the store is shared. `others` delivers all messages but pre-admissions. */
   constructor(shard: Shard, routes: OperationRoutes | undefined, others: Pick<TellPacer, "deliver">) {
     this.#shard = shard;
     this.#routes = routes ?? shard;
     this.#others = others;
   }
 
-  /** The desk of the queue of a kind. */
+  /** Returns the dispatcher of a workflow kind's queue, and creates it on first use. */
   of(kind: string): SlotDispatcher {
     let dispatcher = this.#dispatchers.get(kind);
     if (dispatcher === undefined) this.#dispatchers.set(kind, dispatcher = new SlotDispatcher(this.#shard.clock));
-    // The outbox delivers nothing more.
+    // Turn pre-admission off, because the outbox of a closing shard delivers no more messages.
     if (!this.#shard.isOpen) dispatcher.rest();
     return dispatcher;
   }
@@ -56,7 +54,7 @@ export class ShardDispatchers implements TellPacer {
     const isAhead = message.type === "takeSlot" && (message as TakeSlot).isAhead;
     if (!isAhead) return this.#others.deliver(target, message, send);
     const job = { key: keyOf(target), startedAt: (message as TakeSlot).startedAt };
-    // The outbox gets a stored turn just before the desk does.
+    // Wait one microtask, because the outbox is notified of a commit just before the dispatcher is.
     return Promise.resolve()
       .then(() => this.#dispatchers.get(kindOf(target))?.takePass(job))
       .then((hasPass) => send(hasPass ? { ...message, hasPass } as TakeSlot : message));
@@ -74,15 +72,15 @@ export class ShardDispatchers implements TellPacer {
     else if (dispatcher.hurried.length < HURRIED_MAX) dispatcher.hurried.push(operation.tell);
   }
 
-  /** Returns the pass of a job of this shard. */
+  /** Tells the queue's dispatcher, on whichever node, that a job of this shard no longer needs its slot. */
   returnPass(kind: string, job: JobId): void {
     this.#send(kind, { name: "desk.returnPass", job });
   }
 
   /**
-   * Sends a copy of a tell that a job of this shard has stored, if its queue is behind. After a burst of starts, no
-   * slot would otherwise be freed until all have joined. The queue takes one copy with each join, and the original then
-   * changes nothing.
+   * Sends a copy of a stored slot release directly to a queue that is lagging. After a burst of starts, no slot would
+   * otherwise be freed until every `join` was handled. The queue handles one copy with each `join`, and the original
+   * message later has no effect.
    */
   hurry(kind: string, tell: Leave | ChangeWork): void {
     const { tells, now } = this.#shard;
