@@ -10,7 +10,6 @@ import { PROJECTION_ABSENT_MS } from "./limits.ts";
 import { projectionRequest } from "./owns_requests.ts";
 import type { Peers } from "./peers.ts";
 
-/** What an {@linkcode AbsentProjection} needs. */
 export interface AbsentProjectionOptions {
   /** The names of the projection, and of the kind that it follows. */
   readonly name: string;
@@ -20,7 +19,7 @@ export interface AbsentProjectionOptions {
   readonly report: (error: Error) => void;
 }
 
-/** Asks the owners of shards in which a projection does not advance, and reports each one that lacks it, once. */
+/** Asks the owners of stalled shards whether they run a projection, and reports each one that does not, once. */
 export class AbsentProjection {
   readonly #options: AbsentProjectionOptions;
   readonly #stalled: Set<number> = new Set();
@@ -31,7 +30,7 @@ export class AbsentProjection {
     this.#options = options;
   }
 
-  /** A caller has waited for a shard whose cursor has not moved for `PROJECTION_ABSENT_MS`. */
+  /** Checks the owner of a shard whose projection cursor has not moved for `PROJECTION_ABSENT_MS`. */
   stalled(index: number): void {
     this.#stalled.add(index);
     this.#inquiry ??= this.#inquire()
@@ -39,7 +38,7 @@ export class AbsentProjection {
       .finally(() => this.#inquiry = undefined);
   }
 
-  /** The projection has caught up, so a node that lacks it later is reported again. */
+  /** Resets the state once the projection has caught up, so that a later stall is reported again. */
   caughtUp(): void {
     this.#stalled.clear();
     this.#reported.clear();

@@ -11,7 +11,7 @@ import { LEASE_MS } from "../common/limits.ts";
 import type { Lease } from "../store/shared_store.ts";
 import { DUPLICATE_BEATS_MIN } from "./limits.ts";
 
-/** A time in which heartbeats that this process has not sent renew its lease. */
+/** A period during which another process sends heartbeats under this node's id. */
 interface Overlap {
   beats: number;
   lastBeatAt: number;
@@ -19,9 +19,9 @@ interface Overlap {
 }
 
 /**
- * Watches the heartbeats for another process with this node's id. Each heartbeat learns which one came before it under
- * the same id. If that is not this process's previous heartbeat, another process has sent one in between. A restart
- * needs no wait for this, and the other process may be of any release.
+ * Detects another process with this node's id. The reply to each heartbeat identifies the previous heartbeat under the
+ * same id. If this process did not send that one, another process did. This method adds no delay to a restart, and
+ * works whichever release the other process runs.
  */
 export class DuplicateNodeWatch {
   readonly #node: string;
@@ -38,17 +38,14 @@ export class DuplicateNodeWatch {
     this.#emit = emit;
   }
 
-  /**
-   * How many times another process with this id has stopped. It may have left shards that this process mistakes for its
-   * own.
-   */
+  /** How many times a duplicate process has stopped. Each may have left shards that this one mistakes for its own. */
   get ended(): number {
     return this.#ended;
   }
 
   /**
-   * Keeps the quarantine of workflow steps occupied for as long as there is a duplicate. A step that has been
-   * interrupted several times then waits, instead of being run again and again, and blamed for crashes.
+   * Holds the semaphore for steps that are suspected of causing crashes, for as long as a duplicate process exists. A
+   * step that the duplicate keeps interrupting then waits, instead of being rerun and blamed for crashes.
    */
   guard(quarantine: Semaphore): void {
     if (this.#quarantine !== undefined) return;
@@ -56,7 +53,7 @@ export class DuplicateNodeWatch {
     this.#occupyQuarantine();
   }
 
-  /** Takes the answer to a heartbeat, or undefined if there was none: that heartbeat may still have been stored. */
+  /** Processes a heartbeat's reply. Pass undefined if there was none, since the heartbeat may still be stored. */
   heard(lease: Lease | undefined): void {
     const previous = this.#previous;
     this.#previous = lease;

@@ -1,5 +1,5 @@
 /**
- * What a shard of this node has, whether it is running, dormant or only in memory.
+ * Accessors that work on any local shard, whether it is running, dormant or in-memory.
  * @module
  */
 
@@ -9,7 +9,7 @@ import { Shard } from "../host/shard.ts";
 import { LazyShard, runningShard } from "./lazy_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
 
-/** The workflows of a kind in a shard that is running. */
+/** Returns a shard's workflows of one kind, or undefined if the shard is not running. */
 export function workflowsOf(shard: LocalShard | undefined, kind: string): ShardWorkflows | undefined {
   return runningShard(shard)?.workflows.get(kind);
 }
@@ -19,7 +19,7 @@ export function isDormant(shard: LocalShard | undefined): boolean {
   return shard instanceof LazyShard && shard.awake === undefined;
 }
 
-/** What has the claim of a stored shard, and closes the shard when that claim is lost. */
+/** Returns the object that holds a durable shard's claim, and that closes the shard if the claim is lost. */
 export function claimHolder(shard: LocalShard | undefined): Pick<Gate, "claim" | "lose"> | undefined {
   return shard instanceof Shard ? shard.gate : shard instanceof LazyShard ? shard : undefined;
 }

@@ -1,9 +1,9 @@
 /**
- * Decides which node removes expired and deleted data from a shared store, and when.
+ * Decides which node purges expired and deleted data from a shared store, and when.
  *
- * Every heartbeat gives the store's time and the living nodes, so the nodes agree without storing anything. In each
- * hour in which the store is used, either some node lives when the hour begins, or one starts alone later. Therefore
- * it does not matter how long a process lives, or a shard stays. If two nodes tidy at once, that only repeats work.
+ * Every heartbeat returns the store's time and the live nodes, so the nodes agree without storing anything. In any hour
+ * in which the store is used, either a node is alive when the hour begins, or one starts alone later. So purging does
+ * not depend on how long a process lives or owns a shard. Concurrent purges only duplicate work.
  * @module
  */
 
@@ -11,10 +11,10 @@ import type { DurableEvent } from "../common/events.ts";
 import { HOUSEKEEPING_MS } from "../common/limits.ts";
 import type { Lease, SharedStore } from "../store/shared_store.ts";
 
-/** Ms at the start of an hour in which another node takes over if the chosen one has died or leaves. */
+/** The period at the start of each hour in which another node takes over the purge if the chosen node is gone. */
 const TAKEOVER_MS = 60_000;
 
-/** Tidies a whole shared store at most once an hour, if it is this node's turn. */
+/** Purges expired data from the whole shared store, at most once an hour, when it is this node's turn. */
 export class Housekeeper {
   readonly #store: Pick<SharedStore, "tidy">;
   readonly #node: string;
@@ -29,12 +29,12 @@ export class Housekeeper {
     this.#emit = emit;
   }
 
-  /** Takes the answer to a heartbeat. */
+  /** Processes a heartbeat's reply, and starts a purge if this node is due to run one. */
   heard({ now, nodes }: Pick<Lease, "now" | "nodes">): void {
     const { signal } = this.#closed;
     const hour = Math.floor(now / HOUSEKEEPING_MS);
     if (hour === this.#tidiedHour || this.#isTidying || signal.aborted) return;
-    // The nodes take turns, so that one of an earlier release, which tidies only its own shards, costs only its hour.
+    // Rotate among the nodes, so that an older node, which purges only its own shards, wastes only its own hour.
     const isChosen = now % HOUSEKEEPING_MS < TAKEOVER_MS && nodes.toSorted()[hour % nodes.length] === this.#node;
     if (nodes.length > 1 && !isChosen) return;
     this.#tidiedHour = hour;
@@ -44,7 +44,7 @@ export class Housekeeper {
     }).finally(() => this.#isTidying = false);
   }
 
-  /** Stops after the current statement. What was removed so far stays removed. */
+  /** Stops a running purge after its current statement. Earlier deletions are not rolled back. */
   close(): void {
     this.#closed.abort();
   }

@@ -1,5 +1,5 @@
 /**
- * Ties the work of a shard to the lease of its node. Without a lease nothing is stored or answered, and no step begins.
+ * Makes a shard depend on its node's lease. Without a lease, nothing is committed or replied to, and no step starts.
  * @module
  */
 
@@ -14,22 +14,21 @@ import type { Claim, Commit } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { OutageGrace } from "./outage_grace.ts";
 
-/** What a {@linkcode LeasedWriter} needs. */
 export interface LeasedWriterOptions {
   readonly store: SharedShard;
   readonly heartbeat: Heartbeat;
   readonly truce: OutageGrace;
   readonly clock: Clock;
-  /** Whether the lease has held since the shard was claimed. The default counts from now. */
+  /** Whether the lease has been held continuously since the shard was claimed. By default, since construction. */
   readonly hasLeaseHeld?: () => boolean;
-  /** The shard that writes through it. */
+  /** Returns the shard whose commits this writer performs. */
   readonly shard: () => Shard;
 }
 
 /** Writes one shard for as long as this node has its lease. */
 export class LeasedWriter implements CommitWriter {
   readonly #options: LeasedWriterOptions;
-  /** Whether the lease has held since the store last confirmed the claim. */
+  /** Whether the lease has been held continuously since the store last confirmed the shard's claim. */
   #hasLeaseHeld: () => boolean;
   #confirming: Promise<void> | undefined;
 
@@ -43,7 +42,7 @@ export class LeasedWriter implements CommitWriter {
     return heartbeat.isLeaseExpired ? this.#renewAndCommit(claim, batch) : store.commit(claim, batch);
   }
 
-  /** A gate that cannot settle a commit closes. If that would abort work, this waits for the end of an outage. */
+  /** Resolves an in-doubt commit. A failure closes the shard, so retry through an outage if that would abort work. */
   async settle(claim: Claim): ReturnType<CommitWriter["settle"]> {
     const { store, heartbeat, truce, clock, shard } = this.#options;
     while (true) {
@@ -58,7 +57,7 @@ export class LeasedWriter implements CommitWriter {
     }
   }
 
-  /** See `SharedShardHost.unconfirmed`. A new lease is not enough: another node may have taken the shard meanwhile. */
+  /** Pending until the claim is verified after a lapse of the lease, when another node may have taken the shard. */
   unconfirmed(): Promise<void> | undefined {
     if (this.#hasLeaseHeld() || !this.#options.shard().isOpen) return undefined;
     return this.#confirming ??= this.#confirm().finally(() => this.#confirming = undefined);
@@ -79,7 +78,7 @@ export class LeasedWriter implements CommitWriter {
     try {
       await heartbeat.checkLease();
     } catch (cause) {
-      // Other nodes take the shard now, and get its messages.
+      // Other nodes may now claim the shard, so close it and let its messages go to the next owner.
       if (truce.isExposed) shard().gate.lose(new ShardLostError("The lease of this node has run out", { cause }));
       return { kind: "failed", error: cause };
     }

@@ -6,7 +6,7 @@
 import { LEASE_MS } from "../common/limits.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
 
-/** Reports such nodes once, because their actors are unreachable. */
+/** Reports nodes that hold a lease in the store but are not cluster members, since their actors are unreachable. */
 export class NonMemberDetector {
   readonly #options: BalancerOptions;
   /** The non-members that use the store, and by when each should have joined. */
@@ -17,7 +17,7 @@ export class NonMemberDetector {
     this.#options = options;
   }
 
-  /** Compares the members with the last heartbeat. */
+  /** Compares the cluster's members with the lease holders that the last heartbeat listed. */
   look(): void {
     const { context: { clock, emit }, peers, stored } = this.#options;
     const nodes = [...stored!.heartbeat.living].filter((node) => !peers.isMember(node));

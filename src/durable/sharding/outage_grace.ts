@@ -1,8 +1,7 @@
 /**
- * Lets nodes keep their shards through an outage of the store that all of them have. A node whose lease is running out
- * asks each rival to spare it. That only saves work: the claim alone decides who may write.
- *
- * `outage_grace_rules.ts` decides, and this module asks and answers.
+ * A grace period that lets nodes keep their shards through a store outage that affects all of them. A node whose lease
+ * is expiring asks each _rival_, a node that could claim its shards, to promise not to (to _spare_ it). This only
+ * avoids repeated work: the claim alone decides who may write. `outage_grace_rules.ts` has the policy.
  * @module
  */
 
@@ -14,24 +13,23 @@ import { graceRequest } from "./owns_requests.ts";
 import type { Peers } from "./peers.ts";
 import { agreesToSpare, type Standing, standingOf } from "./outage_grace_rules.ts";
 
-/** What an {@linkcode OutageGrace} needs. */
 export interface OutageGraceOptions {
   readonly heartbeat: Heartbeat;
   readonly peers: Peers;
   readonly clock: Clock;
-  /** Whether a member of the cluster hosts a kind which this node uses. It may look at all kinds. */
+  /** Whether a cluster member hosts a kind that this node uses. A call may scan all kinds. */
   readonly isHost: (node: string) => boolean;
 }
 
-/** The promises, got and given by this node, to spare each other's shards in an outage of the store. */
+/** Tracks the promises between this node and others not to claim each other's shards during a store outage. */
 export class OutageGrace {
   readonly #heartbeat: Heartbeat;
   readonly #peers: Peers;
   readonly #clock: Clock;
   readonly #isHost: (node: string) => boolean;
-  /** Until when each rival spares this node. */
+  /** For each other node, the time until which it has promised not to claim this node's shards. */
   readonly #got: Map<string, number> = new Map();
-  /** Until when this node spares others. */
+  /** For each other node, the time until which this node has promised not to claim its shards. */
   readonly #given: Map<string, number> = new Map();
 
   constructor({ heartbeat, peers, clock, isHost }: OutageGraceOptions) {
@@ -46,7 +44,7 @@ export class OutageGrace {
     return standingOf({ hasLease: !this.#heartbeat.isLeaseExpired, promises }, this.#clock.now());
   }
 
-  /** Whether another node may be taking the shards of this one. It is cheap while there is a lease. */
+  /** Whether another node may be claiming this node's shards. The check is cheap while the lease is valid. */
   get isExposed(): boolean {
     return this.#heartbeat.isLeaseExpired && this.standing === "exposed";
   }
@@ -56,7 +54,7 @@ export class OutageGrace {
     return this.#given;
   }
 
-  /** Answers a node that asks to be spared. */
+  /** Handles a node's request not to claim its shards during an outage. Returns whether this node agrees. */
   spare(node: string): boolean {
     const { isLeaseExpiring: isInOutage, backForMs, living } = this.#heartbeat;
     const agrees = agreesToSpare({
@@ -68,7 +66,7 @@ export class OutageGrace {
     return agrees;
   }
 
-  /** Ends the promises that have run out, and asks for new ones if need be. It is called with each heartbeat. */
+  /** Drops expired grace periods, and requests new ones if the lease is expiring. Called with each heartbeat. */
   renew(): void {
     const now = this.#clock.now();
     for (const [node, until] of this.#given) if (until <= now) this.#given.delete(node);
@@ -76,7 +74,7 @@ export class OutageGrace {
     for (const node of this.#rivals()) this.#ask(node).catch(ignore("A silent rival has promised nothing"));
   }
 
-  /** A promise counts from the question, so it ends here before it does for the rival. */
+  /** Requests a grace period. It is timed from the request, so it expires here before it does on the other node. */
   async #ask(node: string): Promise<void> {
     const until = this.#clock.now() + OUTAGE_GRACE.promiseMs;
     const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "owns" } };
@@ -84,7 +82,7 @@ export class OutageGrace {
     if (response.kind === "reply" && response.value === true) this.#got.set(node, until);
   }
 
-  /** A process without a cluster can ask nobody, and learns from the store that it was replaced. */
+  /** The nodes that could claim this node's shards. Empty without a cluster, where the store reveals a takeover. */
   #rivals(): readonly string[] {
     const peers = this.#peers;
     if (peers.isAlone) return [];

@@ -1,5 +1,5 @@
 /**
- * Decides who keeps their shards in an outage of the store. `outage_grace.ts` gathers the facts.
+ * Pure rules for which nodes keep their shards during a store outage. `outage_grace.ts` supplies the inputs.
  * @module
  */
 
@@ -14,30 +14,29 @@ import { OUTAGE_GRACE } from "./limits.ts";
  */
 export type Standing = "leased" | "spared" | "exposed";
 
-/** What a node knows about its right to its shards. */
+/** The inputs that determine whether a node may keep running its shards. */
 export interface Cover {
   readonly hasLease: boolean;
-  /** For each rival, until when it has promised to spare the node, if it has. */
+  /** For each competing node, the time until which it has promised not to claim the shards, if it has. */
   readonly promises: readonly (number | undefined)[];
 }
 
-/** The standing of a node at a time. */
 export function standingOf({ hasLease, promises }: Cover, now: number): Standing {
   if (hasLease) return "leased";
   return promises.every((until) => until !== undefined && until > now) ? "spared" : "exposed";
 }
 
-/** What a node knows when another asks to be spared. */
+/** The inputs for a node's decision on another node's request for a grace period. */
 export interface Plea {
-  /** Whether it still leaves the asker its shards. Otherwise it may have begun to take them. */
+  /** Whether this node still honors the requester's ownership. If not, it may already be claiming those shards. */
   readonly isAskerRespected: boolean;
-  /** Whether it lacks the store itself. */
+  /** Whether this node cannot reach the store either. */
   readonly isInOutage: boolean;
-  /** Ms since its own last outage has ended. */
+  /** The time since this node's own last store outage ended. */
   readonly backForMs: number;
 }
 
-/** Whether a node promises to spare another. It does not if that one alone lacks the store. */
+/** Whether to grant a grace period. It is denied if only the requester is cut off from the store. */
 export function agreesToSpare({ isAskerRespected, isInOutage, backForMs }: Plea): boolean {
   return isAskerRespected && (isInOutage || backForMs < OUTAGE_GRACE.reconnectMs);
 }

@@ -1,5 +1,5 @@
 /**
- * Which node should own each shard, and so which shards a node gives up and takes. Every node computes the same
+ * Assigns shards to nodes, and derives which shards a node should release and claim. Every node computes the same
  * placement independently.
  * @module
  */
@@ -8,7 +8,7 @@ import { hash } from "../../internal/data/rendezvous.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
 import { MOVING_SHARE, STABLE_MS } from "./limits.ts";
 
-/** How much more than its share a node may get, so that a change of the nodes moves few shards. */
+/** The factor by which a node may exceed an even share of shards, so that a membership change moves few of them. */
 const SLACK = 1.25;
 
 /**
@@ -25,7 +25,7 @@ export function assignByVersion(
 ): readonly string[] {
   const newest = Math.max(...hosts.values());
   const among = new Map<number, readonly string[]>();
-  // Nodes that know no versions compute this first assignment, so it is kept wherever it fits.
+  // Older nodes ignore versions and compute this basic assignment, so keep it wherever the host is new enough.
   return assignShards(kind, versions.length, [...hosts.keys()]).map((assigned, index) => {
     const needed = Math.min(versions[index]!, newest);
     if (hosts.get(assigned)! >= needed) return assigned;
@@ -40,10 +40,10 @@ export function assignByVersion(
 }
 
 /**
- * Which of some nodes should have each shard of a kind; empty where there is no node.
+ * Returns the node for each shard of a kind, or an empty array if there are no nodes.
  *
- * Rendezvous hashing (Thaler and Ravishankar, 1998) with bounded loads: each shard goes to the node with the highest
- * score that has room for it. So a node that comes or goes moves little more than its own share.
+ * Rendezvous hashing (Thaler and Ravishankar, 1998) with bounded loads: each shard goes to the highest-scoring node
+ * that has capacity. So a node that joins or leaves moves little more than its own share.
  */
 export function assignShards(kind: string, shards: number, nodes: readonly string[]): readonly string[] {
   if (nodes.length === 0) return [];
@@ -64,17 +64,17 @@ export function assignShards(kind: string, shards: number, nodes: readonly strin
   });
 }
 
-/** What a node knows about the shards of a kind. */
+/** One node's view of the placement of a kind's shards. */
 export interface Situation {
-  /** What this node is called. */
+  /** The name of this node. */
   readonly self: string;
-  /** Which node should have each shard; empty while there is none. */
+  /** The assigned node of each shard; empty while no node hosts the kind. */
   readonly places: readonly string[];
 }
 
 /**
- * The shards that a node gives up now, because others should have them: few at a time, so that few actors pause, and
- * only when no node has come or gone for a while.
+ * Selects the misplaced shards to hand over now. Only a few move at a time, so that few actors pause, and only after
+ * membership has been stable for `STABLE_MS`.
  */
 export function shardsToGiveUp(
   { self, places }: Situation,
@@ -89,7 +89,7 @@ export function shardsToGiveUp(
   return open.filter((index) => places[index] !== self).slice(0, Math.max(0, most - leaving));
 }
 
-/** A shard to take; `over` is the epoch of an owner that has ended. */
+/** A shard to claim. `over` is the epoch of a previous owner that is known to have ended. */
 export interface Orphan {
   readonly index: number;
   readonly over?: number | undefined;
@@ -108,8 +108,8 @@ export function shardsToTake(
   },
 ): readonly Orphan[] {
   return owned.flatMap(({ index, epoch, owner }): Orphan[] => {
-    // The store names this node after a restart, or after a release that failed. While the node lives no other one can
-    // take the shard, so it does that itself, and hands the shard over later.
+    // The store still lists this node as the owner after a restart or a failed release. No other node can claim the
+    // shard while this one is alive, so claim it here and hand it over later.
     if (owner === self) return [{ index }];
     if (places[index] !== self) return [];
     if (owner === undefined || !living.has(owner)) return [{ index }];

@@ -1,5 +1,5 @@
 /**
- * The shards that should move, and wait for their running steps.
+ * Delays the move of a shard until its running steps have finished.
  * @module
  */
 
@@ -16,7 +16,7 @@ const STAGES = [
 ] as const;
 type Stage = typeof STAGES[number];
 
-/** The moves of shards that wait for running steps. It reports those that wait long. */
+/** Tracks the shard moves that are waiting for running steps, and logs those that wait for a long time. */
 export class PostponedMoves {
   readonly #clock: Clock;
   readonly #waiting: Set<ShardWorkflows | undefined> = new Set();
@@ -26,7 +26,7 @@ export class PostponedMoves {
     this.#clock = clock;
   }
 
-  /** How many have waited for `STUCK_SHARD_MS` or longer. */
+  /** The number of moves that have waited for `STUCK_SHARD_MS` or longer. */
   get stuck(): number {
     return this.#stuck.size;
   }
@@ -35,7 +35,7 @@ export class PostponedMoves {
     return this.#waiting.has(workflows);
   }
 
-  /** Resolves with `true` when the caller must give the shard up. Only the first of several callers waits. */
+  /** Waits for a shard's steps. Resolves to `true` if the caller must hand it over; concurrent calls get `false`. */
   async prepare(workflows: ShardWorkflows, isWanted: () => boolean): Promise<boolean> {
     if (!addNew(this.#waiting, workflows)) return false;
     const timers = STAGES.map((stage) => this.#clock.schedule(stage.afterMs, () => this.#report(workflows, stage)));
@@ -48,7 +48,7 @@ export class PostponedMoves {
     }
   }
 
-  /** Logs only the first shard of a kind, because the others usually have the same cause. */
+  /** Logs only the first stuck shard of a kind, because the others usually have the same cause. */
   #report(workflows: ShardWorkflows, stage: Stage): void {
     const { kind: { name }, attempts: { running } } = workflows;
     if (running.size === 0) return;

@@ -19,10 +19,9 @@ import { AbsentProjection } from "./absent_projection.ts";
 import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX } from "./limits.ts";
 import type { Peers } from "./peers.ts";
 
-/** The pauses between two looks at the cursor of a shard that is not on this node. */
+/** The backoff for polling the projection cursor of a shard that is not on this node. */
 const POLL: Backoff = { minMs: 10, maxMs: 500 };
 
-/** What a {@linkcode ShardedProjection} needs. */
 export interface ShardedProjectionOptions {
   readonly store: SharedStore;
   readonly clock: Clock;
@@ -35,14 +34,14 @@ export class ShardedProjection implements Projection {
   readonly #plan: ProjectionPlan;
   readonly #store: SharedStore;
   readonly #clock: Clock;
-  /** The parts that run or are stopping, with the indexes of their shards. */
+  /** The per-shard projections that are running or stopping, each with its shard index. */
   readonly #parts: Map<RunningProjection, number> = new Map();
   readonly #pauses: Set<Delay> = new Set();
   readonly #batches: Semaphore;
   readonly #absent: AbsentProjection;
   readonly #registered: Promise<void>;
   #isClosed = false;
-  /** Whether closing is over. The projection may have been retired since, so nothing more is stored. */
+  /** Whether closing has finished. The projection may have been retired since, so no cursor may be stored. */
   #hasEnded = false;
 
   constructor(plan: ProjectionPlan, { store, clock, emit, peers }: ShardedProjectionOptions) {
@@ -68,7 +67,7 @@ export class ShardedProjection implements Projection {
     return this.#plan.kind;
   }
 
-  /** Whether the consumer has a batch. */
+  /** Whether the consumer is processing a batch. */
   get isBusy(): boolean {
     return this.#batches.size > 0;
   }
@@ -83,7 +82,7 @@ export class ShardedProjection implements Projection {
   /** Also delivers the events of `shard`, for as long as this node owns it. */
   add(index: number, shard: Shard): void {
     if (this.#isClosed) return;
-    // The part outlives the request that has made this node take the shard.
+    // Leave the current async context, because the projection outlives the request that caused the claim.
     runOutside(() => {
       const part = shard.project({ ...this.#plan, into: this.#into, closed: () => this.#parts.delete(part) });
       this.#parts.set(part, index);
@@ -107,11 +106,11 @@ export class ShardedProjection implements Projection {
     const stopped = [...this.#parts.keys()].map((part) => part[Symbol.asyncDispose]());
     await Promise.all([...stopped, waitAtMost(this.#clock, STOP_TIMEOUT_MS, this.#registered)]);
     this.#hasEnded = true;
-    // By a second call, the name may belong to another projection.
+    // Unregister only once: by the time of a second call, the name may belong to another projection.
     if (!wasClosed) this.#plan.closed();
   }
 
-  /** Gives the batch of a shard to the consumer when it is its turn. One that is abandoned gives up its turn. */
+  /** Passes a batch to the consumer under the concurrency limit. An abandoned batch releases its permit. */
   readonly #into: ProjectionPlan["into"] = (events, context) =>
     this.#batches.run(async () => {
       const { signal } = context;
@@ -147,7 +146,7 @@ export class ShardedProjection implements Projection {
     }
   }
 
-  /** Follows a shard wherever it moves. The progress of another node shows in the cursor that it stores. */
+  /** Waits until one shard has caught up, wherever it runs. For a remote shard, polls the stored cursor. */
   async #caughtUpIn(index: number): Promise<void> {
     const shard = this.#store.shard(this.kind, index);
     let endId = Infinity;
@@ -157,7 +156,7 @@ export class ShardedProjection implements Projection {
       try {
         if (part !== undefined) {
           await part.caughtUp();
-          // A part that stops also releases its waiting callers.
+          // `caughtUp()` also resolves when the shard's projection stops, which does not mean that it has caught up.
           if (!part.isClosed) return;
         }
         const cursor = await shard.cursor(this.name) ?? 0;
@@ -169,7 +168,7 @@ export class ShardedProjection implements Projection {
         if (isStalled) this.#absent.stalled(index);
         if (isStalled || cursor !== unchanged.cursor) unchanged = { cursor, since: now };
       } catch {
-        // The heartbeat reports that the store does not answer.
+        // Ignore the error and poll again. The heartbeat already reports store outages.
       }
       await this.#pause(backoffMs(polls, POLL));
     }

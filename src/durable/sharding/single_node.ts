@@ -1,5 +1,5 @@
 /**
- * The node of a process that uses a shared store without a cluster.
+ * A stand-in for the cluster node, for a process that uses a shared store without a cluster.
  * @module
  */
 
@@ -10,7 +10,7 @@ import type { SharedStore } from "../store/shared_store.ts";
 import { newClaimId } from "../store/store.ts";
 import type { EntityNode, Peers } from "./peers.ts";
 
-/** Begins the name of such a process, before its rank and a random id. Earlier versions' names had neither. */
+/** The name prefix of a process without a cluster. A rank and a random id follow, except in earlier releases. */
 const ALONE = "(alone)";
 
 /**
@@ -61,7 +61,7 @@ function peersOf(self: string): Peers {
   };
 }
 
-/** The random ids in the names break a tie. */
+/** Compares two processes by takeover rank. The random ids in their names break a tie. */
 function ranksBelow(node: string, other: string): boolean {
   return rankOf(node) === rankOf(other) ? node < other : rankOf(node) < rankOf(other);
 }

@@ -10,17 +10,16 @@ import { idOf, keyOf, kindOf, type TellId } from "../store/turn.ts";
 import { TELLS_REMEMBERED_MAX } from "./limits.ts";
 
 /**
- * Looks up whether a tell to this shard is still unhandled. A tell is delivered again when its delivery times out or a
- * shard moves. The commit would find that out, but only after the handler has had its effects. So the sender's outbox
- * is read first: a tell is there until it was handled. Only this shard can handle the tells to it, so one page answers
- * for all of them that it has.
+ * Checks whether a tell to this shard is still unhandled. A tell is redelivered after a timeout or a shard move. The
+ * commit would detect the duplicate, but only after the handler's side effects. So this class first reads the sender's
+ * outbox, where a tell stays until it is handled. Only this shard can handle its tells, so a page can be cached.
  */
 export class UnhandledTells implements TellLookup {
   readonly #store: SharedStore;
   readonly #isOwn: (stream: string) => boolean;
   readonly #known: Set<string> = new Set();
   readonly #reads: Semaphore = new Semaphore(1);
-  /** The tells that were handled while a page was read, which may still have them. */
+  /** The tells that were handled during the current outbox read, whose result may still list them. */
   #handledMeanwhile: Set<string> | undefined;
 
   /** `isOwn` says whether an actor belongs to this shard. */
@@ -29,7 +28,6 @@ export class UnhandledTells implements TellLookup {
     this.#isOwn = isOwn;
   }
 
-  /** See {@linkcode TellLookup.isUnhandled}. */
   async isUnhandled(tell: TellId): Promise<boolean> {
     const id = idOf(tell);
     return this.#known.has(id) || await this.#reads.run(async () => {
@@ -38,7 +36,6 @@ export class UnhandledTells implements TellLookup {
     });
   }
 
-  /** See {@linkcode TellLookup.handled}. */
   handled(tell: TellId): void {
     if (this.#known.size > 0) this.#known.delete(idOf(tell));
     this.#handledMeanwhile?.add(idOf(tell));
@@ -47,7 +44,7 @@ export class UnhandledTells implements TellLookup {
   async #readFrom({ shard, position, n }: TellId): Promise<void> {
     const handled = this.#handledMeanwhile = new Set();
     try {
-      // The id of a shard is made like a stream, of its kind and its index.
+      // A shard id has the form `kind/index`, so the helpers for actor names can parse it.
       const page = await this.#store.shard(kindOf(shard!), Number(keyOf(shard!))).tells({ position, n: n - 1 });
       if (this.#known.size > TELLS_REMEMBERED_MAX) this.#known.clear();
       for (const row of page) {

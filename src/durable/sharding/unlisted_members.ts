@@ -6,10 +6,10 @@
 
 import type { Peers } from "./peers.ts";
 
-/** Members by their names, each with the number of its run if that is known. */
+/** Maps each member's name to the number that identifies its current process, if known. */
 export type MemberRuns = ReadonlyMap<string, number | undefined>;
 
-/** The members that the store left out when it last answered. They get no shards, even while the store is silent. */
+/** Tracks the members that had no lease at the last heartbeat. They get no shards, even during a store outage. */
 export class UnlistedMembers {
   readonly #peers: Pick<Peers, "members" | "runOf">;
   #unlisted: MemberRuns = new Map();
@@ -18,17 +18,17 @@ export class UnlistedMembers {
     this.#peers = peers;
   }
 
-  /** The members now. Read them before the store is asked, because its answer says nothing of one that joins later. */
+  /** Returns the current members. Call it before the heartbeat, whose reply says nothing about later joiners. */
   members(): MemberRuns {
     return new Map(this.#peers.members().map((node) => [node, this.#peers.runOf?.(node)]));
   }
 
-  /** The store has answered with the nodes that have a lease. */
+  /** Records which of `members` are missing from `living`, the lease holders that the store has listed. */
   listed(members: MemberRuns, living: ReadonlySet<string>): void {
     this.#unlisted = new Map([...members].filter(([node]) => !living.has(node)));
   }
 
-  /** Whether a member was left out. A node that has restarted under its name since then is a new member. */
+  /** Whether a member had no lease at the last heartbeat. A node that has restarted since counts as a new member. */
   has(node: string): boolean {
     if (!this.#unlisted.has(node)) return false;
     const run = this.#unlisted.get(node);
