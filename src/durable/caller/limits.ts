@@ -3,5 +3,5 @@
  * @module
  */
 
-/** The pauses between the reads of a `Caller` that waits for a result. */
+/** The backoff with which a `Caller` polls the store for a workflow's result. */
 export const RESULT_POLL = { minMs: 25, maxMs: 1_000 } as const;

@@ -1,10 +1,10 @@
 /**
- * The order in which kinds are declared. A kind that is declared after it was hosted shows that its module has run
- * again, as by hot reload, while the entities have kept the earlier code.
+ * Records the order in which kinds are declared, to detect stale code. If a kind is declared after it was hosted, its
+ * module has run again, as in a hot reload, while the entities still run the earlier code.
  * @module
  */
 
-/** All copies of this library count together, because a reload may bring a new copy. */
+/** All loaded copies of this library share one counter, because a hot reload may load a new copy. */
 const DECLARATIONS = Symbol.for("@cinema/cinema declarations 1");
 
 interface Declarations {
@@ -16,14 +16,13 @@ function declarations(): Declarations {
   return (globalThis as { [DECLARATIONS]?: Declarations })[DECLARATIONS] ??= { count: 0, numbers: new WeakMap() };
 }
 
-/** Freezes a new kind, and notes its position in the order. */
+/** Freezes a new kind, and records its position in the declaration order. */
 export function declared<K extends object>(kind: K): K {
   const all = declarations();
   all.numbers.set(kind, ++all.count);
   return Object.freeze(kind);
 }
 
-/** How many kinds have been declared so far. */
 export function declarationCount(): number {
   return declarations().count;
 }

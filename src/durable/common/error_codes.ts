@@ -1,31 +1,31 @@
 /**
- * The codes by which the library tells its own errors apart. The text of an error is only for people.
+ * Internal error codes, so that the library never has to identify its own errors by their messages.
  * @module
  */
 
-/** What has gone wrong. Codes are sent to other nodes and stored, so they cannot be renamed. */
+/** Identifies an internal error. Codes are stored and sent to other nodes, so they must not be renamed. */
 export type ErrorCode =
   /** A message was not handled, because its idempotency key belongs to a different message. */
   | "key-conflict"
   /** A commit was refused, because a key is too long for an index of the store. */
   | "key-too-long"
-  /** An in-memory actor was not given a message that it may have handled before. */
+  /** A redelivered message was rejected, because the in-memory actor may already have handled it. */
   | "repeat-refused"
-  /** An operation for a workflow has reached a kind of actor. */
+  /** A workflow operation was sent to a kind that is hosted as an actor. */
   | "not-a-workflow"
   /** A workflow has not accepted a message, but may accept it later. */
   | "workflow-not-started"
   | "inbox-full"
-  /** A workflow was not started, because its input gives it invalid tags or no valid place in its queue. */
+  /** A workflow was not started, because the tags or queue settings derived from its input are invalid. */
   | "input-refused"
   /** The output of a workflow cannot be read, because the workflow was deleted. */
   | "workflow-deleted"
   /** A step was no longer needed, and never ran. */
   | "step-not-begun"
-  /** A queue with `busy: "skip"` has turned a workflow away. */
+  /** A queue with `busy: "skip"` has skipped the workflow. */
   | "skipped-by-queue";
 
-/** It is hidden, because the visible fields of a `Rejection` are the user's, and are stored with it. */
+/** The code is kept under a symbol, because the visible fields of a `Rejection` belong to the user and are stored. */
 const CODE = Symbol.for("cinema.errorCode");
 
 /** Gives an error a code, and returns the error. */
@@ -38,7 +38,7 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   try {
     return (error as { readonly [CODE]?: ErrorCode } | null | undefined)?.[CODE];
   } catch {
-    // Anything may have been thrown, even an object that cannot be read.
+    // Any value can be thrown, including an object whose property access throws.
     return undefined;
   }
 }

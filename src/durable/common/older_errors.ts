@@ -6,7 +6,7 @@
 
 import type { ErrorCode } from "./error_codes.ts";
 
-/** What older nodes send: the name of the error's class on the wire, and a part of its text. */
+/** The errors that older nodes send: the class name on the wire, a substring of the message, and the code. */
 const SENT: readonly (readonly [name: string, text: string, code: ErrorCode])[] = [
   ["Rejection", "its idempotency key was used before for a message with other content", "key-conflict"],
   ["Rejection", "its idempotency key came before with another content", "key-conflict"],
@@ -17,7 +17,7 @@ const SENT: readonly (readonly [name: string, text: string, code: ErrorCode])[] 
   ["ActorFailedError", " as a workflow: ", "not-a-workflow"],
 ];
 
-/** The whole texts of the refusals that older releases have stored. */
+/** The exact messages of the rejections that older releases have stored, with their codes. */
 const STORED: ReadonlyMap<string, ErrorCode> = new Map([
   ["The step was cancelled before it began", "step-not-begun"],
   ["The workflow was skipped, because its group is busy", "skipped-by-queue"],
@@ -28,7 +28,7 @@ export function codeOfOlderError(name: string, text: string): ErrorCode | undefi
   return SENT.find(([sentName, part]) => sentName === name && text.includes(part))?.[2];
 }
 
-/** The code of a refusal that was stored without one. */
+/** Infers the error code of a rejection that an older release stored without one. */
 export function codeOfOlderRefusal(text: string): ErrorCode | undefined {
   return STORED.get(text);
 }

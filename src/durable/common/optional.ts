@@ -8,5 +8,5 @@ export function optional<K extends string, V>(name: K, value: V | undefined): { 
   return value === undefined ? {} : { [name]: value } as { readonly [P in K]?: V };
 }
 
-/** `T` without optional fields, so that the compiler finds one that a copy has left out. */
+/** `T` with every key required, so that the compiler reports a field that a copy omits. */
 export type EveryField<T> = { readonly [K in keyof Required<T>]: T[K] };

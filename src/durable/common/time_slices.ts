@@ -1,41 +1,41 @@
 /**
- * Lets the program's code share the event loop where the scheduler of actors does not see it, because Cinema calls it
- * after a wait. One permit or one answer of the store can begin hundreds of such pieces in the same macrotask.
+ * Cooperative time slicing for user code that runs outside the actor scheduler, because the library calls it after a
+ * wait. One permit or one reply from the store can start hundreds of such tasks in the same macrotask.
  * @module
  */
 
 import { type Clock, type ClockTimer, isFaked } from "../../clock.ts";
 import { Queue } from "../../internal/data/queue.ts";
 
-/** Ms after which no further piece begins. It is long enough that pieces which do nothing seldom rest. */
+/** The length of a time slice, after which no new task starts. It is long enough that trivial tasks rarely yield. */
 const SLICE_MS = 20;
 
-/** A commit or a join takes many turns of the event loop, so a rest lasts for a share of the slice before it. */
+/** The pause after a slice, as a fraction of its length. A commit or a join needs many event loop iterations. */
 const REST = { share: 0.1, maxMs: 50 } as const;
 
 /**
- * Makes pieces of one sort, such as steps, rest when they have used up a slice of time. The pieces of a kind keep their
- * order, and the kinds take turns, so that one which computes holds up no other for long.
+ * Makes tasks, such as steps, yield to the event loop once they have used up a time slice. Tasks of one kind stay in
+ * order, and kinds are served round-robin, so that a CPU-bound kind does not starve the others.
  */
 export class TimeSlices {
   #clock: Clock | undefined;
-  /** When the first piece since the last turn of the event loop began. */
+  /** The start of the current slice: when the first task of this event loop iteration started. */
   #since: number | undefined;
-  /** The pieces that wait, by kind. The first kind has the next slice. */
+  /** The waiting tasks, by kind. The first kind in the map gets the next slice. */
   readonly #waiting: Map<string, Queue<() => void>> = new Map();
   #rest: ClockTimer | undefined;
 
-  /** Without a clock nothing waits, as suits virtual time. */
+  /** Without a clock, time slicing is disabled, which suits virtual time. */
   constructor(clock: Clock | undefined) {
     this.#clock = clock;
   }
 
-  /** Whether any piece waits. */
+  /** Whether any task is waiting for a time slice. */
   get isBehind(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** Returns nothing if a piece may begin now. Otherwise it must begin as soon as the promise resolves. */
+  /** Returns undefined if a task may start now. Otherwise the task must start as soon as the promise resolves. */
   wait(kind: string): Promise<void> | undefined {
     if (!this.isBehind && !this.#restIfSpent()) return undefined;
     const queue = this.#waiting.get(kind) ?? new Queue();
@@ -43,14 +43,14 @@ export class TimeSlices {
     return new Promise((begin) => queue.push(begin));
   }
 
-  /** Ends all waits, so that no timer is left. */
+  /** Releases all waiting tasks, and cancels the timer. */
   close(): void {
     this.#clock = undefined;
     this.#rest?.cancel();
     this.#beginWaiting();
   }
 
-  /** Begins a rest if the slice is used up, and returns whether it has. */
+  /** Starts a pause if the current time slice is used up, and returns whether it did. */
   #restIfSpent(): boolean {
     const clock = this.#clock;
     if (clock === undefined || isFaked(clock)) return false;
@@ -62,7 +62,7 @@ export class TimeSlices {
     const usedMs = now - this.#since;
     if (usedMs < SLICE_MS) return false;
     this.#rest = clock.schedule(Math.min(usedMs * REST.share, REST.maxMs), () => {
-      // The runtime may count the rest from the start of the slice. Sockets still get their turn before the next one.
+      // The runtime may time the pause from the start of the slice, so yield once more to let socket I/O run.
       clock.yield().then(() => this.#beginWaiting());
     });
     return true;
@@ -73,7 +73,7 @@ export class TimeSlices {
       if (this.#restIfSpent()) return;
       let isResting = false;
       while (queue.length > 0 && !isResting) {
-        // The piece runs before this function goes on.
+        // The `await` lets the released task run before this loop continues.
         await queue.shift()!();
         isResting = queue.length > 0 && this.#restIfSpent();
       }

@@ -7,12 +7,12 @@
 
 import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/async_variable.ts";
 
-/** Why code runs in the context of a turn that is over, and what to do about it. */
+/** Error text that explains why code may run in the async context of a finished turn, and how to fix that. */
 export const LATE_USE_CAUSES: string = "Either the handler did not await this work: await it, or have it send the " +
   "actor a message. Or this is a callback of a client, queue or socket that was created or first used in that turn: " +
   "create it in started() or at module level, or wrap the callback in AsyncResource.bind()";
 
-/** Made by the first async handler. */
+/** Holds the current scope. Created lazily, when the first async handler runs. */
 let running: AsyncVariable<TurnScope> | undefined;
 
 /** The async context of one call of an async handler. */
@@ -22,9 +22,9 @@ export class TurnScope {
   readonly messageType: string;
   isOver = false;
   hasSucceeded = false;
-  /** The state that its code keeps if the turn has thrown and the actor has continued with a copy. */
+  /** The state object that this turn's code still sees after the turn threw and the actor switched to a copy. */
   discardedState: object | undefined;
-  /** Called when its code uses the state, or the rows of a later turn, after its own turn. */
+  /** Called when code that this turn started uses the state, or a later turn's rows, after this turn has ended. */
   onLateUse: (() => void) | undefined;
 
   constructor(actor: object, messageType: string) {

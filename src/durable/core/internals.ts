@@ -1,5 +1,5 @@
 /**
- * What a gateway and the observer need of `Entities` besides its public methods.
+ * The internal API of `Entities` that gateways and the observer use.
  * @module
  */
 
@@ -13,20 +13,20 @@ import type { Relay } from "../sharding/relay.ts";
 import { type Backend, backendOf } from "../store/store.ts";
 import type { CoreRoutes } from "./routes.ts";
 
-/** The parts of open entities that the layers above may use. */
+/** The internals of an open `Entities` that higher layers may use. */
 export interface EntitiesInternals {
   readonly clock: Clock;
-  /** Reaches the owner of an actor. */
+  /** Routes operations to the node that owns an actor. */
   readonly routes: OperationRoutes;
-  /** The store's time, in ms since 1970. */
+  /** Returns the store's time in Unix milliseconds. */
   now(): number;
-  /** Whether they were closed, or have lost their store for good. */
+  /** Whether the entities were closed, or have permanently lost their store. */
   isClosed(): boolean;
-  /** Calls `closed` once they have closed, or a hot reload has replaced them. */
+  /** Calls `closed` once the entities have closed, or a hot reload has replaced them. */
   readonly onClose: (closed: () => void) => Disposable;
-  /** Whether their node has lost the store and the other nodes, for now. */
+  /** Whether this node can currently reach neither the store nor the other nodes. */
   isCutOff(): boolean;
-  /** Reaches what gateways keep in memory, on any node. */
+  /** Returns the relay that routes requests to the in-memory connections of gateways on any node. */
   relay(): Relay;
   /** See `Backend.keyBytesMax`; `Infinity` if the store has no such limit. */
   keyBytesMax(): number;
@@ -40,7 +40,6 @@ export interface EntitiesInternals {
 
 const internals: WeakMap<object, EntitiesInternals> = new WeakMap();
 
-/** Registers the internals of an `Entities`. */
 export function setInternals(entities: object, routes: CoreRoutes): void {
   const backend = (): Backend | undefined => routes.core.store && backendOf(routes.core.store);
   internals.set(entities, {
@@ -59,7 +58,7 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
   });
 }
 
-/** The parts of entities; undefined for any other value. */
+/** Returns the internals of an `Entities`, or undefined for any other object. */
 export function internalsOf(entities: object): EntitiesInternals | undefined {
   return internals.get(entities);
 }

@@ -3,8 +3,8 @@
  * @module
  */
 
-/** The default for the characters of all cached rows, with their overhead. */
+/** The default size of the row cache in characters, including the overhead per row. */
 export const CACHE_LENGTH = 67_108_864;
 
-/** Schedules of a kind that have series in the metrics. Each is loaded whenever those are collected. */
+/** How many schedules per kind get a time series in the metrics. Each of them is loaded at every collection. */
 export const SCHEDULES_MEASURED_MAX = 20;

@@ -1,5 +1,5 @@
 /**
- * The schedules that the observer and metrics show. A kind may have one for each user, so none reads them all.
+ * Reads schedules for the observer and metrics. A kind may have one per user, so nothing here reads them all.
  * @module
  */
 
@@ -13,7 +13,7 @@ import { kindOf } from "../store/turn.ts";
 import type { EntitiesCore } from "./core.ts";
 import { SCHEDULES_MEASURED_MAX } from "./limits.ts";
 
-/** The kinds of which the store has schedules. */
+/** Returns the workflow kinds that have stored schedules. */
 export async function scheduledKinds(home: EntitiesHome): Promise<readonly string[]> {
   const kinds = new Set<string>();
   let after: string | undefined;
@@ -26,7 +26,7 @@ export async function scheduledKinds(home: EntitiesHome): Promise<readonly strin
   }
 }
 
-/** The first schedules by name of each of these kinds of workflow. Those that do not answer soon are left out. */
+/** Returns the last and next run times of each kind's first schedules by name, omitting those that reply slowly. */
 export async function scheduleTimes(core: EntitiesCore, kinds: readonly string[]): Promise<readonly ScheduleTimes[]> {
   if (kinds.length === 0) return [];
   const found: ScheduleTimes[] = [];

@@ -1,50 +1,49 @@
 /**
- * Cursors: how a reader says where it is in the events of an actor.
+ * Encodes and decodes cursors, which record a reader's position in an actor's events.
  * @module
  */
 
-/** An event of an actor. After a restore its number may name another event, which then has another time. */
+/** Identifies an event. The time is included because a sequence number can be reused after a restore. */
 export interface Position {
   readonly seq: number;
-  /** When it happened, or {@linkcode NO_EVENT}. */
+  /** The time of the event, or {@linkcode NO_EVENT}. */
   readonly at: number;
 }
 
-/** The time of a position before the first event that is kept. */
+/** The sentinel time of the position before the oldest retained event. */
 export const NO_EVENT = -1;
 
-/** A position, and how many parts of its event a reader has if a migration has split it and some are missing. */
+/** A reader's position. If it is in the middle of an event that a migration split, `parts` counts those read. */
 export interface Cursor extends Position {
   readonly parts?: number | undefined;
 }
 
 const CURSOR = /^(?:[0-9a-z]{1,14}_)?(?:0\.0|[1-9]\d{0,14}\.\d{1,15}(?:\.[1-9]\d{0,8})?)$/;
 
-/** Whether a value has the form of a cursor. */
 export function isCursor(value: unknown): value is string {
   return typeof value === "string" && CURSOR.test(value);
 }
 
-/** The text that users keep. */
+/** Encodes a cursor as the string that users store. */
 export function encodeCursor({ seq, at, parts }: Cursor): string {
   if (at === NO_EVENT) return "0.0";
   return parts === undefined ? `${seq}.${at}` : `${seq}.${at}.${parts}`;
 }
 
-/** A cursor that also identifies its reader's view: a hash of the settings that select the reader's events. */
+/** Prefixes a cursor with the reader's view, which is a hash of the settings that filter its events. */
 export function withView(cursor: string, view: string): string {
   return `${view}_${cursor}`;
 }
 
-/** The view that a cursor names, if any. */
+/** Returns the view prefix that {@linkcode withView} added to a cursor, if any. */
 export function viewOf(cursor: string | undefined): string | undefined {
   return cursor?.split("_").at(-2);
 }
 
 /**
- * Reads a cursor.
+ * Parses a cursor string.
  *
- * @throws {TypeError} If it is not one.
+ * @throws {TypeError} If `text` is not a valid cursor.
  */
 export function decodeCursor(text: string): Cursor {
   if (!isCursor(text)) {

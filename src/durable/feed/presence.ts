@@ -1,5 +1,5 @@
 /**
- * Who is present at one actor, as a node that follows it sees that.
+ * A following node's copy of one actor's presence list.
  * @module
  */
 
@@ -10,7 +10,7 @@ import type { Interest } from "./protocol.ts";
 import type { Sink } from "./reader.ts";
 import { type Entries, type Entry, PresenceList, type RosterChange } from "./presence_list.ts";
 
-/** The list of those who are present, or what has changed in it. `count` includes those who are not listed. */
+/** A complete presence list, or a delta to it. `count` includes entries beyond the list's size limit. */
 export interface PresenceChange {
   readonly isWhole: boolean;
   readonly set: readonly Entry[];
@@ -18,29 +18,27 @@ export interface PresenceChange {
   readonly count: number;
 }
 
-/** Receives the whole list first, and then its changes. */
+/** Receives the complete presence list first, and then deltas. */
 export interface PresenceSink extends Sink {
   presence(change: PresenceChange): void;
 }
 
-/**
- * Who is present at one followed actor. It tells the owner the entries of this node, and the sinks those of all nodes.
- */
+/** Syncs one actor's presence: sends this node's entries to the owner, and the merged list to local subscribers. */
 export class Presence {
   /** For each sink, whether it has been given the whole list. */
   readonly sinks: Map<PresenceSink, boolean> = new Map();
   readonly #clock: Clock;
   readonly #own: Map<string, string> = new Map();
-  /** The entries of this node as the owner was last told them, and whether it is known to have them. */
+  /** This node's entries as last sent to the owner. If `#isSent` is false, they must all be sent again. */
   readonly #sent: PresenceList = new PresenceList();
   #isSent = false;
   #hasChanged = false;
-  /** The owner's list, and its run. */
+  /** The copy of the owner's merged list. `#run` identifies the owner's session that it came from. */
   readonly #all: PresenceList = new PresenceList();
   #run = "";
-  /** What the sinks have. */
+  /** The list as it was last delivered to the subscribers. */
   readonly #shown: PresenceList = new PresenceList();
-  /** The entries that a new owner has not heard of yet. */
+  /** Entries that are still shown after a change of owner, although the new owner has not listed them yet. */
   readonly #lingering: Map<string, string> = new Map();
   #grace: ClockTimer | undefined;
 
@@ -48,19 +46,19 @@ export class Presence {
     this.#clock = clock;
   }
 
-  /** The version of the owner's list that it has. */
+  /** The version of this node's copy of the owner's list. */
   get version(): number {
     return this.#all.version;
   }
 
-  /** Sets an entry of this node, or removes it. */
+  /** Sets one of this node's presence entries, or removes it if `text` is undefined. */
   set(id: string, text: string | undefined): void {
     if (text === undefined) this.#own.delete(id);
     else this.#own.set(id, text);
     this.#hasChanged = true;
   }
 
-  /** The part of the next lease. */
+  /** Builds the presence part of the next lease request. */
   interest(): Interest["presence"] {
     const own = this.#hasChanged ? this.#sent.become([{ entries: this.#own, count: this.#own.size }]) : undefined;
     const isSent = this.#isSent;
@@ -85,13 +83,13 @@ export class Presence {
     return true;
   }
 
-  /** The whole list, as the sinks have it. */
+  /** Returns the complete list, as the subscribers currently see it. */
   whole(): PresenceChange {
     const { set, count } = this.#shown.whole();
     return { isWhole: true, set, gone: [], count };
   }
 
-  /** Gives the list to the sinks that have not had it. */
+  /** Sends the complete list to the subscribers that have not received it yet. */
   greet(): void {
     if (this.#run === "") return;
     let whole: PresenceChange | undefined;
@@ -102,7 +100,6 @@ export class Presence {
     }
   }
 
-  /** Stops its timer. */
   close(): void {
     this.#grace?.cancel();
   }

@@ -1,5 +1,5 @@
 /**
- * A list of who is present, which one side keeps and another copies by differences.
+ * A versioned presence list that is replicated by deltas.
  * @module
  */
 
@@ -8,7 +8,7 @@ import { PRESENCE_ENTRIES_MAX } from "../common/limits.ts";
 /** The id of a subscription, and the JSON of its value. */
 export type Entry = readonly [id: string, text: string];
 
-/** What leads from the version `base` of a list to `version`. Without a base, it is the whole list. */
+/** The delta from version `base` of a presence list to `version`. Without `base`, it is the complete list. */
 export interface RosterChange {
   readonly base?: number | undefined;
   readonly version: number;
@@ -17,29 +17,29 @@ export interface RosterChange {
   readonly count: number;
 }
 
-/** Entries, of which there may be more than are listed. */
+/** Presence entries and their total count, which may exceed the number that is listed. */
 export interface Entries {
   readonly entries: ReadonlyMap<string, string>;
   readonly count: number;
 }
 
-/** Who is present at an actor, as a list with a version. Beyond `PRESENCE_ENTRIES_MAX`, entries are only counted. */
+/** An actor's versioned presence list. Entries beyond `PRESENCE_ENTRIES_MAX` are only counted. */
 export class PresenceList implements Entries {
   readonly entries: Map<string, string> = new Map();
   count = 0;
   version = 0;
 
-  /** The whole list. */
+  /** Returns the complete list, as a change that applies to any version. */
   whole(): RosterChange {
     return { version: this.version, set: [...this.entries], gone: [], count: this.count };
   }
 
-  /** The change for a copy that is up to date. */
+  /** Returns an empty delta, for a replica that is up to date. */
   unchanged(): RosterChange {
     return { base: this.version, version: this.version, set: [], gone: [], count: this.count };
   }
 
-  /** Makes this the union of some lists, and returns the change, if any. Those that are listed stay listed. */
+  /** Sets this list to the union of `lists`, and returns any delta. At the size limit, listed entries are kept. */
   become(lists: readonly Entries[]): RosterChange | undefined {
     const { entries } = this;
     const gone = [...entries.keys()].filter((id) => !lists.some((list) => list.entries.has(id)));
@@ -60,7 +60,7 @@ export class PresenceList implements Entries {
     return { base: this.version, version: ++this.version, set, gone, count };
   }
 
-  /** Applies a change to a copy. Returns `false` if it is for another version. */
+  /** Applies a change to this replica. Returns `false` if the change is based on a different version. */
   apply({ base, version, set, gone, count }: RosterChange): boolean {
     if (base === undefined) this.entries.clear();
     else if (base !== this.version) return false;
@@ -72,7 +72,7 @@ export class PresenceList implements Entries {
   }
 }
 
-/** The characters that a change takes in a message. */
+/** Estimates the size of a change in a message, in characters. */
 export function lengthOfChange(change: RosterChange | undefined): number {
   let length = 0;
   for (const [id, text] of change?.set ?? []) length += id.length + text.length;

@@ -1,8 +1,8 @@
 /**
- * One subscription to the events of an actor. It is a cursor and nothing else, so a slow reader costs no memory.
+ * One subscription to an actor's events. It holds only a cursor, so a slow reader needs no buffer.
  *
- * It takes events from the cache if that has the event of its cursor, with the same time. Otherwise it reads through
- * the owner, where `event_log.ts` makes the same comparison. So the same code handles lost pushes, slow readers, new
+ * Events come from the cache if it contains the cursor's event with the same timestamp. Otherwise they are read through
+ * the owner, where `event_log.ts` makes the same check. This one mechanism handles lost pushes, slow readers, new
  * owners and restored stores.
  * @module
  */
@@ -16,35 +16,34 @@ import type { EventPage, ReadEvents } from "./protocol.ts";
 
 /** What all subscribers of a feed have in common. */
 export interface Sink {
-  /** Nothing more will come: the entities have closed or, with an error, the actor cannot be followed. */
+  /** Called when the subscription ends: the entities have closed or, with an error, the actor cannot be followed. */
   ended(error?: Error): void;
 }
 
 /** Receives the events of an actor. */
 export interface EventSink extends Sink {
-  /** How many events it takes now. The parts of a split event may exceed that. */
+  /** Returns how many events the sink can accept now. An event that a migration has split may exceed that. */
   room(): number;
   /**
-   * The next events, as they are after `version` migrations. The first batch, and the first after a reset or of another
-   * version, comes even if it has none.
+   * Receives the next events, with `version` migrations applied. The first batch is delivered even if it is empty, and
+   * so is the first one after a reset or a change of version.
    */
   events(batch: EventBatch, version: number): void;
-  /** The events so far do not lead to the next ones. `isTruncated` says that some before those are left out. */
+  /** Signals that the next events do not continue the previous ones. `isTruncated` means that some are omitted. */
   reset(isTruncated: boolean): void;
 }
 
-/** A page with its rows in the cache, and the run that they belong to. */
+/** An event page whose rows are in the cache, with the id of the owner's session in which it was read. */
 export type CachedPage =
   | (Omit<Extract<EventPage, { kind: "page" }>, "rows"> & { readonly segment: CachedSegment; readonly run: string })
   | Exclude<EventPage, { kind: "page" }>;
 
-/** What a reader needs of its feed. */
 export interface ReaderFeed {
   readonly stream: string;
   readonly run: string;
-  /** How many migrations the events of this run have had. */
+  /** How many migrations the current owner applies to the events. */
   readonly version: number;
-  /** The latest events; undefined while the head is not known. */
+  /** The cached latest events; undefined until the position of the last event is known. */
   readonly tail: CachedSegment | undefined;
   /** Reads from the store. Never rejects. */
   read(
@@ -52,17 +51,13 @@ export interface ReaderFeed {
   ): Promise<CachedPage>;
 }
 
-/** Where a reader begins. */
 export interface ReaderStart extends Pick<ReadEvents, "last" | "counted"> {
   readonly cursor: Cursor | undefined;
-  /** Whether it waits for {@linkcode EventReader.marked}. */
+  /** Whether the reader must wait for its start offset, which {@linkcode EventReader.marked} supplies. */
   readonly needsMark: boolean;
 }
 
-/**
- * One subscription to the events of an actor. It gives a sink the events after its cursor: from the cache if that has
- * the cursor's own event, or from the store.
- */
+/** Delivers an actor's events after a cursor to one sink, from the cache if possible, or else from the store. */
 export class EventReader {
   readonly #sink: EventSink;
   readonly #feed: ReaderFeed;
@@ -70,14 +65,14 @@ export class EventReader {
   readonly #closed: () => void;
   /** Undefined until it is known where the reader begins. */
   #cursor: Cursor | undefined;
-  /** Where the events ended when it subscribed. Undefined once it has begun. */
+  /** The end of the event log when the reader subscribed. Cleared once the reader has started. */
   #startOffset: OffsetResult | "awaited" | undefined;
-  /** The run in whose history the cursor was last found. */
+  /** The id of the owner's session in which the cursor was last verified. */
   #run: string | undefined;
-  /** The page that it has read. The cache may empty it. */
+  /** The page that was last read from the store. The cache may evict its rows. */
   #page: CachedSegment | undefined;
   #isReading = false;
-  /** The version of its last batch; undefined if the sink must get a batch even without events. */
+  /** The migration version of the last batch; undefined if the sink must get a batch even without events. */
   #version: number | undefined;
   #isClosed = false;
 
@@ -95,17 +90,17 @@ export class EventReader {
     this.#closed = closed;
   }
 
-  /** Takes the reply to its request for a start offset. */
+  /** Supplies the start offset that was requested for this reader. */
   marked(offset: OffsetResult): void {
     this.#startOffset = offset;
   }
 
-  /** Gives the sink what it has room for. */
+  /** Delivers events until the sink is full, the reader has caught up, or a read from the store is needed. */
   advance(): void {
     while (!this.#isClosed && !this.#isReading && this.#step());
   }
 
-  /** Calls the sink no more. */
+  /** Closes the subscription without notifying the sink. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -113,14 +108,14 @@ export class EventReader {
     this.#closed();
   }
 
-  /** Closes, and tells the sink. */
+  /** Closes the subscription, and notifies the sink. */
   end(error: Error | undefined): void {
     if (this.#isClosed) return;
     this.close();
     this.#sink.ended(error);
   }
 
-  /** Returns whether it is worth trying again at once. */
+  /** Delivers one batch or starts a read. Returns whether more events may be available immediately. */
   #step(): boolean {
     const { tail, run } = this.#feed;
     if (tail === undefined || this.#startOffset === "awaited") return false;
@@ -131,7 +126,7 @@ export class EventReader {
     if (hasNoEvents && (this.#cursor?.at ?? NO_EVENT) === NO_EVENT) this.#moveTo(tail.end);
     const cursor = this.#cursor;
     const isTrusted = this.#run === run;
-    // A cursor from another run is verified by the time of its event. One without a time must go to the owner.
+    // A cursor from another session is verified by its timestamp. Without one, only the owner can verify it.
     if (cursor === undefined || cursor.parts !== undefined || (cursor.at === NO_EVENT && !isTrusted)) {
       return this.#read();
     }
@@ -143,7 +138,7 @@ export class EventReader {
       return to.seq < tail.end.seq;
     }
     this.#setPage(undefined);
-    // The cursor can be beyond the tail, if a read was quicker than the push.
+    // The cursor can be ahead of the cache, if a read from the store overtook the owner's push.
     const isCaughtUp = segment === tail || (isTrusted && cursor.seq >= tail.end.seq);
     if (!isCaughtUp) return this.#read();
     this.#run = run;

@@ -3,14 +3,14 @@
  * @module
  */
 
-/** How a node reads the inbox. While no rows come, it looks once per heartbeat. */
+/** The timing of inbox polling. While the inbox is idle, a node polls once per heartbeat. */
 export const INBOX_PACE = {
-  /** The pause between looks while rows are coming, and for how long after the last one it stays that short. */
+  /** The polling interval while rows are arriving. It applies until `busyForMs` after the last row. */
   busyLookMs: 40,
   busyForMs: 10_000,
-  /** How long another host of a kind waits before it takes rows that the first host has left. */
+  /** How long the other hosts of a kind wait before they forward rows that the primary host has not. */
   stepInMs: 2_000,
-  /** After how long rows that the hosts of their kind do not take are reported: longer than a handler may take. */
+  /** How long a hosted kind's rows may stay in the inbox before that is reported: longer than a handler may take. */
   stuckMs: 40_000,
   /** The back-off while the receivers have not caught up. */
   waitForRoom: { minMs: 5, maxMs: 250 },

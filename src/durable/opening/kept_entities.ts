@@ -9,7 +9,7 @@
 import { backgroundClock } from "../../clock.ts";
 import { warn } from "../../log.ts";
 
-/** Shorter than an edit takes. The program may assign the entities at any time after it has opened them. */
+/** The search repeats, as the global may be assigned at any time. The interval is shorter than a code edit takes. */
 const SEARCH_INTERVAL_MS = 500;
 
 /** How deep the search goes below a global, and how many properties of one object it looks at. */
@@ -44,12 +44,12 @@ function holds(value: unknown, entities: object, depth: number): boolean {
   return parts.some((part) => holds(part, entities, depth - 1));
 }
 
-/** A getter is not called, because it may load a module or print a warning. */
+/** Reads a property without invoking a getter, which might load a module or print a warning. */
 function dataOf(parent: object, name: PropertyKey): unknown {
   return Object.getOwnPropertyDescriptor(parent, name)?.value;
 }
 
-/** Only `inspect` can look into a promise without a handler, which would hide its rejection from the program. */
+/** Looks into a promise with `inspect`, because attaching a handler would suppress an unhandled rejection. */
 function isFulfilledWith(promise: Promise<unknown>, entities: object, depth: number): boolean {
   const { inspect } = process.getBuiltinModule("node:util");
   let isSeen = false;
@@ -57,7 +57,7 @@ function isFulfilledWith(promise: Promise<unknown>, entities: object, depth: num
   try {
     inspect(promise, { depth, maxArrayLength: BREADTH_MAX });
   } catch {
-    // Another object could not be printed. The search is only for a warning.
+    // Inspecting some other object threw. Ignore that, since the search only serves a warning.
   }
   Reflect.deleteProperty(entities, inspect.custom);
   return isSeen;

@@ -1,5 +1,5 @@
 /**
- * What the first argument of `Entities.open` names.
+ * Parses the first argument of `Entities.open` into a store location.
  * @module
  */
 
@@ -15,13 +15,13 @@ export type Where =
 const EXPECTED = "pass the path of a SQLite file or a postgres:// URL";
 
 /**
- * Reads a path or a URL. Its errors never show a URL, which may have a password.
+ * Parses a path or a URL. Error messages never include a URL, because it may contain a password.
  *
- * @throws {TypeError} If it is neither, or probably does not mean what it says.
+ * @throws {TypeError} If the value is neither, or looks like a mistake.
  */
 export function whereOf(given: unknown): Where {
   const text = given instanceof URL ? given.href : given;
-  // A template turns a variable that is not set into a word.
+  // A template literal turns an unset variable into the string "undefined" or "null".
   if (text === undefined || text === null || text === "" || text === "undefined" || text === "null") {
     throw new TypeError(
       `Cannot open ${JSON.stringify(text)}: ${EXPECTED}. If it comes from an environment variable, that is not set. ` +
@@ -63,11 +63,11 @@ export function whereOf(given: unknown): Where {
 /** The parameters of a URL that select a store. The others only say how to connect to it. */
 const SELECTING = ["host", "port", "dbname", "user", "schema", "options"];
 
-/** A name that is the same whenever a store is opened again, even with another password or other settings. */
+/** Returns a stable identity for a store, which does not depend on the password or the connection settings. */
 export function storeIdentityOf(where: Where): string | undefined {
   if (where.is === "memory") return undefined;
   if (where.is === "sqlite") return platform().absolutePath(where.path);
-  // Poolers tell their customers apart by the user.
+  // The user name is part of the identity, because connection poolers use it to select the tenant.
   const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(where.url.trimEnd())!;
   const parameters = new URLSearchParams(query);
   parameters.delete("schema", "public");

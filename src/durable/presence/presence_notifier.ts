@@ -1,8 +1,8 @@
 /**
- * Tells one actor who is present, from the arrival of its first tab until it knows that the last has left.
+ * Notifies one actor of its presence list, from the arrival of the first tab until the last one has left.
  *
- * A list is stored before the actor gets it, and the next owner begins with the stored one. So once the actor has got a
- * tab, no owner gives it an older list. A gateway holds the calls of a tab back until then.
+ * Each list is stored before it is delivered, and the next owner starts from the stored list. So once the actor has
+ * seen a tab, no owner gives it an older list. A gateway delays a tab's calls until the actor has seen that tab.
  * @module
  */
 
@@ -21,7 +21,7 @@ import { NOTICE_RETRY } from "./limits.ts";
 import { RoundResults } from "./round_results.ts";
 import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
 
-/** What the next owner needs in order to go on. It is stored as JSON. */
+/** An actor's presence state, stored as JSON so that the shard's next owner can continue from it. */
 export interface RoomRecord {
   readonly handler: string;
   readonly tabs: readonly Tab[];
@@ -29,37 +29,36 @@ export interface RoomRecord {
   readonly hasExisted: boolean;
 }
 
-/** What a {@linkcode PresenceNotifier} needs of its shard. */
 export interface PresenceNotifierHost {
   readonly clock: Clock;
-  /** Resolves when the store has said that this node still has the shard. */
+  /** Resolves when the store has confirmed that this node still owns the shard. */
   confirm(): Promise<void>;
-  /** Stores the text of the notifier's {@linkcode RoomRecord}, or deletes it. */
+  /** Stores the serialized {@linkcode RoomRecord}, or deletes it if `text` is undefined. */
   save(text: string | undefined): Promise<void>;
   send(notice: AnyMessage): Promise<unknown>;
-  /** A notice has failed, and will be sent again. */
+  /** Called when a notification has failed and will be retried. */
   failed(error: unknown): void;
-  /** The notifier has ended, and takes no more reports. */
+  /** Called when the last tab has left. The notifier accepts no further reports. */
   emptied(): void;
 }
 
-/** Tells one actor which tabs are present. It sends one notice at a time, with the latest list. */
+/** Tells one actor which browser tabs are present. Sends one notification at a time, with the latest list. */
 export class PresenceNotifier {
-  /** Tells a gateway whether this is still the notifier that has taken its report. */
+  /** Lets a gateway detect that the notifier which received its report has been replaced. */
   readonly id: string = shortId();
   readonly #host: PresenceNotifierHost;
   readonly #tabs: PresentTabs;
   #handler: string;
   #hasExisted: boolean;
-  /** The texts of the record that the store has, and of the list that the actor has, as far as they are known. */
+  /** The JSON that was last stored (`#saved`) and last delivered to the actor (`#told`); undefined if unknown. */
   #saved: string | undefined;
   #told: string | undefined;
   readonly #rounds: RoundResults<true> = new RoundResults();
-  /** The wait for the next change, the pause after a notice, and the longer one after a failure. */
+  /** The loop's three waits: for the next change or expiry, between notifications, and after a failure. */
   #idle: Delay;
   #pause: Delay | undefined;
   #backoff: Delay | undefined;
-  /** Whether a call has begun to wait since the last round began. */
+  /** Whether `told()` was called since the current loop iteration started. If so, the backoff is skipped. */
   #isAwaited = false;
   #isClosed = false;
 
@@ -71,7 +70,7 @@ export class PresenceNotifier {
     this.#idle = this.#untilNextEnd();
   }
 
-  /** Takes the report of a gateway. */
+  /** Applies a gateway's report of its tabs, and wakes the notification loop. */
   report(report: TabReport): void {
     this.#handler = report.handler;
     this.#tabs.report(report, this.#host.clock.now());
@@ -79,14 +78,14 @@ export class PresenceNotifier {
     this.#idle.end();
   }
 
-  /** Resolves with whether the actor has got a list that reflects all reports so far. */
+  /** Resolves to whether the actor has received a presence list that reflects all reports so far. */
   told(): Promise<boolean> {
     this.#isAwaited = true;
     this.#backoff?.end();
     return this.#rounds.latest;
   }
 
-  /** A turn of the actor was stored. An actor that is created again after its deletion needs the list again. */
+  /** Called for each committed turn of the actor. An actor that is deleted and recreated needs the list again. */
   stored({ isDeleted, state, events }: Turn): void {
     if (!isDeleted && state === undefined && events === undefined) return;
     if (isDeleted) this.#told = undefined;
@@ -124,7 +123,7 @@ export class PresenceNotifier {
     }
   }
 
-  /** Leaves the rest to the next owner. */
+  /** Stops notifying. The shard's next owner continues from the stored record. */
   close(): void {
     this.#isClosed = true;
     this.#idle.end();
@@ -138,7 +137,7 @@ export class PresenceNotifier {
     return new Delay(clock, Math.max(0, this.#tabs.nextEnd - clock.now()));
   }
 
-  /** The store has a record for as long as the actor may believe that somebody is present. */
+  /** Stores and delivers a list. The record is deleted only after the actor has been told that the list is empty. */
   async #update(tabs: readonly Tab[]): Promise<void> {
     if (tabs.length > 0) await this.#save({ handler: this.#handler, tabs, hasExisted: this.#hasExisted });
     await this.#tell(tabs);
@@ -167,13 +166,13 @@ export class PresenceNotifier {
       const isHandlerRemoved = tabs.length === 0 && error instanceof UnhandledMessageError;
       if (isRejection(error) || isHandlerRemoved) return;
       this.#told = undefined;
-      // A handler that is broken, or an actor that is held, must not keep calls from getting their own answers.
+      // Release the waiting calls: a broken presence handler or a held actor must not block their own replies.
       if (!isUndelivered(error)) this.#rounds.end(true);
       throw error;
     }
   }
 
-  /** Decides when it is the notice's turn, because the message before it may delete the actor. */
+  /** Whether to deliver a notification. Checked at dequeue time, since an earlier message may delete the actor. */
   #admits(isStored: boolean): boolean {
     if (isStored) this.#noteExistence();
     const isDeleted = !isStored && this.#hasExisted;
@@ -187,7 +186,7 @@ export class PresenceNotifier {
   }
 }
 
-/** Whether a notice has failed through no fault of the actor. */
+/** Whether a notification failed because of the store or the mailbox, rather than in the actor's handler. */
 function isUndelivered(error: unknown): boolean {
   return [NotStoredError, StoreLostError, MailboxClosedError, MailboxFullError].some((type) => error instanceof type);
 }

@@ -1,6 +1,6 @@
 /**
- * The actors of one shard at which tabs are present. Their records lie beside the shard's indexes, as `index/layout.ts`
- * describes, so that an actor learns that it is empty even if every process has died meanwhile.
+ * Tracks browser tab presence for the actors of one shard. The records are stored with the shard's indexes (see
+ * `index/layout.ts`), so that an actor learns that all tabs have left even if every process died meanwhile.
  * @module
  */
 
@@ -21,9 +21,9 @@ import type { NoticeCheck, TabReport } from "./tabs.ts";
 export class ShardPresence implements Attendance {
   readonly #store: IndexStore;
   readonly #runtime: Runtime;
-  /** By stream. */
+  /** The notifiers, by actor name (`kind/key`). */
   readonly #rooms: Map<string, PresenceNotifier> = new Map();
-  /** By kind: the read of its records, and the timer that repeats a failed one. */
+  /** For each kind, the load of its stored presence records. `#retries` has the timers that retry failed loads. */
   readonly #restored: Map<string, Promise<void>> = new Map();
   readonly #retries: Map<string, ClockTimer> = new Map();
   #shutdown: Disposable | undefined;
@@ -45,7 +45,7 @@ export class ShardPresence implements Attendance {
     });
   }
 
-  /** Takes the report of a gateway, and resolves with the id of the actor's notifier, if there is one. */
+  /** Applies a gateway's report of its tabs, and resolves to the id of the actor's notifier, if there is one. */
   async report(stream: string, report: TabReport): Promise<string | undefined> {
     await this.#restored.get(kindOf(stream));
     if (this.#isClosed) throw closedError(stream, "its shard is closing");
@@ -57,7 +57,7 @@ export class ShardPresence implements Attendance {
     return room?.id;
   }
 
-  /** Answers a {@linkcode NoticeCheck}. */
+  /** Resolves to whether the actor has been notified of the reports that the notifier `id` received. */
   async check(stream: string, { room: id }: NoticeCheck): Promise<boolean> {
     const room = this.#rooms.get(stream);
     return room?.id === id && await room.told();

@@ -1,8 +1,8 @@
 /**
- * The tabs that are present at an actor, as its owner gathers them from the reports of gateways.
+ * The browser tabs that are present at an actor, which its owner collects from the reports of gateways.
  *
- * This is not the list that pages see. That one follows each connection and each `setPresence` at once, while an actor
- * makes decisions that last, and so must not hear of a departure before it is certain.
+ * This differs from the list that clients see, which reflects each connection and `setPresence` immediately. An actor
+ * makes durable decisions, so it is notified of a departure only once that is certain.
  * @module
  */
 
@@ -11,58 +11,53 @@ import { CLOSED_TAB_MS, LATE_EXPIRY_MS, UNREPORTED_TAB_MS } from "./limits.ts";
 
 /** A client that is present at an actor. */
 export interface Tab {
-  /** It stays the same when the client reconnects, to any gateway. */
+  /** The tab's id, which stays the same when the client reconnects to any gateway. */
   readonly id: string;
-  /** The JSON of its value. */
+  /** The tab's presence value, as JSON. */
   readonly text: string;
-  /** The id of the gateway that it is connected to, and since when. */
+  /** The id of the gateway that the tab is connected to. `since` is the time at which it connected. */
   readonly gateway: string;
   readonly since: number;
 }
 
-/** All tabs that one gateway has at an actor. */
+/** One gateway's complete list of the tabs that are present at an actor. */
 export interface TabReport {
   readonly name: "attendance.report";
-  /** The type of the message by which the actor is told. */
+  /** The message type with which the actor is notified of presence changes. */
   readonly handler: string;
   readonly gateway: string;
   readonly tabs: readonly Tab[];
 }
 
-/** Whether an operation is the report of a gateway. */
 export function isTabReport(operation: Operation): operation is TabReport {
   return operation.name === "attendance.report";
 }
 
-/** Asks whether the actor knows of the reports so far. The answer waits for their notice. */
+/** Asks whether the actor has been notified of all presence reports so far. The reply waits for the notification. */
 export interface NoticeCheck {
   readonly name: "attendance.check";
-  /** The reply to a report. If the notifier has another id by now, the report may be lost. */
+  /** The notifier id that a report returned. If the notifier has changed since, the report may have been lost. */
   readonly room: string;
 }
 
-/** Whether an operation is such a check. */
 export function isNoticeCheck(operation: Operation): operation is NoticeCheck {
   return operation.name === "attendance.check";
 }
 
 interface Visit {
   tab: Tab;
-  /** Whether its gateway has stopped listing it. */
+  /** Whether the tab's gateway has stopped listing it. */
   isClosed: boolean;
-  /** Whether it has been given more time since its last report. */
+  /** Whether the tab's expiry has already been extended since it was last reported. */
   isExtended: boolean;
   endsAt: number;
 }
 
-/**
- * The tabs that are present at one actor, in the order of their arrival. Each is kept until its time to come back is
- * over.
- */
+/** The tabs that are present at one actor, in arrival order. Each is kept for a grace period to reconnect. */
 export class PresentTabs {
   #visits: Visit[];
 
-  /** The tabs that an earlier owner has stored get their whole time again. */
+  /** Tabs that a previous owner has stored start with a full expiry period. */
   constructor(stored: readonly Tab[], now: number) {
     this.#visits = stored.map((tab) => visitOf(tab, now));
   }
@@ -71,12 +66,12 @@ export class PresentTabs {
     return this.#visits.map(({ tab }) => tab);
   }
 
-  /** When the next one leaves, unless it is reported again; `Infinity` if there is none. */
+  /** The earliest time at which a tab expires unless it is reported again; `Infinity` if there are no tabs. */
   get nextEnd(): number {
     return this.#visits.reduce((first, { endsAt }) => Math.min(first, endsAt), Infinity);
   }
 
-  /** Takes the report of a gateway. */
+  /** Merges a gateway's report: refreshes or adds the listed tabs, and marks its other tabs as closed. */
   report({ gateway, tabs }: TabReport, now: number): void {
     const unmatched = new Map(tabs.map((tab) => [tab.id, tab]));
     for (const visit of this.#visits) {
@@ -101,8 +96,8 @@ export class PresentTabs {
   }
 
   /**
-   * Removes those whose time is over. An owner that comes to this late has stood still or was cut off, so the silence
-   * of a gateway proves nothing, and its tabs get their time once more.
+   * Removes expired tabs. If this runs late, the owner itself was stalled or disconnected, so missing reports prove
+   * nothing, and the expiry of open tabs is extended once.
    */
   expire(now: number): void {
     for (const visit of this.#visits) {

@@ -1,5 +1,5 @@
 /**
- * Warns of a call whose kind is not the declaration that was hosted, so that other code runs than the caller expects.
+ * Warns when a call uses another declaration of a kind than the hosted one, so that unexpected code would run.
  * @module
  */
 
@@ -8,10 +8,10 @@ import { isDeclaredAfter } from "../common/declarations.ts";
 import type { Kind } from "../common/kind.ts";
 import type { Generation } from "./generation.ts";
 
-/** Warns when the owner of a generation calls a kind through another declaration than the one that it has hosted. */
+/** Warns when a program calls a kind through a different declaration than the one that it has hosted. */
 export class DeclaredTwice {
   readonly #own: Generation;
-  /** The code of the workflows that were declared with it, by name. */
+  /** The function of each hosted workflow whose declaration includes its code, by kind name. */
   readonly #codes: Map<string, unknown> = new Map();
 
   constructor(own: Generation) {
@@ -28,7 +28,7 @@ export class DeclaredTwice {
     this.#warnOfOtherCode(kind);
   }
 
-  /** Entities that a program keeps through a hot reload, as on `globalThis`, are called with kinds that are newer. */
+  /** Detects entities that were kept across a hot reload, as on `globalThis`: their callers use newer declarations. */
   #warnOfOldCode(kind: Kind): void {
     if (!isDeclaredAfter(kind, this.#own.hostedAfter.get(kind.name) ?? Infinity)) return;
     this.#own.hostedAfter.delete(kind.name);
@@ -42,7 +42,7 @@ export class DeclaredTwice {
     );
   }
 
-  /** A copied declaration may have kept the name of the original. */
+  /** Detects two workflows with the same name, as when a declaration was copied and not renamed. */
   #warnOfOtherCode({ name, code }: Kind & { code?: unknown }): void {
     if (code === undefined || code === (this.#codes.get(name) ?? code)) return;
     this.#codes.delete(name);

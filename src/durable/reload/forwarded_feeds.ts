@@ -21,7 +21,7 @@ import type { EventSink, Sink } from "../feed/reader.ts";
 import type { ReloadRoutes } from "./reload_routes.ts";
 import type { Generation } from "./generation.ts";
 
-/** The feeds of whichever generation serves an open store. */
+/** Forwards subscriptions to the entities that currently serve the store, across hot reloads. */
 export class ForwardedFeeds implements FeedReaders {
   readonly #forwarder: ReloadRoutes;
 
@@ -37,7 +37,7 @@ export class ForwardedFeeds implements FeedReaders {
     return this.#forwarder.core.feeds.failure;
   }
 
-  /** The class of the state is that of the code which opened these entities. */
+  /** Checks against the original core, because `state` is a class from the code that opened these entities. */
   checkFollowable(kind: Kind, state: abstract new (...args: never) => object): void {
     this.#forwarder.own.feeds.checkFollowable(kind, state);
   }
@@ -56,7 +56,7 @@ export class ForwardedFeeds implements FeedReaders {
     return { wake: () => lasting.current?.wake(), close: () => lasting.close() };
   }
 
-  /** An entry belongs to its generation, so presence ends with it, and the page joins again. */
+  /** Presence does not survive a hot reload: the subscription ends, and the client joins again. */
   join(kind: Kind, key: string, text: string | undefined, sink: PresenceSink): Omit<PresenceSubscription, "id"> {
     const lasting = new LastingSubscription(
       this.#forwarder,
@@ -84,10 +84,7 @@ export class ForwardedFeeds implements FeedReaders {
   }
 }
 
-/**
- * A subscription that outlasts hot reloads. It subscribes as soon as its kind is served, and again whenever its
- * generation is replaced.
- */
+/** A subscription that survives hot reloads. It subscribes once its kind is hosted, and again after each reload. */
 class LastingSubscription<S extends FeedSubscription> implements FeedSubscription {
   current: S | undefined;
   readonly #forwarder: ReloadRoutes;
@@ -122,7 +119,7 @@ class LastingSubscription<S extends FeedSubscription> implements FeedSubscriptio
     const generation = this.#forwarder.current;
     if (generation === this.#generation) return this.#sink.ended();
     this.#generation = generation;
-    // Outputs are a built-in kind, which a new generation hosts only on demand.
+    // Workflow outputs are a built-in kind, which the reloaded entities host only on demand.
     generation.core.builtIns.found(this.#kind);
     this.current = this.#subscribe(generation.core.feeds, (error) => {
       if (error !== undefined || !generation.isReplaced) return this.#sink.ended(error);

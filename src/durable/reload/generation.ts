@@ -1,5 +1,5 @@
 /**
- * What one call of `Entities.open` with a path or a URL has opened. Hot reload replaces it by the next generation.
+ * A generation is everything that one `Entities.open` call with a path or a URL has opened. Hot reload replaces it.
  * Code never moves between generations, because one copy of the library cannot run the classes of another.
  * @module
  */
@@ -22,16 +22,16 @@ import { forgetSubclasses } from "../value/rejections.ts";
 import { withOwnClasses } from "./value_transfer.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "./limits.ts";
 
-/** Opens a core on parts that are open already. */
+/** Opens an `EntitiesCore` on a system, store and node that are already open. */
 export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<EntitiesCore>;
 
-/** A core with the system, the store and the node that it owns. Other copies of this library call it too. */
+/** An `EntitiesCore` with its own system, store and node. Other loaded copies of the library call its members too. */
 export class Generation {
   readonly core: EntitiesCore;
   readonly options: OpenOptions;
-  /** Set when it begins to close for a successor, to which its unfinished waits and subscriptions then move. */
+  /** Set when a hot reload starts closing this generation. Pending waits and subscriptions move to the next one. */
   isReplaced = false;
-  /** For each kind that its owner has hosted: how many kinds had been declared by then. */
+  /** For each hosted kind, the value of `declarationCount()` when it was hosted. Used to detect stale code. */
   readonly hostedAfter: Map<string, number> = new Map();
   readonly #parts: AsyncDisposableStack;
   #calls = 0;
@@ -50,7 +50,7 @@ export class Generation {
     this.#parts = parts;
   }
 
-  /** Opens everything, or leaves nothing open. */
+  /** Opens the system, the store, the node and the core. On failure, closes whatever was already opened. */
   static async open(where: Where, options: OpenOptions, openCore: OpenCore): Promise<Generation> {
     if (typeof AsyncDisposableStack === "undefined") {
       throw new Error(`Cannot open entities: this runtime is too old; it needs ${RUNTIMES}, or later`);
@@ -78,7 +78,7 @@ export class Generation {
     return this.#closing;
   }
 
-  /** Whether the running code is one of its actors or projections. Closing waits for those, so they must not wait. */
+  /** Whether the caller is an actor or projection of this generation. Delaying its calls would deadlock the close. */
   get isCalling(): boolean {
     return contextOwner()?.runtime === runtimeOf(this.core.system) || this.#inProjection?.getStore() === true;
   }
@@ -89,17 +89,17 @@ export class Generation {
     return this.core.project({ ...args, into: (...told) => inProjection.run(true, () => into(...told)) });
   }
 
-  /** The message as this generation's copy of the library expects it. Only a delivery has a class. */
+  /** Wraps a message in the `Delivery` class of this generation's copy of the library. */
   adopt(message: AnyMessage, origin: Delivery["origin"]): AnyMessage {
     return new Delivery(message, origin);
   }
 
-  /** A message from another load of the program, with objects of the classes that this generation's code has. */
+  /** Rebuilds a message from another load of the program with the classes of this generation's code. */
   withOwnClasses(message: AnyMessage): AnyMessage {
     return withOwnClasses(message);
   }
 
-  /** Makes a call, which {@linkcode Generation.idle} waits for. */
+  /** Runs a call, and counts it as in flight for {@linkcode Generation.idle}. */
   track<R>(call: (generation: Generation) => Promise<R>): Promise<R> {
     const reply = call(this);
     this.#calls++;
@@ -107,12 +107,12 @@ export class Generation {
     return reply;
   }
 
-  /** Resolves when no call is under way. */
+  /** Resolves when no call is in flight. */
   async idle(): Promise<void> {
     if (this.#calls > 0) await (this.#idle ??= Promise.withResolvers()).promise;
   }
 
-  /** Closes for a successor. It serves while steps finish; from `holdCalls` on, it only answers the calls it has. */
+  /** Closes for a hot reload: drains steps, stops new calls with `holdCalls`, and waits for the calls in flight. */
   async giveWay(holdCalls: () => void): Promise<void> {
     if (this.#closing === undefined) await this.core.drainSteps(CLOSING_STEPS_MS);
     this.isReplaced = true;
@@ -121,7 +121,7 @@ export class Generation {
     await this.close(0).finally(forgetSubclasses);
   }
 
-  /** Waits for running steps, and then closes the entities and their parts. */
+  /** Waits for running steps, and then closes the entities with their node, store and system. */
   close(timeoutMs: number): Promise<void> {
     return this.#closing ??= this.core.close({ timeoutMs, parts: this.#parts });
   }

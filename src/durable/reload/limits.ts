@@ -3,17 +3,17 @@
  * @module
  */
 
-/** Ms that entities which own their store wait for running steps when they close. Most platforms allow 10 to 30 s. */
+/** How long entities that own their store wait for running steps at close. Most platforms allow 10 to 30 s. */
 export const CLOSING_STEPS_MS = 10_000;
 
-/** Ms that entities which are being replaced wait for the answers to calls that they have accepted. */
+/** How long a hot reload waits for the calls in flight before it closes the old entities. */
 export const RELOAD_CALLS_MS = 10_000;
 
-/** Ms for which calls wait after a hot reload until the new code hosts their kind. It may await something first. */
+/** How long calls wait after a hot reload for the new code to host their kind, since it may await something first. */
 export const RELOAD_HOSTING_MS = 5_000;
 
-/** Ms for which a process of `next build` keeps the store open at a time, while others may be waiting for it. */
+/** How long a `next build` process keeps the store open at a time, while other processes may be waiting for it. */
 export const BUILD_OPEN_MS = 500;
 
-/** Ms that a process of `next build` waits for its turn at the store. Next.js gives up on a page after a minute. */
+/** How long a `next build` process waits for the store's lock. Next.js gives up on a page after a minute. */
 export const BUILD_LOCK_MS = 30_000;

@@ -1,6 +1,6 @@
 /**
- * The production server of Next.js loads a module several times, although its code cannot have changed. So there the
- * entities of the first load keep running, and later loads are their guests.
+ * The Next.js production server loads a module several times, although its code cannot have changed. The entities of
+ * the first load therefore keep running, and later loads ("guests") forward their calls to them.
  * @module
  */
 
@@ -15,13 +15,13 @@ import { RELOAD_HOSTING_MS } from "./limits.ts";
 import type { OpenStore, SharedOpenStore } from "./open_store.ts";
 
 /**
- * The store as a later load of a module sees it: calls go to the entities that are already running. A guest's own
- * generation is in memory, and only checks what it hosts.
+ * The store as a repeated load of a module sees it: calls go to the entities that are already running. The repeated
+ * load's own entities are an in-memory placeholder, which only validates what is hosted.
  */
 export class GuestStore implements OpenStore {
   readonly isGuest = true;
   readonly #shared: SharedOpenStore;
-  /** For each kind that the guest has hosted: the wait for the first load, which may not have hosted it yet. */
+  /** For each kind that this load has hosted, a bounded wait until the module's first load has hosted it too. */
   readonly #kinds: Map<string, Promise<void>> = new Map();
   readonly #limits: Set<Delay> = new Set();
   #isClosed = false;
@@ -89,7 +89,7 @@ export class GuestStore implements OpenStore {
     return hosted;
   }
 
-  /** Waits until the first load has started a kind or a projection too, and warns if it does not. */
+  /** Waits until the module's first load runs a kind or a projection too, and warns if it does not in time. */
   async #until(isRunning: () => boolean, name: string): Promise<void> {
     if (isRunning()) return;
     const limit = new Delay(systemClock, RELOAD_HOSTING_MS);

@@ -1,5 +1,5 @@
 /**
- * Values that pass from one load of the program's modules to another, which has classes of its own.
+ * Converts values that pass between two loads of the program's modules, each of which has its own classes.
  * @module
  */
 
@@ -10,14 +10,14 @@ import { textOfValue } from "../../values/encode.ts";
 import { TAGGED } from "../../values/tags.ts";
 import { matchByName } from "../value/rejections.ts";
 
-/** The value with objects of the classes that were registered through this copy, whose `#private` fields work here. */
+/** Rebuilds instances of registered classes with this load's classes, so that their `#private` fields work here. */
 export function withOwnClasses<T>(value: T): T {
   if (typeof value !== "object" || value === null || !hasOwnClasses()) return value;
   try {
     const text = textOfValue(value);
     return text?.includes(`"${TAGGED}${CLASS_PREFIX}`) ? valueOfText(text) as T : value;
   } catch {
-    // An in-memory actor may reply with anything. `instanceof` still recognizes the registered classes in it.
+    // An in-memory actor's reply may not be serializable. `instanceof` still recognizes registered classes in it.
     return value;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The only way from `src/` to `cluster/`, which a `postgres://` URL needs. The `package.json` beside it tells bundlers
- * to leave it out for a browser, where they could not resolve the modules of Node.js that the cluster imports.
+ * The only import of `cluster/` from `src/`, needed for `postgres://` URLs. The adjacent `package.json` excludes this
+ * file from browser bundles, which could not resolve the Node.js modules that the cluster imports.
  * @module
  */
 
