@@ -1,7 +1,7 @@
 /**
- * Tracks which async turn of a durable actor the running code belongs to, also after an `await` and when the turn is
- * over. Code in the context of a failed turn is kept out of later turns. Code in that of a successful turn counts for
- * the turn that is running, because a client or a queue may call back in the context of the turn that first used it.
+ * Tracks which async turn of a durable actor started the running code, even after an `await` or the end of the turn.
+ * Code from a failed turn may not affect later turns. Code from a successful turn is treated as part of the current
+ * one, because a client or a queue may run callbacks in the async context of the turn that first used it.
  * @module
  */
 

@@ -28,9 +28,9 @@ export interface EntitiesInternals {
   isCutOff(): boolean;
   /** Returns the relay that routes requests to the in-memory connections of gateways on any node. */
   relay(): Relay;
-  /** See `Backend.keyBytesMax`; `Infinity` if the store has no such limit. */
+  /** The store's size limit for an indexed key, or `Infinity` if it has none; see `Backend.keyBytesMax`. */
   keyBytesMax(): number;
-  /** See `Backend.canStoreTimer`. */
+  /** Whether an actor's name and a timer's name fit into the store's indexes; see `Backend.canStoreTimer`. */
   canStoreTimer(stream: string, name: string): Promise<boolean>;
   /** Reports an event, as `EventReporter.emit` does. */
   emit(event: DurableEvent): void;

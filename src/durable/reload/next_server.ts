@@ -71,7 +71,7 @@ export class GuestStore implements OpenStore {
     };
   }
 
-  /** Leaves the running entities open. If they are closing too, as on a signal, this waits for that. */
+  /** Closes only the placeholder. If the running entities are also closing, as on a signal, waits for them. */
   async close(standIn: Generation): Promise<void> {
     this.#isClosed = true;
     for (const limit of this.#limits) limit.end();
