@@ -34,7 +34,7 @@ class Dog extends Animal {
   }
 }
 
-Deno.test("Actor handles messages with methods of its own, of its base classes and with those that override them", async () => {
+Deno.test("Actor dispatches messages to its own, inherited and overriding methods", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Dog());
   assertEquals(await addr.send(ask("name")), "dog, animal");
@@ -68,7 +68,7 @@ Deno.test("Actor gives each handler the message and a context, and `this` is the
   assertEquals(await system.spawn(() => new Self()).send(ask("self")), "2,self,true,true");
 });
 
-Deno.test("Actor may have messages named then, name, length, send, id or like members of its context", async () => {
+Deno.test("Actor handles message types such as then, name, length and send", async () => {
   await using system = new ActorSystem();
   class Odd extends Actor<Ask<"then" | "name" | "length" | "send" | "stop" | "catch" | "toJSON">> {
     then = (): string => "then";
@@ -117,7 +117,7 @@ class Hooked extends Actor<Ask<"log">> {
   }
 }
 
-Deno.test("Actor does not let a message call its hooks or a method of every object, and lives on", async () => {
+Deno.test("a message named after a hook or an Object method is unhandled, and the actor keeps running", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Hooked());
   const untyped = addr as unknown as Addr<Message & { type: string }>;
@@ -126,7 +126,7 @@ Deno.test("Actor does not let a message call its hooks or a method of every obje
   assertEquals(await addr.send(ask("log")), "started");
 });
 
-Deno.test("Actor has no handler in what Object.prototype was given meanwhile", async () => {
+Deno.test("Actor does not use a property added to Object.prototype as a handler", async () => {
   await using system = new ActorSystem();
   class Clean extends Actor<Ask<"clean">> {
     clean(): string {
@@ -166,7 +166,7 @@ Deno.test("Actor handles one message at a time, whatever its handlers wait for",
   assertEquals(trace, [0, 1, 2, 3].flatMap((n) => [`in ${n}`, `out ${n}`]));
 });
 
-Deno.test("Actor of a restarted incarnation is a new instance with handlers of its own", async () => {
+Deno.test("a restart creates a new Actor instance with its own handlers", async () => {
   await using system = new ActorSystem();
   let made = 0;
   class Numbered extends Actor<Ask<"number" | "fail">> {

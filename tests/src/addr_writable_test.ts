@@ -30,7 +30,7 @@ Deno.test("Addr.writable() feeds an actor in order, and a closed stream leaves i
   assertEquals(ledger.handled, [...once, ...once, -1]);
 });
 
-Deno.test("Addr.writable() holds its source back while the mailbox is full", async () => {
+Deno.test("Addr.writable() applies backpressure while the mailbox is full", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { capacity: 3, held: true });
@@ -66,7 +66,7 @@ Deno.test("Addr.writable() errors when the actor ends, and the pipe cancels its 
   }
 });
 
-Deno.test("Addr.writable() that is aborted takes its waiting message back, and the actor lives on", async () => {
+Deno.test("aborting Addr.writable() withdraws its waiting message and leaves the actor running", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -92,7 +92,7 @@ Deno.test("Addr.writable() that is aborted takes its waiting message back, and t
   assertEquals(ledger.handled, [0, 1, -1]);
 });
 
-Deno.test("Addr.writable() errors for a message that is refused, or when too many wait, and the actor lives on", async () => {
+Deno.test("Addr.writable() errors on an invalid message or beyond maxWaiting, and the actor keeps running", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { capacity: 1, maxWaiting: 0, held: true });
@@ -112,7 +112,7 @@ Deno.test("Addr.writable() errors for a message that is refused, or when too man
   assertEquals([ledger.handled, addr.isAlive], [[0, 1], true]);
 });
 
-Deno.test("Addr.writable() gives a stream of its own each time, and several feed one actor side by side", async () => {
+Deno.test("Addr.writable() returns a new stream each time, and several can feed one actor concurrently", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system, { capacity: 2 });
   await Promise.all([1, 2, 3].map(() => source(200).readable.pipeTo(addr.writable())));
@@ -121,7 +121,7 @@ Deno.test("Addr.writable() gives a stream of its own each time, and several feed
   for (let n = 0; n < 200; n++) assertEquals(counts.get(n)?.length, 3);
 });
 
-Deno.test("Addr.writable() that is over is forgotten by the actor, however it ended", async () => {
+Deno.test("Addr.writable() removes its listener from the actor when it closes, aborts or errors", async () => {
   await using system = new ActorSystem();
   const { addr } = spawnTaker(system);
   const cell = cellOf(addr)!;

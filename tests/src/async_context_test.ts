@@ -77,7 +77,7 @@ class Child extends Actor {
 const turnOfTheLoop = () => new Promise((resolve) => setTimeout(resolve, 10));
 
 for (const telemetry of [false, true]) {
-  Deno.test(`user code runs in nobody's async context, whoever wakes the actor${telemetry ? ", with telemetry too" : ""}`, async () => {
+  Deno.test(`actor code does not inherit the async context of the caller that wakes it${telemetry ? ", with telemetry too" : ""}`, async () => {
     using _telemetry = telemetry ? startTelemetry() : undefined;
     const seen: Seen = [];
     const unobserved: unknown[] = [];

@@ -18,7 +18,7 @@ class Hooked extends Actor {
   override started(): void {}
 }
 
-Deno.test("no message calls what an actor has from its base class", async () => {
+Deno.test("a message cannot invoke a member of the Actor base class", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Hooked()) as unknown as Addr<Message & { type: string }>;
   for (const type of namesIn(new Hooked())) await assertRejects(() => addr.send({ type }), UnhandledMessageError);
@@ -44,7 +44,7 @@ class Counter extends DurableActor<Count, { n: number }> {
   }
 }
 
-Deno.test("no message calls what a durable actor has from its base class, and its hooks keep it from nothing", async () => {
+Deno.test("a message cannot invoke a member of DurableActor, and overriding hooks does not break persistence", async () => {
   const Counters = entity<Count>("counter");
   const store = new MemoryStore();
   for (const expected of [1, 2]) {

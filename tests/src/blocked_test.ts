@@ -34,7 +34,7 @@ async function spawnFull(system: ActorSystem, clock: ManualClock) {
   return full;
 }
 
-Deno.test("A blocked event comes once, when a sender has waited for 5 s, and not when it waited less", async () => {
+Deno.test("a blocked event is emitted once, after a sender has waited 5 s and no earlier", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);

@@ -33,7 +33,7 @@ const ways: readonly ((ctx: Context<Do>) => Promise<unknown>)[] = [
 /** What was told, without what begins. */
 const kinds = (events: readonly SystemEvent[]) => events.map(({ kind }) => kind).filter((kind) => kind !== "started");
 
-Deno.test("a handler that gives up when its signal aborts has not failed, and the stop goes on with its own reason", async () => {
+Deno.test("a handler that throws the abort reason of ctx.signal is not a failure, and the stop reason is kept", async () => {
   for (const way of ways) {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
@@ -55,7 +55,7 @@ Deno.test("a handler that gives up when its signal aborts has not failed, and th
   }
 });
 
-Deno.test("a tell whose handler gave up is a dead letter, abandoned, and a shutdown keeps its reason", async () => {
+Deno.test("a tell whose handler is aborted by shutdown() becomes an abandoned dead letter", async () => {
   const stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a");
@@ -67,7 +67,7 @@ Deno.test("a tell whose handler gave up is a dead letter, abandoned, and a shutd
   assertEquals([deadLetters(events), stage.unobserved], [[["abandoned", message]], []]);
 });
 
-Deno.test("a started, a terminated, a timer and a callback of a stream may give up as a handler does", async () => {
+Deno.test("hooks, timers and stream callbacks can throw the abort reason of ctx.signal without failing", async () => {
   const scripts: Record<string, (ctx: Context<Do>) => unknown> = {
     timer: (ctx) => void ctx.runLater(0, act(({ signal }) => untilAborted(signal))),
     stream: (ctx) => void ctx.addStream(ReadableStream.from([1]), { item: () => untilAborted(ctx.signal) }),
@@ -95,7 +95,7 @@ Deno.test("a started, a terminated, a timer and a callback of a stream may give 
   }
 });
 
-Deno.test("a member of a group that gives up for the restart of a sibling restarts with it", async () => {
+Deno.test("a child whose handler is aborted by a group restart restarts without a failure of its own", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const strategy = SupervisorStrategy.restart(1, 1_000);
@@ -118,7 +118,7 @@ Deno.test("a member of a group that gives up for the restart of a sibling restar
   assertEquals(await busy.send(act((ctx) => ctx.restarts)), 1);
 });
 
-Deno.test("the reason of another actor, of an earlier incarnation, or a like one is a failure as any other", async () => {
+Deno.test("throwing an abort reason that is not from the current ctx.signal is a failure", async () => {
   await using stage = new Stage();
   const other = await stage.spawn("other");
   const reason = await other.send(act((ctx) => (ctx.stop(), ctx.signal.reason)));
@@ -136,7 +136,7 @@ Deno.test("the reason of another actor, of an earlier incarnation, or a like one
   await assertRejects(() => again.send(act(() => Promise.reject(signal.reason))), ActorFailedError);
 });
 
-Deno.test("an error that comes instead of the reason after the abort is a failure", async () => {
+Deno.test("throwing another error after ctx.signal has aborted is a failure", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const boom = new Error("the connection broke");
@@ -149,14 +149,14 @@ Deno.test("an error that comes instead of the reason after the abort is a failur
   assertEquals(await addr.closed, { addr, reason: "failed", error: boom });
 });
 
-Deno.test("a stopped that ends with the reason has failed: what it was to close is not closed", async () => {
+Deno.test("a stopped hook that throws the abort reason of ctx.signal is a failure", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", { stopped: (ctx) => ctx.sleep(10) });
   await stage.system.stop(addr);
   assertEquals((await addr.closed).reason, "failed");
 });
 
-Deno.test("a handler that was abandoned and gives up later, and a stream that its signal broke, tell of no failure", async () => {
+Deno.test("no failure is reported when an abandoned handler or a stream later throws the abort reason", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a", {}, { stopTimeout: 0 });
@@ -174,7 +174,7 @@ Deno.test("a handler that was abandoned and gives up later, and a stream that it
   assertEquals(kinds(events), ["dead-letter", "stopped"]);
 });
 
-Deno.test("the reason of a signal names the actor and says what has happened", async () => {
+Deno.test("ctx.signal.reason names the actor and says that it is stopping or restarting", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const reason = await addr.send(act((ctx) => (ctx.stop(), ctx.signal.reason)));
@@ -182,7 +182,7 @@ Deno.test("the reason of a signal names the actor and says what has happened", a
   assertEquals(reason.message, "Aborted by ctx.signal: /a is stopping or restarting");
 });
 
-Deno.test("sleep() waits on the clock of the system, its actor takes no other message, and a drain waits for it", async () => {
+Deno.test("ctx.sleep() uses the system's clock, blocks other messages, and delays a drain", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   stage.take();
@@ -199,7 +199,7 @@ Deno.test("sleep() waits on the clock of the system, its actor takes no other me
   assertEquals(stage.take(), ["1 at 1000", "2 at 2000", "-a"]);
 });
 
-Deno.test("sleep() refuses times that are none, rejects at once after the end, and leaves no timer behind", async () => {
+Deno.test("ctx.sleep() refuses an invalid duration, rejects after the actor ends, and leaks no timer", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
   for (const ms of [-Infinity, NaN, Infinity]) {
@@ -215,7 +215,7 @@ Deno.test("sleep() refuses times that are none, rejects at once after the end, a
   assertEquals(stage.clock.now(), 0);
 });
 
-Deno.test("sleep() leaves nothing behind on the signal of its actor, however often it is called", async () => {
+Deno.test("repeated ctx.sleep() calls leak no listener on ctx.signal", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   let listening = 0;
@@ -235,7 +235,7 @@ Deno.test("sleep() leaves nothing behind on the signal of its actor, however oft
   assertEquals(listening, 0);
 });
 
-Deno.test("sleep() that a handler awaits only after something else rejects there, and nowhere else", async () => {
+Deno.test("an aborted ctx.sleep() that is awaited later causes no unhandled rejection", async () => {
   await using stage = new Stage();
   const work = Promise.withResolvers<void>();
   const addr = await stage.spawn("a");
@@ -253,7 +253,7 @@ Deno.test("sleep() that a handler awaits only after something else rejects there
   assertEquals((await addr.closed).reason, "stopped");
 });
 
-Deno.test("restarts counts the restarts of an actor from 0, in its hooks as in its handlers", async () => {
+Deno.test("ctx.restarts counts restarts from 0, in hooks and in handlers", async () => {
   await using stage = new Stage();
   const seen: number[] = [];
   const addr = await stage.spawn("a", { started: (ctx) => void seen.push(ctx.restarts) }, {

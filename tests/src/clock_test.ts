@@ -62,7 +62,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "systemClock.schedule() is never early: a timer of the platform would cut a fraction off",
+  name: "systemClock.schedule() rounds a fractional delay up, so it never fires early",
   permissions: "none",
   fn() {
     withPlatformTimers((timers) => {
@@ -120,7 +120,7 @@ class FakeTime implements Disposable {
   }
 }
 
-Deno.test("timers of actors beat in time where a test has replaced Date and setTimeout, but not performance.now()", async () => {
+Deno.test("actor timers fire on time when Date and setTimeout are faked but performance.now() is not", async () => {
   interface Beat extends Message {
     type: "beat";
   }
@@ -158,7 +158,7 @@ Deno.test("a system that outlives the fake timers of one test keeps its timeouts
   }
 });
 
-Deno.test("systemClock.now() does not go back when a test replaces the time, sets it back or ends", () => {
+Deno.test("systemClock.now() stays monotonic when fake timers are installed, rewound or removed", () => {
   const began = performance.now();
   const seen = [systemClock.now()];
   for (const start of [0, 1e12, 1_000]) {
@@ -172,7 +172,7 @@ Deno.test("systemClock.now() does not go back when a test replaces the time, set
 });
 
 Deno.test({
-  name: "systemClock.schedule() waits in parts for longer than a timer of the platform can",
+  name: "systemClock.schedule() chains timers for a delay above the setTimeout() maximum",
   permissions: "none",
   fn() {
     withPlatformTimers((timers) => {
@@ -188,7 +188,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "systemClock.schedule() can be cancelled in any part of a long wait",
+  name: "systemClock.schedule() can be cancelled midway through a delay above the setTimeout() maximum",
   permissions: "none",
   fn() {
     withPlatformTimers((timers) => {
@@ -203,7 +203,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "systemClock.schedule() never fires what is to wait for ever, and needs one part for what fits",
+  name: "systemClock.schedule() never fires for Infinity, and uses one timer for the setTimeout() maximum",
   permissions: "none",
   fn() {
     withPlatformTimers((timers) => {

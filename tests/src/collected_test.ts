@@ -39,12 +39,12 @@ async function forgotten(): Promise<WeakRef<object>[]> {
   return [new WeakRef(system), ...addrs.map((addr) => new WeakRef(addr))];
 }
 
-Deno.test("idle actors that nobody has the address of any more are collected with their system, without a shutdown", async () => {
+Deno.test("unreferenced idle actors are garbage-collected with their system, without a shutdown", async () => {
   const refs = await forgotten();
   assertEquals(await leftOf(refs), 0);
 });
 
-Deno.test("the address of an ended actor keeps nothing of what it or its parent was made of", async () => {
+Deno.test("the address of an ended actor does not retain its own or its parent's objects", async () => {
   await using system = new ActorSystem();
   const refs: WeakRef<object>[] = [];
   /** Something that must go; `use` keeps it as long as its closure lives. */
@@ -86,7 +86,7 @@ Deno.test("the address of an ended actor keeps nothing of what it or its parent 
   assertEquals(kept.map(({ id, isAlive }) => [id, isAlive]), Array(2).fill(["/Parent-1/child", false]));
 });
 
-Deno.test("a kind keeps none of the objects in the state of a deleted actor", async () => {
+Deno.test("the state of a deleted durable actor is garbage-collected", async () => {
   type Command = Message<void> & { type: "renew" } | Message<void> & { type: "drop" };
   const refs: WeakRef<object>[] = [];
   class List extends DurableActor<Command, { items: object[] }> {

@@ -84,7 +84,7 @@ for (const end of ["stop", "restart", "drain"]) {
   }
 }
 
-Deno.test("a stop does not wait for a handler that waits for an answer to what it has asked its child", async () => {
+Deno.test("stop() does not wait for a parent and child that are asking each other", async () => {
   await using system = new VirtualSystem();
   class Above extends Actor<Get> {
     async get(_: Get, ctx: Context<Get>): Promise<number> {
@@ -99,7 +99,7 @@ Deno.test("a stop does not wait for a handler that waits for an answer to what i
   assertEquals(ended, ["MailboxClosedError after 1 ms"]);
 });
 
-Deno.test("an ask that waits in the mailbox of an actor that is stopped is refused before its handler has returned", async () => {
+Deno.test("shutdown() rejects a queued ask without waiting for the running handler", async () => {
   const system = new ActorSystem();
   const begun = Promise.withResolvers<void>();
   const held = Promise.withResolvers<void>();
@@ -121,7 +121,7 @@ Deno.test("an ask that waits in the mailbox of an actor that is stopped is refus
   await down;
 });
 
-Deno.test("what a child asks its parent while that ends its children for a restart is refused at once", async () => {
+Deno.test("a child's ask to its parent rejects immediately while the parent stops its children to restart", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   const ended: string[] = [];
   class Leaving extends Actor {

@@ -88,7 +88,7 @@ class Forest {
   }
 }
 
-Deno.test("a drain of any tree handles all that was taken, once, and tells of all that was not", async () => {
+Deno.test("draining a random actor tree handles each accepted message once and reports the rest", async () => {
   for (let seed = 1; seed <= sampleOf(150); seed++) {
     const forest = new Forest(seed);
     const { clock, system } = forest.stage;

@@ -52,7 +52,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "CinemaError and its children bear the name of their class, also in their stack",
+  name: "CinemaError and its subclasses carry their class name",
   permissions: "none",
   fn() {
     for (const error of [...messageErrors, ...otherErrors]) {
@@ -63,7 +63,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "MessageError knows the actor and the message, and is the base of every error about one message",
+  name: "MessageError has target and messageType, and is the base of every error about one message",
   permissions: "none",
   fn() {
     for (const error of messageErrors) {
@@ -75,7 +75,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "MessageError has a cause where there is one, whatever was thrown",
+  name: "MessageError keeps any thrown value as its cause",
   permissions: "none",
   fn() {
     for (const cause of [new Error("boom"), "text", 0, null, false, Object.freeze({})]) {

@@ -12,7 +12,7 @@ function event(n: number): SystemEvent {
   return { kind: "blocked", from: undefined, to: SOME, waitedMs: n };
 }
 
-Deno.test("each kind of event is told with what it is about", async () => {
+Deno.test("system.events emits each kind of event with its fields", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const error = new Error("boom");
@@ -36,7 +36,7 @@ Deno.test("each kind of event is told with what it is about", async () => {
   ]);
 });
 
-Deno.test("a sender that waits for more than five seconds is told as blocked, with both ends", async () => {
+Deno.test("a sender that waits five seconds emits a blocked event that names sender and receiver", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const to = await stage.spawn("to", {}, { capacity: 1, stopTimeout: 0 });
@@ -50,7 +50,7 @@ Deno.test("a sender that waits for more than five seconds is told as blocked, wi
   assertEquals(events.filter(({ kind }) => kind === "blocked"), [{ kind: "blocked", from, to, waitedMs: 5_000 }]);
 });
 
-Deno.test("the end of a tree is told child by child, in the order of their ends", async () => {
+Deno.test("shutdown() emits a stopped event for each actor of a tree, in stop order", async () => {
   const stage = new Stage();
   await stage.spawn("p", parentOf([], new Map(), { a: {}, b: {} }));
   const events = recordEvents(stage.system);
@@ -60,7 +60,7 @@ Deno.test("the end of a tree is told child by child, in the order of their ends"
   assertEquals(ends, ["/p/b shutdown", "/p/a shutdown", "/p shutdown"]);
 });
 
-Deno.test("each read of events is a subscription of its own, from then on", async () => {
+Deno.test("each access to system.events is a new subscription that gets only later events", async () => {
   const stage = new Stage();
   const first = recordEvents(stage.system);
   await stage.spawn("a");
@@ -72,7 +72,7 @@ Deno.test("each read of events is a subscription of its own, from then on", asyn
   assertEquals(second.map(({ kind }) => kind), ["started", "stopped", "stopped"]);
 });
 
-Deno.test("the streams end with the system, after what was still buffered; a later one ends at once", async () => {
+Deno.test("system.events closes at shutdown after its buffered events, and a later subscription is empty", async () => {
   const stage = new Stage();
   const unread = stage.system.events;
   await stage.spawn("a");
@@ -81,7 +81,7 @@ Deno.test("the streams end with the system, after what was still buffered; a lat
   assertEquals(await Array.fromAsync(stage.system.events), []);
 });
 
-Deno.test("a subscription whose loop is left goes, and the others go on", async () => {
+Deno.test("leaving a loop over system.events does not affect other subscriptions", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const readFirst = async (): Promise<string> => {
@@ -96,7 +96,7 @@ Deno.test("a subscription whose loop is left goes, and the others go on", async 
 });
 
 Deno.test({
-  name: "a reader that falls behind loses the oldest events and is told how many",
+  name: "a lagging event reader loses the oldest events and gets their count",
   permissions: "none",
   async fn() {
     const events = new Events();
@@ -112,7 +112,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what was missed is told also at the end of the stream, before what is still buffered",
+  name: "a closed event stream delivers the missed count before its buffered events",
   permissions: "none",
   async fn() {
     const events = new Events();
@@ -126,7 +126,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a slow reader does not keep events from a fast one",
+  name: "a slow event reader does not delay a fast one",
   permissions: "none",
   async fn() {
     const events = new Events();
@@ -141,7 +141,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "isObserved says whether anybody reads",
+  name: "Events.isObserved is true only while there is a subscriber",
   permissions: "none",
   async fn() {
     const events = new Events();
@@ -156,7 +156,7 @@ Deno.test({
   },
 });
 
-Deno.test("a reader that waits when the system ends reads the last events and then done", async () => {
+Deno.test("a pending read of system.events gets the last events and then done at shutdown", async () => {
   const stage = new Stage();
   const reader = stage.system.events.getReader();
   const waiting = reader.read();
@@ -180,7 +180,7 @@ function listen(events: Pick<Events, "listenForTroubles">): { heard: unknown[]; 
 const blocked = (n: number): SystemEvent & TroubleEvent => event(n) as SystemEvent & TroubleEvent;
 
 Deno.test({
-  name: "Events.listenForTroubles tells of troubles at once, and readers of them as well",
+  name: "Events.emitTrouble() notifies listeners synchronously and also reaches stream readers",
   permissions: "none",
   async fn() {
     const events = new Events();
@@ -198,7 +198,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "isTroubleHeard says whether anybody reads or listens, and who only listens observes nothing",
+  name: "an Events listener sets isTroubleHeard only, while a reader also sets isObserved",
   permissions: "none",
   async fn() {
     const events = new Events();
@@ -217,7 +217,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "who listens for troubles is told of the end once, and at once where it has come already",
+  name: "Events.close() notifies each listener once, and a later listener immediately",
   permissions: "none",
   fn() {
     const events = new Events();
@@ -231,7 +231,7 @@ Deno.test({
   },
 });
 
-Deno.test("who listens for troubles hears of each while nobody reads, and the failures stay unobserved", async () => {
+Deno.test("a listenForTroubles() listener gets each problem event without marking failures as observed", async () => {
   const stage = new Stage();
   const { heard } = listen(runtimeOf(stage.system).events);
   const error = new Error("boom");

@@ -25,7 +25,7 @@ const forgetters: Record<string, (ctx: Context<Do>) => unknown> = {
     new AsyncLocalStorage().run(1, () => void Promise.resolve().then(boom)),
 };
 for (const [name, forget] of Object.entries(forgetters)) {
-  Deno.test(`a promise that ${name} forgets is reported with the name of its actor, which goes on`, async () => {
+  Deno.test(`an unhandled rejection in ${name} is reported with its actor's name, and the actor keeps running`, async () => {
     await using stage = new Stage();
     const [before, addr, after] = [await stage.spawn("before"), await stage.spawn("a"), await stage.spawn("after")];
     before.trySend(act((ctx) => ctx.sleep(1)));
@@ -46,7 +46,7 @@ Deno.test("a rejection in a listener of ctx.signal belongs to that actor, and no
   assertEquals(await reports(stage), ["/a false Error: boom"]);
 });
 
-Deno.test("the listeners of the program still get a forgotten rejection", async () => {
+Deno.test("the program's own listeners still receive an actor's unhandled rejection", async () => {
   await using stage = new Stage();
   const heard: string[] = [];
   const onEvent = ({ reason }: PromiseRejectionEvent) => void heard.push(`event ${reason}`);
@@ -63,7 +63,7 @@ Deno.test("the listeners of the program still get a forgotten rejection", async 
   assertEquals(heard, ["event Error: boom", "process Error: boom"]);
 });
 
-Deno.test("the oldest system that has opted in reports a rejection of no actor, even if its events are read", async () => {
+Deno.test("the oldest system with surviveUnhandledRejections reports a rejection that belongs to no actor", async () => {
   await using stage = new Stage();
   const heard: string[] = [];
   const open = (name: string) =>
@@ -103,7 +103,7 @@ const aborters: Record<string, (signal: AbortSignal) => Promise<unknown>> = {
   "a library that wraps it": (signal) => rejectOnAbort(signal, () => new Error("No", { cause: signal.reason })),
 };
 for (const [name, wait] of Object.entries(aborters)) {
-  Deno.test(`an abort of ctx.signal that ${name} throws is a stop, whether it is awaited or not`, async () => {
+  Deno.test(`an abort of ctx.signal that ${name} throws is not a failure, whether it is awaited or not`, async () => {
     await using stage = new Stage();
     const addr = await stage.spawn("a");
     addr.trySend(act(({ signal }) => void wait(signal)));

@@ -6,7 +6,7 @@ import { act, boom, type Do, hang, Stage } from "../support/scripted.ts";
 const heeding = ({ signal }: Context<Do>) =>
   new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 
-Deno.test("handlerTimeout: a handler that does not settle is a failure of which the asker hears at once", async () => {
+Deno.test("handlerTimeout fails a handler that does not settle and rejects its ask immediately", async () => {
   await using stage = new Stage();
   const { clock, unobserved } = stage;
   const addr = await stage.spawn("a", {}, { handlerTimeout: 100 });
@@ -22,7 +22,7 @@ Deno.test("handlerTimeout: a handler that does not settle is a failure of which 
   assertEquals([(await addr.closed).reason, stage.take(), unobserved], ["failed", ["+a", "-a"], []]);
 });
 
-Deno.test("handlerTimeout: a restart waits for the handler to go, but no longer than the stop time-out", async () => {
+Deno.test("a restart after handlerTimeout waits for the handler for at most stopTimeout", async () => {
   await using stage = new Stage();
   const { clock } = stage;
   const strategy = SupervisorStrategy.restart(5, 10_000);
@@ -42,7 +42,7 @@ Deno.test("handlerTimeout: a restart waits for the handler to go, but no longer 
   assertEquals(stage.unobserved.map(({ error }) => (error as Error).name), Array(2).fill("HandlerTimeoutError"));
 });
 
-Deno.test("handlerTimeout holds for hooks and callbacks of streams, and resume has nothing to go on with", async () => {
+Deno.test("handlerTimeout ends an actor whose hook, handler or stream callback hangs, even under resume", async () => {
   await using stage = new Stage();
   const { clock } = stage;
   const options = { handlerTimeout: 100, stopTimeout: 0, strategy: SupervisorStrategy.resume };
@@ -63,7 +63,7 @@ Deno.test("handlerTimeout holds for hooks and callbacks of streams, and resume h
   assertEquals(await failing.send(act(() => "well")), "well");
 });
 
-Deno.test("handlerTimeout: what is late is no second answer, and its failure is told", async () => {
+Deno.test("an error thrown after handlerTimeout is reported and does not settle the ask again", async () => {
   await using stage = new Stage();
   const { clock, unobserved } = stage;
   const addr = await stage.spawn("a", {}, { handlerTimeout: 100, stopTimeout: 1_000 });

@@ -34,7 +34,7 @@ class Kept extends Actor {
   }
 }
 
-Deno.test("a message that is a proxy and throws at every touch once it is queued harms nobody", async () => {
+Deno.test("a proxy message that is revoked while queued fails only its receiver", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Goer());
   // deno-lint-ignore cinema/plain-language -- what users send may be one
@@ -48,7 +48,7 @@ Deno.test("a message that is a proxy and throws at every touch once it is queued
   assertEquals(await other.send({ type: "go" }), "gone");
 });
 
-Deno.test("a failure is told where its asker had given up before", async () => {
+Deno.test("a failure reaches onUnobservedFailure if its ask has already timed out", async () => {
   const told: unknown[] = [];
   await using system = new ActorSystem({ onUnobservedFailure: ({ error }) => told.push(error) });
   const failing = Promise.withResolvers<string>();
@@ -64,7 +64,7 @@ Deno.test("a failure is told where its asker had given up before", async () => {
   assertEquals(told, ["late"]);
 });
 
-Deno.test("a `stopped` that throws is told where nobody else observes the actor", async () => {
+Deno.test("an error in the stopped hook of an unwatched actor reaches onUnobservedFailure", async () => {
   const told: unknown[] = [];
   class Sore extends Actor {
     override stopped(): void {
@@ -79,7 +79,7 @@ Deno.test("a `stopped` that throws is told where nobody else observes the actor"
   assertEquals(told, ["Error: sore"]);
 });
 
-Deno.test("actors that spawn each other without end leave timers their turn", async () => {
+Deno.test("an endless chain of spawns does not starve timers", async () => {
   const system = new ActorSystem();
   let spawned = 0;
   class Link extends Actor {
@@ -94,7 +94,7 @@ Deno.test("actors that spawn each other without end leave timers their turn", as
   await system.shutdown();
 });
 
-Deno.test("a factory finds its actor's name taken, and may shut the system down", async () => {
+Deno.test("an actor's name is already reserved while its factory runs, and the factory can call shutdown()", async () => {
   const system = new ActorSystem();
   const addr = system.spawn(() => {
     assertThrows(() => system.spawn(() => new Goer(), { name: "x" }), NameTakenError);
@@ -106,7 +106,7 @@ Deno.test("a factory finds its actor's name taken, and may shut the system down"
   assertEquals([(await addr.closed).reason, system.actors.length], ["shutdown", 0]);
 });
 
-Deno.test("names, time-outs and addresses of a wrong type are a TypeError or a RangeError", async () => {
+Deno.test("a name, timeout or address of the wrong type throws TypeError or RangeError", async () => {
   await using system = new ActorSystem();
   const wrong = { name: 5 as never };
   assertThrows(() => system.spawn(() => new Goer(), wrong), TypeError, "it must be a non-empty string");
@@ -123,7 +123,7 @@ Deno.test("names, time-outs and addresses of a wrong type are a TypeError or a R
   assertThrows(() => ctx.runInterval("5" as never, {} as never), RangeError, '"5" as ms');
 });
 
-Deno.test("whatever a handler throws, its asker hears of it, and the strategy decides", async () => {
+Deno.test("a handler that throws a revoked proxy rejects its ask and is supervised as usual", async () => {
   // deno-lint-ignore cinema/plain-language -- what is thrown may be one
   const { proxy, revoke } = Proxy.revocable({}, {});
   revoke();
@@ -139,7 +139,7 @@ Deno.test("whatever a handler throws, its asker hears of it, and the strategy de
   assert(addr.isAlive);
 });
 
-Deno.test("an unobserved failure is logged also when what was thrown has no text", async () => {
+Deno.test("an unobserved failure is logged even if the thrown value cannot be converted to a string", async () => {
   const clock = new ManualClock();
   const lines: unknown[] = [];
   const { error: write } = console;
@@ -156,7 +156,7 @@ Deno.test("an unobserved failure is logged also when what was thrown has no text
   assertEquals(lines.map((text) => `${text}`.split("\n")[0]), ["Actor /hostile ended (failed): (unreadable)"]);
 });
 
-Deno.test("a hook that is a getter and throws is a failure, and the siblings that restart with its actor do", async () => {
+Deno.test("a hook defined as a throwing getter does not block a group restart", async () => {
   class Trap extends Actor {}
   Object.defineProperty(Trap.prototype, "stopped", { get: () => assert(false, "trap") });
   class Crash extends Actor<Go> {
@@ -180,7 +180,7 @@ Deno.test("a hook that is a getter and throws is a failure, and the siblings tha
   assertEquals(await addr.send({ type: "go" }), "gone");
 });
 
-Deno.test("a class whose `name` is no text, or throws, is one of actors without a name", async () => {
+Deno.test("an actor gets the id Actor-N if its class name is invalid or throws", async () => {
   await using system = new ActorSystem();
   const throwing = {
     get(): never {
@@ -195,7 +195,7 @@ Deno.test("a class whose `name` is no text, or throws, is one of actors without 
   }
 });
 
-Deno.test("an id can be had of an actor that is further down than the stack is deep", async () => {
+Deno.test("ctx.id does not overflow the stack for a deeply nested actor", async () => {
   const levels = 20_000;
   const reached = Promise.withResolvers<string>();
   class Level extends Actor {
@@ -214,7 +214,7 @@ Deno.test("an id can be had of an actor that is further down than the stack is d
   assertEquals(await reached.promise, "/x".repeat(levels));
 });
 
-Deno.test("a shutdown that runs out of time gives up a tree that is deeper than the stack, and at once", async () => {
+Deno.test("a shutdown timeout abandons a very deep actor tree without overflowing the stack", async () => {
   const levels = 20_000;
   const isHanging = Promise.withResolvers<void>();
   class Level extends Actor {
@@ -242,7 +242,7 @@ Deno.test("a shutdown that runs out of time gives up a tree that is deeper than 
   assertEquals([(await top.closed).reason, clock.now()], ["stopped", 10]);
 });
 
-Deno.test("a signal that is null, as in a RequestInit, is none", async () => {
+Deno.test("send() and doSend() accept a null signal", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Goer());
   const options = { signal: null as never };

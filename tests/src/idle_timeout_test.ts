@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { type Context, LateReply, MailboxClosedError, SupervisorStrategy } from "../../mod.ts";
 import { act, boom, type Do, Stage } from "../support/scripted.ts";
 
-Deno.test("idleTimeout ends an actor after so long without a message, counted from the end of the last one", async () => {
+Deno.test("idleTimeout stops an idle actor, counting from the end of its last message", async () => {
   await using stage = new Stage();
   const { clock } = stage;
   const addr = await stage.spawn("a", {}, { idleTimeout: 100 });
@@ -16,7 +16,7 @@ Deno.test("idleTimeout ends an actor after so long without a message, counted fr
   await assertRejects(() => addr.send(act(boom)), MailboxClosedError);
 });
 
-Deno.test("idleTimeout: ticks of own timers do not count; items of streams and an answer that is owed do", async () => {
+Deno.test("idleTimeout ignores timer ticks, but stream items and a pending LateReply keep the actor alive", async () => {
   await using stage = new Stage();
   const { clock } = stage;
   const beating = await stage.spawn("beating", {}, { idleTimeout: 100 });
@@ -49,7 +49,7 @@ Deno.test("idleTimeout: ticks of own timers do not count; items of streams and a
   assertEquals(owing.isAlive, false);
 });
 
-Deno.test("idleTimeout does not end an actor that rests before it restarts, and leaves no timer behind", async () => {
+Deno.test("idleTimeout does not stop an actor during its restart backoff, and leaks no timer", async () => {
   await using stage = new Stage();
   const { clock } = stage;
   const strategy = SupervisorStrategy.restart(1, 1_000, { backoff: 300 });
@@ -66,7 +66,7 @@ Deno.test("idleTimeout does not end an actor that rests before it restarts, and 
   assertEquals(clock.now(), before);
 });
 
-Deno.test("no tell is lost between an actor that ends because it was idle and the next one of its name", async () => {
+Deno.test("no tell is lost when an actor stops on idleTimeout and is respawned under the same name", async () => {
   await using stage = new Stage();
   const { clock, system } = stage;
   let handled = 0;

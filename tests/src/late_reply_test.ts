@@ -30,7 +30,7 @@ Deno.test("A LateReply answers its ask from a later turn, and the actor takes it
   }
 });
 
-Deno.test("A LateReply that is settled before it is returned answers at once", async () => {
+Deno.test("A LateReply that is settled before it is returned replies immediately", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const late = new LateReply<unknown>();
@@ -55,7 +55,7 @@ Deno.test("LateReply keeps its first settlement, and each later one does nothing
   assertEquals(await addr.send(answer(early)), "first");
 });
 
-Deno.test("LateReply.reject() hands a Rejection on, and anything else as a cause, and the actor does not fail", async () => {
+Deno.test("LateReply.reject() passes a Rejection through and wraps other errors, without failing the actor", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a");
@@ -77,7 +77,7 @@ Deno.test("LateReply.reject() hands a Rejection on, and anything else as a cause
   assertEquals(events.map(({ kind }) => kind), ["started"]);
 });
 
-Deno.test("LateReply.isWanted is false as soon as the asker has given up, and settling it then does nothing", async () => {
+Deno.test("LateReply.isWanted is false once the ask times out or aborts, and settling it then does nothing", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const stop = new AbortController();
@@ -97,7 +97,7 @@ Deno.test("LateReply.isWanted is false as soon as the asker has given up, and se
   lates[1].reject(new Error("boom"));
 });
 
-Deno.test("LateReply is wanted by nobody when it answers a tell, a timer or an ask that was given up meanwhile", async () => {
+Deno.test("LateReply.isWanted is false for a tell, a timer tick or an ask that has timed out", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const lates = [0, 1, 2].map(() => new LateReply<unknown>());
@@ -113,7 +113,7 @@ Deno.test("LateReply is wanted by nobody when it answers a tell, a timer or an a
   lates.forEach((reply) => reply.resolve(1));
 });
 
-Deno.test("A LateReply that is returned twice is a failure, and the first asker keeps it", async () => {
+Deno.test("returning a LateReply twice fails the second ask, and the first still gets the reply", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
   for (const second of [(late: LateReply<unknown>) => late, (late: LateReply<unknown>) => Promise.resolve(late)]) {
@@ -126,7 +126,7 @@ Deno.test("A LateReply that is returned twice is a failure, and the first asker 
   }
 });
 
-Deno.test("An asker hears at once when the incarnation ends before its LateReply is settled, however it ends", async () => {
+Deno.test("an ask rejects immediately when the actor ends or restarts before settling its LateReply", async () => {
   const restart = SupervisorStrategy.restart(1, 1_000);
   const ends = [
     ["stop", act((ctx) => ctx.stop()), SupervisorStrategy.stop],
@@ -150,7 +150,7 @@ Deno.test("An asker hears at once when the incarnation ends before its LateReply
   }
 });
 
-Deno.test("LateReply.reject() with the reason of ctx.signal tells the asker that the actor was to end", async () => {
+Deno.test("LateReply.reject(ctx.signal.reason) rejects the ask as abandoned, with an unknown outcome", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const other = await stage.spawn("b");
@@ -171,7 +171,7 @@ Deno.test("LateReply.reject() with the reason of ctx.signal tells the asker that
   assertEquals(((await failed).cause as Error).name, "ContextClosedError");
 });
 
-Deno.test("LateReply.signal aborts when its asker gives up or its actor ends, and neither for a tell nor once settled", async () => {
+Deno.test("LateReply.signal aborts when the ask is cancelled or the actor ends, but not for a tell or once settled", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const stop = new AbortController();
@@ -201,7 +201,7 @@ Deno.test("LateReply.signal aborts when its asker gives up or its actor ends, an
   await asked;
 });
 
-Deno.test("An ask that is made for a LateReply is taken back with it, and is never handled", async () => {
+Deno.test("a nested ask that uses LateReply.signal is cancelled with the outer ask and never handled", async () => {
   await using stage = new Stage();
   const bank = await stage.spawn("bank");
   const addr = await stage.spawn("a");
@@ -225,7 +225,7 @@ Deno.test("An ask that is made for a LateReply is taken back with it, and is nev
   assertEquals(handled, ["stays"]);
 });
 
-Deno.test("LateReply.signal has aborted when it is returned to somebody who has given up meanwhile", async () => {
+Deno.test("LateReply.signal aborts when the reply is returned for an ask that has already timed out", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const gate = Promise.withResolvers<void>();
@@ -239,7 +239,7 @@ Deno.test("LateReply.signal has aborted when it is returned to somebody who has 
   assert(signal.aborted);
 });
 
-Deno.test("LateReply.resolve() with a promise counts from the call on: what settles it later is too late", async () => {
+Deno.test("LateReply.resolve(promise) ignores later resolve() and reject() calls", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const late = new LateReply<unknown>();
@@ -253,7 +253,7 @@ Deno.test("LateReply.resolve() with a promise counts from the call on: what sett
   assertEquals(await asked, "first");
 });
 
-Deno.test("A LateReply outlives a failure that its actor resumes after", async () => {
+Deno.test("a LateReply stays valid after its actor fails and resumes", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
   const late = new LateReply<unknown>();
@@ -263,7 +263,7 @@ Deno.test("A LateReply outlives a failure that its actor resumes after", async (
   assertEquals(await asked, "still");
 });
 
-Deno.test("A LateReply may be settled by stopped, and by a child that ends", async () => {
+Deno.test("a LateReply can be settled in the stopped hook of the actor or its child", async () => {
   await using stage = new Stage();
   const lates = [new LateReply<unknown>(), new LateReply<unknown>()] as const;
   const child = () => new Scripted({ stopped: () => lates[0].resolve("child") });
@@ -277,7 +277,7 @@ Deno.test("A LateReply may be settled by stopped, and by a child that ends", asy
   assertEquals(await Promise.all(asked), ["child", "stopped"]);
 });
 
-Deno.test("A LateReply makes a rate limit: who has given up is passed over, and the others come in order", async () => {
+Deno.test("a rate limiter built on LateReply skips timed-out callers and serves the rest in order", async () => {
   interface Enter extends Message<number> {
     readonly type: "enter";
   }
@@ -310,7 +310,7 @@ Deno.test("A LateReply makes a rate limit: who has given up is passed over, and 
   assertEquals(log, ["b left", "a 1", "c 2"]);
 });
 
-Deno.test("A LateReply, and a handler that gives up, are the same for an actor that somebody hears of", async () => {
+Deno.test("LateReply and aborted handlers behave the same in an instrumented actor", async () => {
   const heard: string[] = [];
   const note = (what: string) => () => void heard.push(what);
   const ticket = { admitted() {}, taken() {}, replied: note("replied"), failed: note("not replied") };
@@ -335,7 +335,7 @@ Deno.test("A LateReply, and a handler that gives up, are the same for an actor t
   assertEquals(heard, ["replied", "replied", "gave up", "not replied"]);
 });
 
-Deno.test("LateReply.resolve() waits for a promise: the time-out and the end of the actor hold, and a rejection is an error", async () => {
+Deno.test("an ask waiting on LateReply.resolve(promise) rejects on a timeout, a stop or a rejection", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const answerWith = (value: unknown) =>

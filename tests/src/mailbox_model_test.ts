@@ -183,7 +183,7 @@ function expectedStarts(result: unknown, letter: Letter, started: number): numbe
 }
 
 Deno.test({
-  name: "Mailbox does what its model does: bound, order and fate of every message, whoever sends, waits or gives up",
+  name: "Mailbox matches its model in bound, order and outcomes under random sends and cancellations",
   permissions: "none",
   async fn() {
     await forSeeds(300, async (random) => {

@@ -34,7 +34,7 @@ const WATCH = `
     }
   };`;
 
-Deno.test("every message is a chunk of a ReadableStream whose highWaterMark is the capacity", async () => {
+Deno.test("every message passes through a ReadableStream whose highWaterMark is the mailbox capacity", async () => {
   const program = `
     const seen = {};
     class Worker extends Actor {
@@ -60,7 +60,7 @@ Deno.test("every message is a chunk of a ReadableStream whose highWaterMark is t
   assertEquals(await run(WATCH, program), expected);
 });
 
-Deno.test("the backlog of a busy actor waits in its stream, except for the next message", async () => {
+Deno.test("the backlog of a busy actor waits in its mailbox's ReadableStream, except for the next message", async () => {
   const program = `
     const [begun, gate] = [Promise.withResolvers(), Promise.withResolvers()];
     class Worker extends Actor {
@@ -92,7 +92,7 @@ const THREE_TELLS = `
   await system.shutdown();
   console.log(JSON.stringify(handled));`;
 
-Deno.test("a short program handles its tells without a drain, however long the first stream takes", async () => {
+Deno.test("a short program handles its tells without a drain, even if ReadableStream is slow to load", async () => {
   const slowStart = `
     let now = 0;
     performance.now = () => now;

@@ -22,13 +22,13 @@ class Adder extends Actor<Add> {
   }
 }
 
-Deno.test("Message as a base class reaches the handler as the same instance", async () => {
+Deno.test("an instance of a Message subclass reaches its handler", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Adder());
   assertEquals(await addr.send(new Add(20, 22)), 42);
 });
 
-Deno.test("Message has nothing of the type of its reply at run time", () => {
+Deno.test("the reply type of a Message adds no property at run time", () => {
   const add = new Add(1, 2);
   assertEquals(Object.keys(add).sort(), ["a", "b", "type"]);
   assertFalse("~reply" in add);

@@ -31,7 +31,7 @@ class Pet extends MethodActor {
   }
 }
 
-Deno.test("a method gets the fields of its message without the type, however that is sent", async () => {
+Deno.test("a MethodActor method receives the message's fields without `type`, for every send method", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Pet());
   assertEquals(await ask(addr).update({ name: "Rex" }), { type: "dog", name: "Rex" });
@@ -42,7 +42,7 @@ Deno.test("a method gets the fields of its message without the type, however tha
   assertEquals(await addr.send({ type: "update" } as never), { type: "dog", name: "Max" } as never);
 });
 
-Deno.test("a call without fields gets the defaults of the fields, or in unchecked code that of the parameter", async () => {
+Deno.test("a method called without an argument gets its field defaults, or its parameter default in untyped code", async () => {
   class Unchecked extends MethodActor {
     page = ((options: { limit: number } = { limit: 5 }) => options.limit) as unknown as (_: object) => number;
   }
@@ -52,13 +52,13 @@ Deno.test("a call without fields gets the defaults of the fields, or in unchecke
   assertEquals(await ask(system.spawn(() => new Unchecked())).page(), 5);
 });
 
-Deno.test("a method sees the defaults on the prototype of a message, as protobufjs has them", async () => {
+Deno.test("a method receives default fields from the message's prototype, as set by protobufjs", async () => {
   await using system = new ActorSystem();
   const message = Object.assign(Object.create({ limit: 0 }), { type: "page" });
   assertEquals<unknown>(await system.spawn(() => new Pet()).send(message), 0);
 });
 
-Deno.test("ask calls an actor with typed messages, whose handler gets the type", async () => {
+Deno.test("ask() works on a plain Actor, whose handler receives the `type` field", async () => {
   type Echo = Message<unknown> & { type: "echo"; n: number };
   class Echoing extends Actor<Echo> {
     echo = (message: Echo) => message;
@@ -67,7 +67,7 @@ Deno.test("ask calls an actor with typed messages, whose handler gets the type",
   assertEquals(await ask(system.spawn(() => new Echoing())).echo({ n: 1 }), { type: "echo", n: 1 });
 });
 
-Deno.test("a call refuses an argument that a message cannot carry, and names the method", async () => {
+Deno.test("ask() refuses an argument that a message cannot carry, and names the method", async () => {
   await using system = new ActorSystem();
   const pet = ask(system.spawn(() => new Pet()));
   for (
@@ -80,14 +80,14 @@ Deno.test("a call refuses an argument that a message cannot carry, and names the
   assertThrows(() => ask(undefined as never), TypeError, "Cannot ask undefined");
 });
 
-Deno.test("a call passes its options on, and one of a missing method is unhandled", async () => {
+Deno.test("ask() forwards call options, and rejects with UnhandledMessageError for a missing method", async () => {
   await using system = new ActorSystem();
   const pet = ask(system.spawn(() => new Pet(), { stopTimeout: 0 }));
   await assertRejects(() => (pet as never as { bark(): Promise<void> }).bark(), UnhandledMessageError);
   await assertRejects(() => pet.hang({}, { signal: AbortSignal.abort(new Error("Too late")) }), Error, "Too late");
 });
 
-Deno.test("awaiting, printing or serializing the methods sends nothing", async () => {
+Deno.test("awaiting, printing or serializing the ask() proxy sends nothing", async () => {
   const sent: unknown[] = [];
   const methods = ask({ send: (message: unknown) => sent.push(message), doSend() {} } as never);
   assertStrictEquals(await Promise.resolve(methods), methods);
@@ -96,7 +96,7 @@ Deno.test("awaiting, printing or serializing the methods sends nothing", async (
   assertEquals(sent, []);
 });
 
-Deno.test("tell waits for room but not for the handler, and says why a message was not sent", async () => {
+Deno.test("tell() waits for mailbox capacity but not for the handler, and says why a message was not sent", async () => {
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   const addr = system.spawn(() => new Pet(), { capacity: 1, stopTimeout: 0 });
   const pet = tell(addr);
@@ -112,7 +112,7 @@ Deno.test("tell waits for room but not for the handler, and says why a message w
   assertThrows(() => tell(undefined as never), TypeError, "Cannot tell undefined");
 });
 
-Deno.test("a refused argument is named for what it is", async () => {
+Deno.test("the error for an invalid ask() argument names the argument's class", async () => {
   class Rename {
     name = "Rex";
   }
@@ -122,7 +122,7 @@ Deno.test("a refused argument is named for what it is", async () => {
   await assertRejects(() => pet.update("Rex" as never), TypeError, "not an instance of String");
 });
 
-Deno.test("a wrapper that names its first parameter gets an object, and one that does not leaves a default in force", async () => {
+Deno.test("a method wrapper called without an argument gets {} only if it declares a parameter", async () => {
   const ownDefaults = ({ limit = 10 }: { limit?: number }) => limit;
   const wholeDefault = ({ limit }: { limit?: number } = { limit: 5 }) => limit;
   class Wrapped extends MethodActor {
@@ -134,7 +134,7 @@ Deno.test("a wrapper that names its first parameter gets an object, and one that
   assertEquals([await wrapped.named(), await wrapped.spread()], [10, 5]);
 });
 
-Deno.test("what ask() returns, used as an address, names the remedy", async () => {
+Deno.test("using the ask() proxy as an address throws an error that names the fix", async () => {
   await using system = new ActorSystem();
   const pet = ask(system.spawn(() => new Pet())) as never;
   const remedy = "Pass the address that spawn() returned";
@@ -150,7 +150,7 @@ Deno.test("what ask() returns, used as an address, names the remedy", async () =
   await assertRejects(() => tell<Message & { type: "tick" }>(pet).tick(), TypeError, "Use the address, not what ask()");
 });
 
-Deno.test("a timeout's error shows where options go, if the message has a field of that name", async () => {
+Deno.test("an ask timeout error shows where options go if the message has a `timeout` field", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock });
   const pet = ask(system.spawn(() => new Pet(), { stopTimeout: 0 }));

@@ -6,7 +6,7 @@ import { act, boom, hang, Stage } from "../support/scripted.ts";
 const { restart, resume } = SupervisorStrategy;
 const who = act(({ id }) => id);
 
-Deno.test("a delay that is already over is due at once: for a timer, a sleep and a back-off", async () => {
+Deno.test("a negative delay is due immediately for a timer, a sleep and a backoff", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: restart(1, 1_000, { backoff: () => -5 }) });
   const done: string[] = [];
@@ -60,7 +60,7 @@ Deno.test("with resume, a late handler that never settles ends the actor, so tha
 });
 
 for (const routing of ["round-robin", "least-busy"] as const) {
-  Deno.test(`a ${routing} pool passes over a worker that waits for its restart, unless all do`, async () => {
+  Deno.test(`a ${routing} pool skips a worker that waits for its restart, unless all do`, async () => {
     await using stage = new Stage();
     const options = { strategy: restart(5, 60_000, { backoff: 1_000 }) };
     const [a, b] = [await stage.spawn("a", {}, options), await stage.spawn("b", {}, options)];
@@ -74,7 +74,7 @@ for (const routing of ["round-robin", "least-busy"] as const) {
   });
 }
 
-Deno.test("the timeout of an ask names a cycle of asks, a restart or a start that is not finished", async () => {
+Deno.test("an ask timeout error names an ask cycle, a restart or an unfinished started() as its cause", async () => {
   await using stage = new Stage();
   const [user, room] = [await stage.spawn("user"), await stage.spawn("room")];
   const restarting = await stage.spawn("r", {}, { strategy: restart(1, 60_000, { backoff: 10_000 }) });
@@ -90,7 +90,7 @@ Deno.test("the timeout of an ask names a cycle of asks, a restart or a start tha
   assertMatch(starts!.message, /Its started hook has not finished$/);
 });
 
-Deno.test("an ask to an actor that a failure has ended says so, whether it was queued or comes later", async () => {
+Deno.test("MailboxClosedError says that a failure ended the actor, for queued and later asks", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: restart(0, 1_000) });
   addr.trySend(act(boom));
@@ -99,7 +99,7 @@ Deno.test("an ask to an actor that a failure has ended says so, whether it was q
   }
 });
 
-Deno.test("a pool passes over a worker whose restart waits because actors have used up their turns", async () => {
+Deno.test("a pool skips a failed worker whose restart is delayed by a scheduler yield", async () => {
   await using stage = new Stage();
   const options = { strategy: restart(5, 60_000, { backoff: 1_000 }) };
   const [a, b] = [await stage.spawn("a", {}, options), await stage.spawn("b", {}, options)];

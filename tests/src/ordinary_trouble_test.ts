@@ -10,7 +10,7 @@ const error = new Error("Down");
 const failing = act(() => Promise.reject(error));
 const nothing = act(() => {});
 
-Deno.test("a throw that ends an actor is logged with remedies though its asker knows, and causes later errors", async () => {
+Deno.test("a fatal error is logged with advice even if an asker gets it, and is the cause of later errors", async () => {
   using log = recordLog();
   await using stage = new Stage();
   const addr = await stage.spawn("a");
@@ -24,7 +24,7 @@ Deno.test("a throw that ends an actor is logged with remedies though its asker k
   assertEquals(stage.unobserved, []);
 });
 
-Deno.test("an asker's error is not logged if the actor lives on, or a watcher learns of its end", async () => {
+Deno.test("a failed ask is not logged if the actor survives or has a watcher", async () => {
   using log = recordLog();
   await using stage = new Stage();
   const resuming = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
@@ -45,7 +45,7 @@ Deno.test("an actor that runs out of restarts is logged, without the advice to u
   assertMatch(log.records.map(({ message }) => message).join(), /^Actor \/a ended \(\S+\): Error: Down$/);
 });
 
-Deno.test("an ask, a tell and a spawn after `await using` name it, unless the program had shut down itself", async () => {
+Deno.test("errors after disposal mention `await using`, unless shutdown() was called explicitly", async () => {
   for (const isShutDown of [false, true]) {
     const dropped = Promise.withResolvers<unknown>();
     const system = new ActorSystem({ onUnobservedFailure: ({ error }) => dropped.resolve(error) });
@@ -59,7 +59,7 @@ Deno.test("an ask, a tell and a spawn after `await using` name it, unless the pr
   }
 });
 
-Deno.test("a call to entities after `await using` names it", async () => {
+Deno.test("a call to disposed Entities rejects with an error that mentions `await using`", async () => {
   const Jobs = workflow("job", (_: void) => Promise.resolve());
   const entities = await Entities.open();
   entities.host(Jobs);
@@ -67,7 +67,7 @@ Deno.test("a call to entities after `await using` names it", async () => {
   await assertRejects(() => entities.at(Jobs, "a").start(), MailboxClosedError, "await using");
 });
 
-Deno.test("a drain logs the piped work that it cancels, and a plain stop does not", async () => {
+Deno.test("a drain logs the pipeToSelf() work that it cancels, and a plain stop does not", async () => {
   for (const drain of [true, false]) {
     using log = recordLog();
     const stage = new Stage();
@@ -81,7 +81,7 @@ Deno.test("a drain logs the piped work that it cancels, and a plain stop does no
   }
 });
 
-Deno.test("a late error that nobody waits for is an event, and is logged once the events have ended", async () => {
+Deno.test("a LateReply error with no caller is a failed event, or is logged after shutdown", async () => {
   using log = recordLog();
   const stage = new Stage();
   const events = Array.fromAsync(stage.system.events);

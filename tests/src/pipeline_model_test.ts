@@ -26,7 +26,7 @@ const WAYS: readonly ((next: ActorRef<Item>) => Pass)[] = [
   (next) => (msg) => next.send(msg),
 ];
 
-Deno.test("A pipeline hands on every message once and in order, and holds no more than its mailboxes do", () =>
+Deno.test("a pipeline of actors delivers every message once, in order, buffering no more than its mailboxes", () =>
   forSeeds(40, async (random) => {
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock });

@@ -15,7 +15,7 @@ function office() {
 
 const note = (n: number): Note => ({ type: "note", n });
 
-Deno.test("workers take turns, whichever way a message is sent, and the sender gets their replies and errors", async () => {
+Deno.test("pool() routes round-robin for every send method, and returns replies and errors", async () => {
   await using o = office();
   const all = pool(o.desks);
   await all.send(note(0));
@@ -31,7 +31,7 @@ Deno.test("workers take turns, whichever way a message is sent, and the sender g
   all.trySend({ type: "other" });
 });
 
-Deno.test("least-busy passes over a worker that is busy, whoever has sent to it, and idle ones take turns", async () => {
+Deno.test("a least-busy pool skips a busy worker and rotates among idle ones", async () => {
   await using o = office();
   o.desks[1]!.trySend({ type: "wait", gate: "slow" });
   await o.clock.settle();
@@ -44,7 +44,7 @@ Deno.test("least-busy passes over a worker that is busy, whoever has sent to it,
   assertEquals(o.notes, [[0, 2], [], [1, 3]]);
 });
 
-Deno.test("a pool whose workers are full lets its senders wait", async () => {
+Deno.test("a pool blocks senders while all its workers' mailboxes are full", async () => {
   await using o = office();
   const all = pool(o.desks, { routing: "least-busy" });
   for (let n = 0; n < 9; n++) await all.doSend({ type: "wait", gate: "slow" });
@@ -55,7 +55,7 @@ Deno.test("a pool whose workers are full lets its senders wait", async () => {
   assertEquals([await patient, await hasty], ["sent", "timeout"]);
 });
 
-Deno.test("a key stays with its worker, and only the keys of one that has ended move", async () => {
+Deno.test("a keyed pool keeps each key on one worker, and moves only the keys of an ended worker", async () => {
   await using o = office();
   const all = pool<Note>(o.desks, { routing: { key: ({ n }) => `${n}` } });
   const round = async () => {
@@ -70,7 +70,7 @@ Deno.test("a key stays with its worker, and only the keys of one that has ended 
   assertEquals(kept, [[], first[1], first[2]]);
 });
 
-Deno.test("a message without a key is refused, and such a tell is a dead letter", async () => {
+Deno.test("a keyed pool refuses a message without a key, and dead-letters such a tell", async () => {
   await using o = office();
   await o.clock.settle();
   const events = o.system.events.getReader();
@@ -89,7 +89,7 @@ Deno.test("a pool whose workers have all ended is closed", async () => {
   await assertRejects(() => all.writable().getWriter().write(note(1)), MailboxClosedError);
 });
 
-Deno.test("a pool needs addresses and a routing that it knows", async () => {
+Deno.test("pool() throws for missing addresses or an unknown routing", async () => {
   await using o = office();
   for (const workers of [[], [null], "desk"]) {
     assertThrows(() => pool<DeskMessage>(workers as never), TypeError, "at least one address");

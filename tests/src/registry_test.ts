@@ -41,7 +41,7 @@ Deno.test("lookup() takes the class or a superclass of it, and throws for any ot
   assertThrows(() => system.lookup("plain", Other), TypeError, "is an instance of another class");
 });
 
-Deno.test("a name is held by one living actor; registering the same one again does nothing", async () => {
+Deno.test("register() throws for a name held by another actor, and is idempotent for the same one", async () => {
   await using system = new ActorSystem();
   const [first, second] = [system.spawn(() => new Server()), system.spawn(() => new Server(), { name: "second" })];
   system.register("server", first);
@@ -63,7 +63,7 @@ Deno.test("an actor may have several names, and any string that is not empty is 
   for (const name of names) assertEquals([system.lookup(name, Server), system.unregister(name)], [undefined, false]);
 });
 
-Deno.test("unregister() frees the name, and says whether anybody held it", async () => {
+Deno.test("unregister() frees the name, and returns whether it was registered", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Server());
   assert(!system.unregister("server"));
@@ -75,7 +75,7 @@ Deno.test("unregister() frees the name, and says whether anybody held it", async
   assert(system.lookup("server", Other) !== undefined);
 });
 
-Deno.test("an entry vanishes in the turn in which its actor is told to stop, long before it has ended", async () => {
+Deno.test("lookup() stops finding an actor as soon as stop() is called", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const gate = Promise.withResolvers<void>();
@@ -88,7 +88,7 @@ Deno.test("an entry vanishes in the turn in which its actor is told to stop, lon
   await stopping;
 });
 
-Deno.test("S11: a name that is registered anew while its old owner dies stays with the new owner, 20 of 20", async () => {
+Deno.test("a name registered again while its old owner is stopping stays with the new owner", async () => {
   await using stage = new Stage();
   for (let run = 0; run < 20; run++) {
     const old = await stage.spawn("old");
@@ -110,7 +110,7 @@ Deno.test("S11: a name that is registered anew while its old owner dies stays wi
   }
 });
 
-Deno.test("a watcher that is told of the end can register its successor under the same name", async () => {
+Deno.test("a terminated hook can register a successor under the ended actor's name", async () => {
   await using stage = new Stage();
   const first = await stage.spawn("first");
   const second = await stage.spawn("second");
@@ -124,7 +124,7 @@ Deno.test("a watcher that is told of the end can register its successor under th
   assertStrictEquals(stage.system.lookup("name", Scripted), second);
 });
 
-Deno.test("a restart keeps the name, also while it backs off", async () => {
+Deno.test("a registered name survives a restart and its backoff", async () => {
   await using stage = new Stage();
   const strategy = SupervisorStrategy.restart(3, 1_000, { backoff: 100 });
   const addr = await stage.spawn("a", {}, { strategy });
@@ -153,14 +153,14 @@ Deno.test("register() refuses actors that have ended or are stopping, and those 
   assertEquals(stage.system.lookup("name", Scripted), undefined);
 });
 
-Deno.test("two systems have a name space each", async () => {
+Deno.test("two systems have separate name registries", async () => {
   await using one = new ActorSystem();
   await using two = new ActorSystem();
   one.register("server", one.spawn(() => new Server()));
   assertEquals(two.lookup("server", Server), undefined);
 });
 
-Deno.test("a lookup warns once of a name that was only given to spawn, and of no other", async () => {
+Deno.test("lookup() warns once about a name that was passed to spawn() but never registered", async () => {
   class Idle extends Actor {}
   using log = recordLog();
   const system = new ActorSystem();

@@ -23,7 +23,7 @@ async function endOf(stopOrder: StopOrder | undefined): Promise<[ms: number, log
   return [await ended, log];
 }
 
-Deno.test("children end one after the other, the last one first, unless stopOrder says together; always before their parent", async () => {
+Deno.test("children stop before their parent, in reverse order unless stopOrder is `together`", async () => {
   assertEquals(await endOf(undefined), [300, ["-c", "-b", "-a", "-p"]]);
   assertEquals(await endOf("last-first"), [300, ["-c", "-b", "-a", "-p"]]);
   assertEquals(await endOf("together"), [100, ["-c", "-b", "-a", "-p"]]);
@@ -39,7 +39,7 @@ Deno.test("a system ends its top-level actors in its stopOrder", async () => {
   }
 });
 
-Deno.test("children that end together drain together, and a stop without drain overrules that for all of them", async () => {
+Deno.test("with stopOrder `together`, children drain concurrently and a plain stop cancels all drains", async () => {
   await using stage = new Stage();
   const { clock, system } = stage;
   const addrs = new Map<string, Addr<Do>>();

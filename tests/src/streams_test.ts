@@ -45,7 +45,7 @@ async function attach<T>(addr: Addr<Do>, readable: ReadableStream<T>, handler: S
   return await addr.send(act((ctx: Context<Do>) => ctx.addStream(readable, handler))) as Disposable;
 }
 
-Deno.test("the items of a stream are turns of the actor, in order, and finished is the last", async () => {
+Deno.test("addStream() calls item() for each item in order, then finished()", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   await attach(addr, ReadableStream.from([1, 2, 3]), noting(stage.log));
@@ -53,7 +53,7 @@ Deno.test("the items of a stream are turns of the actor, in order, and finished 
   assertEquals(stage.take(), ["+a", "item 1", "item 2", "item 3", "finished"]);
 });
 
-Deno.test("a stream that breaks gives failed after its last item", async () => {
+Deno.test("addStream() calls failed() after the last item of a stream that errors", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const broken = new ReadableStream<number>({
@@ -66,7 +66,7 @@ Deno.test("a stream that breaks gives failed after its last item", async () => {
   assert(addr.isAlive);
 });
 
-Deno.test("an async item is handled before the next one is pulled, and before any other message", async () => {
+Deno.test("addStream() awaits an async item() before the next item or message", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const source = new Source({ length: 3 });
@@ -119,7 +119,7 @@ Deno.test("an endless stream that is always ready starves neither messages nor t
   await stage.system.shutdown();
 });
 
-Deno.test("items come also while the mailbox is full, and wait their turn in line", async () => {
+Deno.test("stream items are still delivered when the mailbox is full", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { capacity: 1 });
   stage.take();
@@ -179,7 +179,7 @@ Deno.test("the end of an incarnation, by stop or by restart, cancels its streams
   }
 });
 
-Deno.test("the signal of a fetch-like source aborts through its cancel", async () => {
+Deno.test("shutdown() cancels an attached stream, which aborts its pending I/O", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a");
   const controller = new AbortController();
@@ -195,7 +195,7 @@ Deno.test("the signal of a fetch-like source aborts through its cancel", async (
   assertEquals([bytes, controller.signal.aborted], [3, true]);
 });
 
-Deno.test("a source whose cancel throws is told as an event, and the actor ends in order", async () => {
+Deno.test("an error from a stream's cancel() is a failed event, and the actor stops normally", async () => {
   for (const cancel of [boom, () => Promise.reject(new Error("boom"))]) {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
@@ -209,7 +209,7 @@ Deno.test("a source whose cancel throws is told as an event, and the actor ends 
   }
 });
 
-Deno.test("a stream that broke just before the actor ended is not lost silently", async () => {
+Deno.test("a stream that errored just before the actor ended is not lost silently", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a");
@@ -223,7 +223,7 @@ Deno.test("a stream that broke just before the actor ended is not lost silently"
   assertEquals([errors, stage.take()], [["cut"], ["+a", "-a"]]);
 });
 
-Deno.test("a source whose cancel never settles does not keep the actor from ending", async () => {
+Deno.test("a stream whose cancel() never settles does not keep the actor from ending", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   await attach(addr, new Source({ cancel: hang }).readable, { item: () => {} });
@@ -231,7 +231,7 @@ Deno.test("a source whose cancel never settles does not keep the actor from endi
   assertEquals((await addr.closed).reason, "stopped");
 });
 
-Deno.test("an item that fails under resume is handled, and the stream goes on", async () => {
+Deno.test("a stream continues under resume after its item() callback throws", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
   const handler = noting(stage.log);
@@ -297,7 +297,7 @@ async function* jobsOf(stage: Stage, queue: number[]): AsyncGenerator<number> {
 
 const RESTART = { strategy: SupervisorStrategy.restart(1, 1_000) };
 
-Deno.test("an item that a restart leaves unhandled is a dead letter, whether it has arrived or comes later", async () => {
+Deno.test("a stream item that a restart leaves unhandled is a dead letter, whether it has arrived or comes later", async () => {
   for (const failsAfterMs of [10, 60]) {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
@@ -313,7 +313,7 @@ Deno.test("an item that a restart leaves unhandled is a dead letter, whether it 
   }
 });
 
-Deno.test("an item that comes after a draining shutdown is reported, but not after a plain one or a dispose", async () => {
+Deno.test("a stream item that comes after a draining shutdown is reported, but not after a plain one or a dispose", async () => {
   for (const how of ["drain", "stop", "dispose"]) {
     const stage = new Stage();
     recordEvents(stage.system);
@@ -326,7 +326,7 @@ Deno.test("an item that comes after a draining shutdown is reported, but not aft
   }
 });
 
-Deno.test("a drain handles the item that arrives meanwhile, and takes no other from the source", async () => {
+Deno.test("a drain handles the stream item in flight and pulls no more", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const queue = [1, 2];
@@ -338,7 +338,7 @@ Deno.test("a drain handles the item that arrives meanwhile, and takes no other f
   assertEquals([stage.take(), queue, stage.unobserved], [["+a", "item 1", "-a"], [2], []]);
 });
 
-Deno.test("an item that fails and restarts the actor leaves the next one in the source", async () => {
+Deno.test("a stream item that fails and restarts the actor leaves the next one in the source", async () => {
   for (const item of [boom, () => Promise.reject(new Error("boom"))]) {
     await using stage = new Stage();
     const source = new Source();
@@ -348,7 +348,7 @@ Deno.test("an item that fails and restarts the actor leaves the next one in the 
   }
 });
 
-Deno.test("the error of a generator that broke just before the actor ended is reported", async () => {
+Deno.test("the error of a generator that threw just before the actor ended is reported", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const broken = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new Error("cut")) }) };
@@ -360,7 +360,7 @@ Deno.test("the error of a generator that broke just before the actor ended is re
   assertEquals(stage.unobserved.map(({ error }) => (error as Error).message), ["cut"]);
 });
 
-Deno.test("a function in place of the handler is refused before the stream is touched", async () => {
+Deno.test("addStream() throws without locking the stream if given a function instead of a handler object", async () => {
   const stream = ReadableStream.from([1]);
   class Reader extends MethodActor {
     attach(_: object, ctx: Context<never>): void {

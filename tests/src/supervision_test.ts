@@ -32,7 +32,7 @@ pure("SupervisorStrategy.escalate escalates, whether or not the actor had starte
   }
 });
 
-pure("SupervisorStrategy.resume resumes, but stops where there is nothing to resume", () => {
+pure("SupervisorStrategy.resume resumes, but stops an actor that has not started", () => {
   const decided = (hasStarted: boolean): Directive => decide(SupervisorStrategy.resume, { hasStarted, now: 0 }, []);
   assertEquals(decided(true), { kind: "resume" });
   assertEquals(decided(false), { kind: "stop", reason: "failed" });
@@ -64,7 +64,7 @@ pure("the window of restart() slides: failures that come slowly enough restart f
   assertEquals(new Set(kinds(SupervisorStrategy.restart(2, 1_000), times)), new Set(["restart"]));
 });
 
-pure("restart() restarts also after a failed factory or started", () => {
+pure("restart() also applies to a failure in the factory or in started()", () => {
   const directive = decide(SupervisorStrategy.restart(1, 1_000), { hasStarted: false, now: 0 }, []);
   assertEquals(directive, { kind: "restart", backoffMs: 0 });
 });
@@ -81,11 +81,11 @@ pure("restart(Infinity, ms) always restarts, and its history stays bounded", () 
   assertEquals(history.length, 1_000);
 });
 
-pure("a limit with an endless window counts for ever", () => {
+pure("restart(n, Infinity) never forgets a restart", () => {
   assertEquals(kinds(SupervisorStrategy.restart(1, Infinity), [0, 1e12]), ["restart", "stop"]);
 });
 
-pure("two actors with the same strategy have a budget each", () => {
+pure("two actors with the same strategy have separate restart budgets", () => {
   const strategy = SupervisorStrategy.restart(1, 1_000);
   assertEquals(kinds(strategy, [0, 1]), ["restart", "stop"]);
   assertEquals(kinds(strategy, [0, 1]), ["restart", "stop"]);
@@ -102,14 +102,14 @@ pure("a backoff function gets the number of the restart within the window", () =
   assertEquals(backoffs(doubling, [0, 10, 1_005, 5_000]), [100, 200, 200, 100]);
 });
 
-pure("a backoff function is not asked when the limit is reached", () => {
+pure("a backoff function is not called when the restart limit is reached", () => {
   let asked = 0;
   const strategy = SupervisorStrategy.restart(1, 1_000, { backoff: () => asked++ });
   kinds(strategy, [0, 0, 0]);
   assertEquals(asked, 1);
 });
 
-pure("a backoff function that throws, or gives no time, makes the decision throw and charges nothing", () => {
+pure("decide() throws and records no restart if the backoff function throws or returns an invalid delay", () => {
   const history: RestartHistory = [];
   const failing = SupervisorStrategy.restart(1, 1_000, {
     backoff: () => {
@@ -124,7 +124,7 @@ pure("a backoff function that throws, or gives no time, makes the decision throw
   assertEquals(history, []);
 });
 
-pure("restart() refuses wrong numbers", () => {
+pure("restart() throws RangeError for an invalid limit, window or backoff", () => {
   for (const wrong of [-1, 1.5, NaN, -Infinity]) {
     assertThrows(() => SupervisorStrategy.restart(wrong, 1_000), RangeError);
   }

@@ -28,7 +28,7 @@ Deno.test("shutdown() ends all actors, the youngest first, each after its childr
   assertEquals(stage.system.actors, []);
 });
 
-Deno.test("S10: shutdown() while a handler runs waits for it, and runs stopped", async () => {
+Deno.test("shutdown() waits for a running handler and then runs stopped()", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a");
   const gate = Promise.withResolvers<void>();
@@ -52,7 +52,7 @@ Deno.test("shutdown() resolves on an empty system, and each call gives the same 
   await system[Symbol.asyncDispose]();
 });
 
-Deno.test("nothing can be spawned from the call of shutdown() on", async () => {
+Deno.test("spawn() throws SystemClosedError once shutdown() has been called", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a");
   const thrown: unknown[] = [];
@@ -91,7 +91,7 @@ Deno.test("await using shuts the system down at the end of the block", async () 
   assertEquals([log, addr.isAlive], [["+a", "-a"], false]);
 });
 
-Deno.test("shutdown() lets one hung actor take its stop time-out, and the others end in order", async () => {
+Deno.test("shutdown() abandons a hung actor after its stopTimeout and stops the others in order", async () => {
   const stage = new Stage();
   await stage.spawn("a");
   const hung = await stage.spawn("b");
@@ -106,7 +106,7 @@ Deno.test("shutdown() lets one hung actor take its stop time-out, and the others
   assertEquals([(await hung.closed).reason, stage.take()], ["abandoned", ["-a"]]);
 });
 
-Deno.test("shutdown() that runs out of time waits for nobody any more", async () => {
+Deno.test("shutdown() abandons all remaining actors at its timeout", async () => {
   const stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const hung = { stopTimeout: Infinity };
@@ -137,7 +137,7 @@ Deno.test("shutdown() ends actors that back off, restart or have not started yet
   assertEquals([stage.clock.now(), stage.take()], [0, ["+resting", "-resting"]]);
 });
 
-Deno.test("shutdown() refuses a wrong time-out, and nothing is stopped", async () => {
+Deno.test("shutdown() throws for an invalid timeout and stops nothing", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a");
   for (const timeout of [-1, NaN]) assertThrows(() => stage.system.shutdown({ timeout }), RangeError);
@@ -164,7 +164,7 @@ Deno.test("nothing is left of ten thousand actors after shutdown()", async () =>
   assertEquals([system.actors.length, addrs.some((addr) => addr.isAlive)], [0, false]);
 });
 
-Deno.test("stop() refuses addresses of another system, and wrong time-outs", async () => {
+Deno.test("stop() refuses addresses of another system, and invalid timeouts", async () => {
   await using stage = new Stage();
   await using other = new Stage();
   const foreign = await other.spawn("a");
@@ -176,7 +176,7 @@ Deno.test("stop() refuses addresses of another system, and wrong time-outs", asy
   await assertRejects(() => stage.system.stop(forged), TypeError, "Cannot stop /a");
 });
 
-Deno.test("actors lists the living top-level actors in order of spawning", async () => {
+Deno.test("system.actors lists the living top-level actors in order of spawning", async () => {
   await using stage = new Stage();
   const addrs = [await stage.spawn("a"), await stage.spawn("b"), await stage.spawn("c")];
   assertEquals(stage.system.actors.map(({ id }) => id), ["/a", "/b", "/c"]);
@@ -184,7 +184,7 @@ Deno.test("actors lists the living top-level actors in order of spawning", async
   assertEquals(stage.system.actors, [addrs[0]!, addrs[2]!]);
 });
 
-Deno.test("the id has the labels from the top down: the name, or the class with a number", async () => {
+Deno.test("an actor's id is a path whose segments are names or numbered class names", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   await stage.spawn("shop", parentOf(stage.log, addrs, { till: {} }));
@@ -211,7 +211,7 @@ Deno.test("a name is unique among living siblings only, and free again when its 
   assertEquals(stage.system.spawn(() => new Scripted(), { name: "a" }).id, "/a");
 });
 
-Deno.test("a child's name is free again in the next incarnation, and taken while it is restarting itself", async () => {
+Deno.test("a child's name stays taken while it restarts, and is freed when its parent restarts", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const strategy = SupervisorStrategy.restart(3, 1_000, { backoff: 10 });
@@ -225,7 +225,7 @@ Deno.test("a child's name is free again in the next incarnation, and taken while
   assertEquals(await addrs.get("c")!.send(act((ctx) => ctx.id)), "/p/c");
 });
 
-Deno.test("a system shows its clock, to actors as well", async () => {
+Deno.test("system.clock is the configured clock, inside handlers too", async () => {
   const clock = new ManualClock(5);
   await using system = new ActorSystem({ clock });
   assertStrictEquals(system.clock, clock);
@@ -239,7 +239,7 @@ Deno.test("a system shows its clock, to actors as well", async () => {
   assertEquals(times, [5, 15]);
 });
 
-Deno.test("a system hands its askTimeout on, and refuses a wrong one", async () => {
+Deno.test("ActorSystem applies askTimeout to asks and throws for an invalid value", async () => {
   for (const askTimeout of [-1, NaN]) assertThrows(() => new ActorSystem({ askTimeout }), RangeError);
   await using stage = new Stage({ askTimeout: 30 });
   const addr = await stage.spawn("a", {}, { stopTimeout: 0 });
@@ -248,7 +248,7 @@ Deno.test("a system hands its askTimeout on, and refuses a wrong one", async () 
   await asked;
 });
 
-Deno.test("onUnobservedFailure may throw: the actor ends all the same, and the error is the caller's", async () => {
+Deno.test("an error in onUnobservedFailure surfaces as uncaught, and the actor still ends", async () => {
   const uncaught: unknown[] = [];
   const keep = (event: ErrorEvent) => {
     event.preventDefault();

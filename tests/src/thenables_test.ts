@@ -103,7 +103,7 @@ const PLACES: Record<string, Place> = {
 };
 
 for (const [name, place] of Object.entries(PLACES)) {
-  test(`the query of ${name} is sent once, through a timeout, a cancel and a close`, async () => {
+  test(`a lazy thenable from ${name} runs once, despite a timeout, cancel or close`, async () => {
     using _log = recordLog();
     for (const ending of ["result", "error", "timeout", "cancel", "close"]) {
       const clock = new ManualClock();

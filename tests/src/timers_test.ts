@@ -23,7 +23,7 @@ async function idle(stage: Stage, options = {}): Promise<Addr<Do>> {
   return addr;
 }
 
-Deno.test("runLater() sends the message once, when its time has come", async () => {
+Deno.test("runLater() sends the message once, after its delay", async () => {
   await using stage = new Stage();
   const addr = await idle(stage);
   await inside(addr, (ctx) => void ctx.runLater(100, note(stage)));
@@ -52,7 +52,7 @@ Deno.test("timers of an actor fire in the order of their times", async () => {
   assertEquals(stage.take(), ["tick 10", "tick 10", "tick 20", "tick 30"]);
 });
 
-Deno.test("runInterval() beats from its first tick on, until it is cancelled", async () => {
+Deno.test("runInterval() ticks every period until it is cancelled", async () => {
   await using stage = new Stage();
   const addr = await idle(stage);
   const timer = await inside(addr, (ctx) => ctx.runInterval(10, note(stage)));
@@ -95,7 +95,7 @@ Deno.test("an interval never has two ticks queued, however long the actor is bus
   assertEquals(stage.take(), ["tick 100", "tick 110"]);
 });
 
-Deno.test("a tick that is slower than its interval leaves beats out, and no second one queues behind it", async () => {
+Deno.test("runInterval() skips ticks while its handler is slower than the period", async () => {
   await using stage = new Stage();
   const addr = await idle(stage);
   const slow = act(async () => {
@@ -109,7 +109,7 @@ Deno.test("a tick that is slower than its interval leaves beats out, and no seco
   await stage.clock.advance(100);
 });
 
-Deno.test("an interval does not drift: it keeps to the beat of its first tick", async () => {
+Deno.test("runInterval() does not drift when timers fire late", async () => {
   await using stage = new Stage();
   const addr = await idle(stage);
   let late = 0;
@@ -127,7 +127,7 @@ Deno.test("an interval does not drift: it keeps to the beat of its first tick", 
   timer.cancel();
 });
 
-Deno.test("cancel() takes back a tick that has fired and is still queued", async () => {
+Deno.test("cancel() discards a timer tick that has fired and is still queued", async () => {
   await using stage = new Stage();
   const addr = await idle(stage);
   const gate = Promise.withResolvers<void>();
@@ -153,7 +153,7 @@ Deno.test("`using` cancels a timer at the end of its block", async () => {
   assertEquals(stage.take(), []);
 });
 
-Deno.test("cancel() after the tick, or after the end of the actor, does nothing", async () => {
+Deno.test("cancelling a timer after its tick, or after the end of the actor, does nothing", async () => {
   await using stage = new Stage();
   const addr = await idle(stage);
   const [once, often] = await inside(addr, (ctx) => [ctx.runLater(5, note(stage)), ctx.runInterval(7, act(boom))]);
@@ -176,7 +176,7 @@ Deno.test("the timers of an actor that has ended leave nothing scheduled", async
   assertEquals([stage.clock.now(), stage.take()], [0, ["-a"]]);
 });
 
-Deno.test("a timer that is over is forgotten by its home, whether it fired or was cancelled", async () => {
+Deno.test("a timer is removed from its owner once it has fired or been cancelled", async () => {
   const clock = new ManualClock();
   const [queue, forgotten]: [LocalEnvelope[], unknown[]] = [[], []];
   const home = {
@@ -196,7 +196,7 @@ Deno.test("a timer that is over is forgotten by its home, whether it fired or wa
   assertEquals(clock.now(), 7);
 });
 
-Deno.test("a tick is taken by a full mailbox, and waits its turn behind senders that wait for room", async () => {
+Deno.test("a full mailbox accepts a timer tick, which queues behind blocked senders", async () => {
   await using stage = new Stage();
   const addr = await idle(stage, { capacity: 1 });
   const gate = Promise.withResolvers<void>();
@@ -227,7 +227,7 @@ Deno.test("a tick that fails is a failure of the actor, and an interval goes on 
   assert(addr.isAlive);
 });
 
-Deno.test("runLater() and runInterval() refuse times that are none", async () => {
+Deno.test("runLater() and runInterval() throw RangeError for an invalid delay", async () => {
   await using stage = new Stage();
   const addr = await idle(stage, { strategy: SupervisorStrategy.resume });
   const refused = async (run: (ctx: Context<Do>) => unknown) => {
@@ -241,7 +241,7 @@ Deno.test("runLater() and runInterval() refuse times that are none", async () =>
   for (const ms of [0, -1]) await refused((ctx) => ctx.runInterval(ms, act(boom)));
 });
 
-Deno.test("any number of sleeps of one actor cost the same each, and none is left behind when they end early", async () => {
+Deno.test("concurrent ctx.sleep() calls scale linearly, and a stop cancels them all", async () => {
   await using stage = new Stage();
   const { clock, system } = stage;
   const addr = await stage.spawn("a");

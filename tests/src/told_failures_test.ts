@@ -13,7 +13,7 @@ async function told({ clock, unobserved }: Stage): Promise<string[]> {
 }
 
 for (const [name, strategy] of Object.entries({ resume, restart: restart(Infinity, 1_000) })) {
-  Deno.test(`each failure under ${name} is told, unless an asker or a reader of the events hears of it`, async () => {
+  Deno.test(`each failure under ${name} is reported as unobserved, unless an asker or event reader sees it`, async () => {
     await using stage = new Stage();
     const addr = await stage.spawn("a", {}, { strategy });
     for (let i = 0; i < 3; i++) addr.doSend(act(boom));
@@ -32,7 +32,7 @@ for (const [name, strategy] of Object.entries({ resume, restart: restart(Infinit
   });
 }
 
-Deno.test("failures beside the one that an actor ends or restarts by are told, too", async () => {
+Deno.test("secondary failures during a stop or restart are also reported as unobserved", async () => {
   await using stage = new Stage();
   const fail = (message: string) => () => {
     throw new Error(message);
@@ -72,7 +72,7 @@ Deno.test("failures beside the one that an actor ends or restarts by are told, t
   assertEquals(await told(stage), ["/p goes on: one", "/p goes on: two"]);
 });
 
-Deno.test("a failure is told although somebody waits for `closed`", async () => {
+Deno.test("a failure is reported as unobserved even if a caller awaits Addr.closed", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const ended = addr.closed;
@@ -81,7 +81,7 @@ Deno.test("a failure is told although somebody waits for `closed`", async () => 
   assertEquals((await ended).reason, "failed");
 });
 
-Deno.test("a burst of starts, ends and dead letters pushes no failure out of the events, and its place is known", async () => {
+Deno.test("a burst of other events neither evicts a failure from the event buffer nor reorders it", async () => {
   const stage = new Stage();
   const { events } = stage.system;
   const bank = await stage.spawn("bank", {}, { strategy: resume });
@@ -108,7 +108,7 @@ Deno.test("a burst of starts, ends and dead letters pushes no failure out of the
   assertEquals(seen.findIndex(({ kind }) => kind === "failed"), 1);
 });
 
-Deno.test("failures push out the oldest of them where there is nothing else", async () => {
+Deno.test("an event buffer that holds only failures evicts the oldest", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: resume, capacity: Infinity });
   const { events } = stage.system;

@@ -84,7 +84,7 @@ class Script {
   }
 }
 
-Deno.test("an actor that somebody hears of does the same in the same order as one that nobody does", async () => {
+Deno.test("instrumentation changes neither the behaviour of actors nor its order", async () => {
   let handled = 0;
   for (let seed = 1; seed <= 50; seed++) {
     const alone = await new Script(seed).play(new Stage());

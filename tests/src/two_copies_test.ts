@@ -47,7 +47,7 @@ class Shop extends first.Actor<Take | Pay> {
   }
 }
 
-Deno.test("a Rejection of another copy of the library is an answer, and the actor lives on", async () => {
+Deno.test("a Rejection from another copy of the library rejects the ask without failing the actor", async () => {
   assert(second.Rejection !== first.Rejection);
   await using system = new first.ActorSystem();
   const shop = system.spawn(() => new Shop());
@@ -55,7 +55,7 @@ Deno.test("a Rejection of another copy of the library is an answer, and the acto
   assertEquals([error.detail, shop.isAlive], [5, true]);
 });
 
-Deno.test("a LateReply of another copy of the library answers, fails, and hears that its asker gave up", async () => {
+Deno.test("a LateReply from another copy of the library resolves, rejects and sees a cancelled ask", async () => {
   await using system = new first.ActorSystem();
   const actor = new Shop();
   const shop = system.spawn(() => actor);
@@ -74,7 +74,7 @@ Deno.test("a LateReply of another copy of the library answers, fails, and hears 
   await assertRejects(() => asked[2]!, DOMException);
 });
 
-Deno.test("`instanceof` knows the errors of another copy of the library, and does not mix them up", async () => {
+Deno.test("`instanceof` recognizes the errors of another copy of the library, and does not mix them up", async () => {
   await using system = new second.ActorSystem();
   const ended = system.spawn(() =>
     new (class Idle extends second.Actor<Take> {
@@ -120,7 +120,7 @@ Deno.test("`instanceof` gives the same answers for the error classes of both cop
   assertEquals(differing.map(([name]) => name), []);
 });
 
-Deno.test("a rejection that an actor has forgotten is reported once, however many copies are loaded", async () => {
+Deno.test("an actor's unhandled rejection is reported once, however many copies of the library are loaded", async () => {
   const errors: unknown[] = [];
   const heard = Promise.withResolvers<void>();
   const system = new first.ActorSystem({ onUnobservedFailure: ({ error }) => (errors.push(error), heard.resolve()) });

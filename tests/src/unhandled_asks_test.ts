@@ -67,13 +67,13 @@ class Unhandled implements Disposable {
 const shapes: Record<string, (ask: () => Promise<number>) => Promise<unknown>> = {
   "an ask": (ask) => ask(),
   "a Promise.all of asks": (ask) => Promise.all([ask(), ask()]),
-  "a then of an ask": (ask) => ask().then((price) => 2 * price),
+  "a promise chained to an ask": (ask) => ask().then((price) => 2 * price),
   "an async function that asks": async (ask) => 2 * await ask(),
 };
 
 for (const [shape, askIn] of Object.entries(shapes)) {
-  for (const cause of ["its time-out", "a failure", "the end of who was asked"]) {
-    Deno.test(`${shape} that is awaited a moment after ${cause} is no unhandled rejection, and is not told`, async () => {
+  for (const cause of ["its time-out", "a failure", "the receiver's stop"]) {
+    Deno.test(`${shape} that is awaited a moment after ${cause} causes no unhandled rejection or report`, async () => {
       using unhandled = new Unhandled();
       await using system = new VirtualSystem();
       const events = recordEvents(system);
@@ -89,7 +89,7 @@ for (const [shape, askIn] of Object.entries(shapes)) {
       );
       const order = desk.send({ type: "order" });
       await system.clock.advance(10);
-      if (cause === "the end of who was asked") {
+      if (cause === "the receiver's stop") {
         const stopped = system.stop(shop, { timeout: 0 });
         await system.clock.advance(1);
         await stopped;
@@ -102,7 +102,7 @@ for (const [shape, askIn] of Object.entries(shapes)) {
   }
 }
 
-Deno.test("a Promise.all of asks that a handler makes after an await is no unhandled rejection", async () => {
+Deno.test("a Promise.all of asks that a handler makes after an await causes no unhandled rejection", async () => {
   using unhandled = new Unhandled();
   await using system = new VirtualSystem();
   const shop = system.spawn(() => new Shop(false));
@@ -121,7 +121,7 @@ Deno.test("a Promise.all of asks that a handler makes after an await is no unhan
 });
 
 for (const end of ["a stop", "a restart"]) {
-  Deno.test(`${end} while a handler awaits one answer after the other ends no process`, async () => {
+  Deno.test(`${end} causes no unhandled rejection while a handler awaits several asks in turn`, async () => {
     using unhandled = new Unhandled();
     await using system = new VirtualSystem();
     const shops: ActorRef<Get>[] = [1, 2, 3].map(() => system.spawn(() => new Shop(false)));
@@ -150,7 +150,7 @@ for (const end of ["a stop", "a restart"]) {
   });
 }
 
-Deno.test("an ask that failed and that nobody ever looks at is told as a failure of who asked", async () => {
+Deno.test("a failed ask that is never awaited is reported as a failure of the asking actor", async () => {
   using unhandled = new Unhandled();
   await using system = new VirtualSystem();
   const events = recordEvents(system);
@@ -167,7 +167,7 @@ Deno.test("an ask that failed and that nobody ever looks at is told as a failure
   assertMatch(told[0]![1]!, /Cannot get a reply to "get"/);
 });
 
-Deno.test("an error of a handler's own that nobody handles is an unhandled rejection as ever", async () => {
+Deno.test("an error thrown in the catch() of an ask is still an unhandled rejection", async () => {
   using unhandled = new Unhandled();
   await using system = new VirtualSystem();
   const shop = system.spawn(() => new Shop(false));
@@ -203,7 +203,7 @@ Deno.test("a program whose own `await` of an ask fails ends with that error", as
   }
 });
 
-Deno.test("what nobody has looked at is told when the system is shut down, and keeps nothing alive", async () => {
+Deno.test("a failed ask that is never awaited is reported at shutdown", async () => {
   using _ = new Unhandled();
   const system = new ActorSystem();
   const events = recordEvents(system);

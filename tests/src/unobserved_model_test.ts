@@ -94,7 +94,7 @@ class Hearing extends Deaf {
   }
 }
 
-Deno.test("every failure that ends an actor is told to onUnobservedFailure once, or an asker or a hook hears of it", async () => {
+Deno.test("every fatal failure in a random actor tree reaches an asker, a hook, or onUnobservedFailure once", async () => {
   let told = 0;
   for (let seed = 1; seed <= 300; seed++) {
     const forest = new Forest(seed);

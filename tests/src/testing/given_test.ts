@@ -4,7 +4,7 @@ import { given } from "../../../src/testing/mod.ts";
 import { add, KeptAccount, PlainAccount } from "../durable/accounts.ts";
 
 Deno.test({
-  name: "given() lets an actor to which events have happened handle messages, and says what it did",
+  name: "given(events).when(message) returns the reply, events, state and effects",
   permissions: "none",
   fn() {
     const account = given(new KeptAccount(), { type: "added", n: 5 }, { type: "added", n: 2 });
@@ -18,7 +18,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "given() gives an actor its state back when the handler throws",
+  name: "given() rolls the state back when the handler throws",
   permissions: "none",
   fn() {
     for (const account of [given(new KeptAccount()), given(new PlainAccount())]) {

@@ -9,7 +9,7 @@ import { forSeeds } from "../../support/seeded.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
 
 Deno.test({
-  name: "ManualClock stands still until it is told to move",
+  name: "ManualClock does not move or fire timers until advance()",
   permissions: "none",
   async fn() {
     const clock = new ManualClock(1_000);
@@ -24,8 +24,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "ManualClock.advance() fires timers in the order of their time, and those of one time in the order they were set",
+  name: "ManualClock.advance() fires timers by due time, and ties in scheduling order",
   permissions: "none",
   async fn() {
     await forSeeds(20, async (random) => {
@@ -79,7 +78,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ManualClock never moves backwards: a timer of a negative time, or of none, fires next",
+  name: "ManualClock fires a timer with a negative or invalid delay next, without moving backwards",
   permissions: "none",
   async fn() {
     const clock = new ManualClock(500);
@@ -107,7 +106,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ManualClock hands on what a timer throws, and goes on afterwards",
+  name: "ManualClock.advance() rejects with a timer's error, and the clock stays usable",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
@@ -123,7 +122,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ManualClock.advance() refuses a time that is negative, infinite or no number",
+  name: "ManualClock.advance() refuses a time that is negative, infinite or NaN",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
@@ -133,7 +132,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ManualClock.runUntilIdle() gives up on what never comes to an end",
+  name: "ManualClock.runUntilIdle() rejects if timers remain after maxMs",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
@@ -159,7 +158,7 @@ class Player extends Actor<Ball> {
 }
 
 Deno.test({
-  name: "ManualClock.settle() gives up on actors that keep each other busy without end",
+  name: "ManualClock.settle() rejects if actors keep each other busy forever",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
@@ -185,7 +184,7 @@ Deno.test({
   },
 });
 
-Deno.test("ManualClock keeps next to nothing of timers that were cancelled, and fires the others", async () => {
+Deno.test("ManualClock lets cancelled timers be garbage-collected and fires the others", async () => {
   setFlagsFromString("--expose-gc");
   const collect: () => void = runInNewContext("gc");
   const clock = new ManualClock();
@@ -210,7 +209,7 @@ Deno.test("ManualClock keeps next to nothing of timers that were cancelled, and 
 });
 
 Deno.test({
-  name: "ManualClock refuses text as a time, except as the delay of a timer, which setTimeout() converts too",
+  name: "ManualClock refuses a string as a time, except as the delay of a timer, which setTimeout() converts too",
   permissions: "none",
   async fn() {
     const text = "100" as never;

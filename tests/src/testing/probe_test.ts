@@ -29,7 +29,7 @@ Deno.test("TestProbe records every message in order, whatever its type", async (
   assertEquals(probe.pending, []);
 });
 
-Deno.test("TestProbe.receive() waits for what comes later, several at once in the order they asked", async () => {
+Deno.test("concurrent TestProbe.receive() calls get later messages in call order", async () => {
   await using system = new ActorSystem();
   const probe = new TestProbe<Note>(system);
   const received = Promise.all([probe.receive(), probe.receive(), probe.receive()]);
@@ -38,7 +38,7 @@ Deno.test("TestProbe.receive() waits for what comes later, several at once in th
   assertEquals((await probe.receive()).text, "d");
 });
 
-Deno.test("TestProbe.receive() rejects when nothing comes in time, and what comes then is kept", async () => {
+Deno.test("TestProbe.receive() rejects on timeout, and a later message is kept", async () => {
   await using system = new ActorSystem();
   const probe = new TestProbe<Note>(system);
   await assertRejects(() => probe.receive({ timeout: 1 }), Error, "no message arrived within 1 ms");
@@ -51,7 +51,7 @@ Deno.test("TestProbe.receive() rejects when nothing comes in time, and what come
   assertEquals((await probe.receive()).text, "late");
 });
 
-Deno.test("TestProbe.receive() that timed out takes nothing away from one that still waits", async () => {
+Deno.test("a timed-out TestProbe.receive() does not consume the message of a pending one", async () => {
   await using system = new ActorSystem();
   const probe = new TestProbe<Note>(system);
   const short = probe.receive({ timeout: 1 });
@@ -81,7 +81,7 @@ Deno.test("TestProbe answers asks with `reply`, and with undefined without it", 
   assertEquals(await new TestProbe<Note>(system).addr.send(note("a")), undefined);
 });
 
-Deno.test("TestProbe whose `reply` throws answers as any actor does, and has recorded the message", async () => {
+Deno.test("TestProbe records the message and rejects the ask when its `reply` throws", async () => {
   await using system = new ActorSystem();
   const refusing = new TestProbe<Note>(system, {
     reply: () => {
@@ -126,7 +126,7 @@ Deno.test("TestProbe.watch() rejects when the probe has ended, also before it st
   }
 });
 
-Deno.test("TestProbe.watch() tells how an actor ended, once", async () => {
+Deno.test("TestProbe.watch() reports how an actor ended, once", async () => {
   await using system = new ActorSystem();
   const probe = new TestProbe<Note>(system);
   const { addr } = spawnTaker(system);

@@ -15,7 +15,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SeededRandom gives these numbers in every release, so that a seed that was written down stays good",
+  name: "SeededRandom produces a fixed sequence, so that recorded seeds work across releases",
   permissions: "none",
   fn() {
     const random = new SeededRandom(1);
@@ -25,7 +25,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SeededRandom.next() is >= 0 and < 1, and in each tenth equally often",
+  name: "SeededRandom.next() is uniform in [0, 1)",
   permissions: "none",
   fn() {
     const tenths = new Array<number>(10).fill(0);
@@ -38,7 +38,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SeededRandom.bytes() gives so many, and each value",
+  name: "SeededRandom.bytes(n) returns n bytes and covers all 256 values",
   permissions: "none",
   fn() {
     const random = new SeededRandom(1);

@@ -30,7 +30,7 @@ test("ManualClock.settle() waits for a workflow of many steps", () =>
     assertEquals([kind, done, clock.now()], ["done", shortened(200), 0]);
   }));
 
-test("ManualClock.runUntilIdle() does not wait for the removal of histories, but for the sleeps after it", () =>
+test("ManualClock.runUntilIdle() waits for workflow sleeps but not for history retention", () =>
   live(sleeper, async (job, clock, entities) => {
     await job.start(0.5);
     await clock.runUntilIdle();

@@ -14,7 +14,7 @@ const HANDLERS: Readonly<Record<string, string>> = {
 };
 
 for (const [name, body] of Object.entries(HANDLERS)) {
-  Deno.test(`a field that is added to an array is warned of once, in ${name}`, async () => {
+  Deno.test(`an extra property on an array causes one warning in ${name}`, async () => {
     const { code, stderr } = await runProgram(
       "--no-check",
       "--config=deno.json",

@@ -11,7 +11,7 @@ class Point {
 }
 
 Deno.test({
-  name: "jsonLoss() finds nothing in what arrives as it was sent",
+  name: "jsonLoss() reports nothing for values that survive a JSON round trip",
   permissions: "none",
   fn() {
     const shared = { n: 1 };
@@ -22,7 +22,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "jsonLoss() names what would arrive as something else, and where it is",
+  name: "jsonLoss() names a value that JSON would change, and its path",
   permissions: "none",
   fn() {
     const cases: [unknown, string][] = [
@@ -52,7 +52,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "jsonLoss() finds a circle, and takes a thousand levels",
+  name: "jsonLoss() detects a cycle and accepts 1,000 levels of nesting",
   permissions: "none",
   fn() {
     const circle: unknown[] = [];
@@ -65,7 +65,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "jsonLoss() looks at no field that a message inherits, which JSON does not write either",
+  name: "jsonLoss() ignores inherited properties, as JSON does",
   permissions: "none",
   fn() {
     class Add {
@@ -80,7 +80,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "jsonLoss() takes a message of a class that has fields and nothing else",
+  name: "jsonLoss() accepts a message of a class that has fields and nothing else",
   permissions: "none",
   fn() {
     class Add extends Message {
@@ -100,7 +100,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "jsonLoss() looks into what writes itself with toJSON() where the receiver makes that whole, and only there",
+  name: "jsonLoss() accepts and checks toJSON() output only if the receiver revives it",
   permissions: "none",
   fn() {
     class Money extends Message {
@@ -133,7 +133,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "jsonLoss() takes plain objects and arrays of another realm, and still refuses its classes",
+  name: "jsonLoss() accepts plain objects and arrays of another realm, and still refuses its classes",
   permissions: "none",
   fn() {
     const foreignLoss = (code: string) => lossOf(runInNewContext(`(${code})`));

@@ -9,7 +9,7 @@ function drain<T>(heap: Heap<T>): T[] {
 }
 
 Deno.test({
-  name: "Heap is empty at first, and an empty one gives nothing",
+  name: "Heap.peek() and pop() return undefined when the heap is empty",
   permissions: "none",
   fn() {
     const heap = new Heap<number>((a, b) => a < b);
@@ -20,7 +20,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Heap.pop() gives the items in order, equal ones each once",
+  name: "Heap.pop() returns the items in order, including duplicates",
   permissions: "none",
   async fn() {
     await forSeeds(50, (random) => {
@@ -56,7 +56,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Heap.retain() keeps what passes, still in order",
+  name: "Heap.retain() keeps the matching items in order",
   permissions: "none",
   async fn() {
     await forSeeds(20, (random) => {

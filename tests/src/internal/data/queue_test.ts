@@ -3,7 +3,7 @@ import { Queue } from "../../../../src/internal/data/queue.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 
 Deno.test({
-  name: "Queue does what an array does, whatever is put in and taken out",
+  name: "Queue matches an array under random operations",
   permissions: "none",
   async fn() {
     await forSeeds(100, (random) => {
@@ -26,7 +26,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Queue holds a burst, and is a queue like any other afterwards",
+  name: "Queue keeps FIFO order through repeated large bursts",
   permissions: "none",
   fn() {
     const queue = new Queue<number>();

@@ -6,21 +6,21 @@ function pure(name: string, fn: () => void): void {
 }
 
 pure(
-  "keepStart() and keepEnd() keep so many characters, the ellipsis among them, and leave alone what is short",
+  "keepStart() and keepEnd() truncate to the limit including the ellipsis, and keep short text",
   () => {
     assertEquals([keepStart("abcde", 5), keepEnd("abcde", 5)], ["abcde", "abcde"]);
     assertEquals([keepStart("abcdef", 5), keepEnd("abcdef", 5)], ["abcd…", "…cdef"]);
   },
 );
 
-pure("copyOf() gives the same text, whatever is in it", () => {
+pure("copyOf() returns an equal string for any content", () => {
   for (const text of ["", "plain", 'with "quotes" and \\', "\u0000\n\u2028", "half of a pair: \ud83d", "😀"]) {
     assertEquals(copyOf(text), text);
   }
 });
 
 Deno.test({
-  name: "lineOf() makes one line of any text, in which control characters and turned directions are visible",
+  name: "lineOf() escapes newlines, control characters and bidirectional overrides",
   permissions: "none",
   fn() {
     assertEquals(

@@ -6,7 +6,7 @@ import { forSeeds } from "../../../support/seeded.ts";
 
 needs("run", "read");
 
-Deno.test("a transient map has the entries of a Map, in its order", { permissions: "none" }, async () => {
+Deno.test("TransientMap matches the entries and order of a Map", { permissions: "none" }, async () => {
   await forSeeds(5, (random) => {
     const [map, model] = [new TransientMap<number, number>(), new Map<number, number>()];
     for (let n = 0; n < 5_000; n++) {
@@ -19,7 +19,7 @@ Deno.test("a transient map has the entries of a Map, in its order", { permission
   });
 });
 
-Deno.test("young collections free the deleted entries of an old transient map", async () => {
+Deno.test("minor garbage collections free the deleted entries of a long-lived TransientMap", async () => {
   const program = `
     import { TransientMap } from "${import.meta.resolve("../../../../src/internal/data/transient_map.ts")}";
     const map = new TransientMap();

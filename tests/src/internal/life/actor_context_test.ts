@@ -9,7 +9,7 @@ function inside<T>(addr: Addr<Do>, run: (ctx: Context<Do>) => T): Promise<T> {
   return addr.send(act(run)) as Promise<T>;
 }
 
-Deno.test("a context knows its actor and its system", async () => {
+Deno.test("ctx exposes the actor's address, id and system", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   await inside(addr, (ctx) => {
@@ -19,7 +19,7 @@ Deno.test("a context knows its actor and its system", async () => {
   });
 });
 
-Deno.test("one incarnation has one context and one signal, and the next one has others", async () => {
+Deno.test("ctx and ctx.signal stay the same between messages and are replaced by a restart", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy });
   const seen: Context<Do>[] = [];
@@ -33,7 +33,7 @@ Deno.test("one incarnation has one context and one signal, and the next one has 
   assert(seen[0] !== seen[2] && seen[0]!.signal !== seen[2]!.signal);
 });
 
-Deno.test("children lists the living children in order of spawning", async () => {
+Deno.test("ctx.children lists the living children in order of spawning", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const addr = await stage.spawn("p", parentOf([], addrs, { a: {}, b: {}, c: {} }));
@@ -43,7 +43,7 @@ Deno.test("children lists the living children in order of spawning", async () =>
   assertEquals(await names(), ["/p/a", "/p/c"]);
 });
 
-Deno.test("stopChild() ends one child, and terminated tells when it has ended", async () => {
+Deno.test("stopChild() stops one child, and the parent's terminated hook runs once", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const addr = await stage.spawn("p", parentOf(stage.log, addrs, { a: {}, b: {} }));
@@ -70,7 +70,7 @@ Deno.test("stopChild() abandons a child that hangs after the child's own stop ti
   assertEquals(stage.take(), ["+p", "p heard /p/a abandoned"]);
 });
 
-Deno.test("stopChild() refuses everybody who is no child", async () => {
+Deno.test("stopChild() throws for an address that is not a direct child", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const grandchild = parentOf([], addrs, { grandchild: {} });
@@ -85,7 +85,7 @@ Deno.test("stopChild() refuses everybody who is no child", async () => {
   assert(stranger.isAlive && addrs.get("grandchild")!.isAlive);
 });
 
-Deno.test("spawnChild() throws at the caller for wrong options, and spawns nothing", async () => {
+Deno.test("spawnChild() throws for invalid options and spawns nothing", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("p");
   await inside(addr, (ctx) => {
@@ -156,7 +156,7 @@ Deno.test("stop() of an old context does not stop the new incarnation", async ()
   assertEquals(await addr.send(act(() => "alive")), "alive");
 });
 
-Deno.test("what a context tells can be read for ever", async () => {
+Deno.test("the properties of ctx stay readable after the actor has ended", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const ctx = await inside(addr, (ctx) => ctx);

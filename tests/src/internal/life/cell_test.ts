@@ -14,7 +14,7 @@ const strategy = SupervisorStrategy.restart(3, 1_000);
 /** The message whose handler waits until a stop is requested. */
 const untilAborted = act((ctx) => new Promise((done) => ctx.signal.addEventListener("abort", () => done("cut"))));
 
-Deno.test("an idle actor that is stopped runs stopped once, and closed tells how it ended", async () => {
+Deno.test("stop() of an idle actor runs stopped() once and resolves closed with the reason", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const closed = addr.closed;
@@ -25,7 +25,7 @@ Deno.test("an idle actor that is stopped runs stopped once, and closed tells how
   await stage.system.stop(addr);
 });
 
-Deno.test("S10: an actor that is stopped while it handles a message finishes it, and runs stopped", async () => {
+Deno.test("stop() lets the running handler finish and then runs stopped()", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const gate = Promise.withResolvers<void>();
@@ -42,7 +42,7 @@ Deno.test("S10: an actor that is stopped while it handles a message finishes it,
   assertEquals(stage.take(), ["-a"]);
 });
 
-Deno.test("ctx.stop() lets the handler go on, and is its last message", async () => {
+Deno.test("ctx.stop() lets the current handler finish, and no later message is handled", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const reply = addr.send(act((ctx) => {
@@ -60,7 +60,7 @@ Deno.test("ctx.stop() lets the handler go on, and is its last message", async ()
   assertEquals((await addr.closed).reason, "stopped");
 });
 
-Deno.test("a stop rejects queued asks, makes queued tells dead letters, and turns away who waits for room", async () => {
+Deno.test("stop() rejects queued asks and blocked senders, and turns queued tells into dead letters", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a", {}, { capacity: 2 });
@@ -81,7 +81,7 @@ Deno.test("a stop rejects queued asks, makes queued tells dead letters, and turn
   assertEquals([addr.desiredSize, addr.isAlive], [null, false]);
 });
 
-Deno.test("who waits for room is turned away at once when a stop is requested, also by one that drains", async () => {
+Deno.test("stop() rejects senders blocked on a full mailbox immediately, even with drain", async () => {
   for (const drain of [false, true]) {
     await using stage = new Stage();
     const addr = await stage.spawn("a", {}, { capacity: 1 });
@@ -98,7 +98,7 @@ Deno.test("who waits for room is turned away at once when a stop is requested, a
   }
 });
 
-Deno.test("an actor that is stopped before it started never starts, and its mail is told of", async () => {
+Deno.test("an actor stopped before it starts runs no hook, and its tells become dead letters", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = stage.system.spawn(() => new Scripted({ started: boom, stopped: boom }));
@@ -110,7 +110,7 @@ Deno.test("an actor that is stopped before it started never starts, and its mail
   assertEquals(deadLetters(events), [["stopped", tell]]);
 });
 
-Deno.test("an actor that is stopped while it starts finishes started, and runs stopped", async () => {
+Deno.test("stop() during started() waits for it and then runs stopped()", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
   const addr = await stage.spawn("a", { started: () => gate.promise });
@@ -122,7 +122,7 @@ Deno.test("an actor that is stopped while it starts finishes started, and runs s
   assertEquals(stage.take(), ["-a"]);
 });
 
-Deno.test("an actor may stop itself in started, and then takes no message", async () => {
+Deno.test("an actor that calls ctx.stop() in started() handles no message", async () => {
   await using stage = new Stage();
   const addr = stage.system.spawn(() =>
     new Scripted({ started: (ctx) => ctx.stop(), stopped: () => stage.log.push("-") })
@@ -132,7 +132,7 @@ Deno.test("an actor may stop itself in started, and then takes no message", asyn
   assertEquals(stage.take(), ["-"]);
 });
 
-Deno.test("a stop while stopped runs changes nothing, except that a shorter time-out counts", async () => {
+Deno.test("a second stop() during stopped() can only shorten the timeout", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
   const addr = await stage.spawn("a", { stopped: () => gate.promise });
@@ -151,7 +151,7 @@ Deno.test("a stop while stopped runs changes nothing, except that a shorter time
   assertEquals((await hanging.closed).reason, "abandoned");
 });
 
-Deno.test("a stop during a back-off ends the actor at once, and stopped does not run again", async () => {
+Deno.test("stop() during a restart backoff ends the actor immediately without running stopped() again", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const slow = SupervisorStrategy.restart(3, 1_000, { backoff: 60_000 });
@@ -170,7 +170,7 @@ Deno.test("a stop during a back-off ends the actor at once, and stopped does not
   assertEquals([stage.clock.now(), stage.take()], [0, ["+a", "-a", "+a", "-a"]]);
 });
 
-Deno.test("a stop while the old incarnation ends makes no new one", async () => {
+Deno.test("stop() during a restart prevents the new instance from starting", async () => {
   for (const backoff of [0, 60_000]) {
     await using stage = new Stage();
     const gate = Promise.withResolvers<void>();
@@ -185,7 +185,7 @@ Deno.test("a stop while the old incarnation ends makes no new one", async () => 
   }
 });
 
-Deno.test("drain handles everything that is queued, then ends; what is sent from then on is closed", async () => {
+Deno.test("a drain handles every queued message and refuses new ones as closed", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const slowly = (name: string) => act(() => stage.clock.yield().then(() => stage.log.push(name)));
@@ -241,7 +241,7 @@ Deno.test("drain with a time-out abandons the handler that exceeds it, and the r
   assertEquals((await addr.closed).reason, "abandoned");
 });
 
-Deno.test("an actor that fails while it drains ends as failed, and the rest of the queue is told of", async () => {
+Deno.test("an actor that fails during a drain ends as failed, and its queue becomes dead letters", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   for (const own of [SupervisorStrategy.stop, strategy, SupervisorStrategy.restart(1, 1, { backoff: 10 })]) {
@@ -277,7 +277,7 @@ Deno.test("children end before their parent, the one spawned last first, each af
   for (const addr of addrs.values()) assertEquals((await addr.closed).reason, "parent");
 });
 
-Deno.test("a parent waits for a child that is busy, and hears no notice of an end that is its own doing", async () => {
+Deno.test("a stopping parent waits for a busy child and gets no termination notice for it", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const parent = await stage.spawn("p", parentOf(stage.log, addrs, { busy: {} }));
@@ -292,7 +292,7 @@ Deno.test("a parent waits for a child that is busy, and hears no notice of an en
   assertEquals(stage.take(), ["-busy", "-p"]);
 });
 
-Deno.test("a handler that never settles is abandoned after the stop time-out, and everybody is told", async () => {
+Deno.test("a hung handler is abandoned after stopTimeout, which rejects its ask and emits a dead letter", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a", {}, { stopTimeout: 300 });
@@ -309,7 +309,7 @@ Deno.test("a handler that never settles is abandoned after the stop time-out, an
   assertEquals(deadLetters(events), [["abandoned", hanging]]);
 });
 
-Deno.test("the time-out of a stop replaces the actor's own, in both directions", async () => {
+Deno.test("the timeout of stop() overrides stopTimeout, whether it is shorter or longer", async () => {
   await using stage = new Stage();
   for (const [stopTimeout, timeout] of [[10, 500], [500, 10]] as const) {
     const addr = await stage.spawn("a", {}, { stopTimeout });
@@ -322,7 +322,7 @@ Deno.test("the time-out of a stop replaces the actor's own, in both directions",
   }
 });
 
-Deno.test("an abandoned handler is fenced: its context acts no more, and what it throws late is an event", async () => {
+Deno.test("an abandoned handler cannot use its context, and its late error becomes a failed event", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a", {}, { stopTimeout: 0 });
@@ -349,7 +349,7 @@ Deno.test("an abandoned handler is fenced: its context acts no more, and what it
   assertEquals(failures, [late]);
 });
 
-Deno.test("an abandoned started skips stopped as well", async () => {
+Deno.test("stopped() is skipped when a hung started() is abandoned", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a", { started: hang }, { stopTimeout: 5 });

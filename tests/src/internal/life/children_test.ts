@@ -22,7 +22,7 @@ pure("Children keeps the order of spawning", () => {
   assertEquals(children.list(), [a, c, b]);
 });
 
-pure("Children.remove() takes a child from any place, and a second call changes nothing", () => {
+pure("Children.remove() removes a child at any position and is idempotent", () => {
   for (const place of [0, 1, 2]) {
     const children = new Children();
     const all = [cell("a"), cell("b"), cell("c")];
@@ -43,7 +43,7 @@ pure("Children.list() is a copy", () => {
   assertEquals(children.size, 1);
 });
 
-pure("Children.first() gives so many of the living, in order of spawning", () => {
+pure("Children.first(n) returns the first n living children in spawn order", () => {
   const children = new Children();
   const [a, b, c] = [cell(), cell(), cell()];
   for (const each of [a, b, c]) children.add(each, undefined);
@@ -51,7 +51,7 @@ pure("Children.first() gives so many of the living, in order of spawning", () =>
   assertEquals([0, 1, 2, 3].map((count) => children.first(count)), [[], [b], [b, c], [b, c]]);
 });
 
-pure("Children.checkName() refuses a name that a living child has, and takes it again after its end", () => {
+pure("Children.checkName() throws for the name of a living child, and accepts it once the child is removed", () => {
   const children = new Children();
   const child = cell();
   children.add(child, "a");
@@ -70,12 +70,12 @@ pure("Children.checkName() says when the child that has the name is stopping", (
   assertThrows(() => children.checkName("other"), NameTakenError, "a running sibling has that name");
 });
 
-pure("Children.checkName() refuses what could not stand in an id", () => {
+pure("Children.checkName() throws for a name that is empty or contains a slash", () => {
   for (const name of ["", "/", "a/b"]) assertThrows(() => new Children().checkName(name), TypeError, `"${name}"`);
   for (const name of ["__proto__", "constructor", " ", "ünï", "."]) new Children().checkName(name);
 });
 
-pure("Children.checkName() of a taken name looks at no other sibling", () => {
+pure("Children.checkName() finds a taken name without scanning the siblings", () => {
   const children = new Children();
   let looks = 0;
   for (let i = 0; i < 1_000; i++) {

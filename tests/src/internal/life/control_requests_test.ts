@@ -7,11 +7,11 @@ function pure(name: string, fn: () => void): void {
   Deno.test({ name, permissions: "none", fn });
 }
 
-pure("ControlLane.next() gives nothing while there is nothing", () => {
+pure("ControlRequests.next() returns undefined when no request is pending", () => {
   assertEquals(new ControlRequests().next(5), undefined);
 });
 
-pure("ControlLane.next() gives failures first and in order, then a stop, then a rest", () => {
+pure("ControlRequests.next() returns failures in order, then a stop, then a suspension", () => {
   const lane = new ControlRequests();
   lane.suspension = new Suspension();
   assertEquals(lane.next(0)?.kind, "rest");
@@ -23,7 +23,7 @@ pure("ControlLane.next() gives failures first and in order, then a stop, then a 
   assertEquals(lane.next(0)?.kind, "end");
 });
 
-pure("ControlLane.next() lets a stop that drains wait until nothing is queued", () => {
+pure("ControlRequests.next() defers a draining stop until the mailbox is empty", () => {
   const lane = new ControlRequests();
   const stop = lane.requestStop("stopped", true);
   assertEquals(lane.next(3), undefined);
@@ -32,7 +32,7 @@ pure("ControlLane.next() lets a stop that drains wait until nothing is queued", 
   assertEquals(lane.next(3), { kind: "end", stop });
 });
 
-pure("ControlLane.requestStop() keeps the first reason, and drains only while all say so", () => {
+pure("ControlRequests.requestStop() keeps the first reason, and drains only if every request does", () => {
   const lane = new ControlRequests();
   const first = lane.requestStop("stopped", true);
   assertStrictEquals(lane.requestStop("shutdown", true), first);
@@ -56,7 +56,7 @@ pure("ControlLane.requestStop() keeps the first reason, and drains only while al
   });
 });
 
-pure("ControlLane.takeFailures() gives all that are left, and leaves the rest as it is", () => {
+pure("ControlRequests.takeFailures() returns all pending failures and keeps a pending stop", () => {
   const lane = new ControlRequests();
   const failures = [1, 2].map((error) => ({ error, isKnown: false }));
   for (const failure of failures) lane.fail(failure);
@@ -65,7 +65,7 @@ pure("ControlLane.takeFailures() gives all that are left, and leaves the rest as
   assertEquals([lane.takeFailure(), lane.next(0)?.kind], [undefined, "end"]);
 });
 
-pure("isFailure() tells failures from orderly ends", () => {
+pure("isFailure() distinguishes failures from normal stop reasons", () => {
   const failures: StopReason[] = ["failed", "restart-limit", "escalated"];
   const others: StopReason[] = ["stopped", "abandoned", "parent", "shutdown", "node-down"];
   assert(failures.every(isFailure) && !others.some(isFailure));

@@ -23,7 +23,7 @@ Deno.test("escalate ends the actor and fails its parent with the same error", as
   assertEquals(await parent.closed, { addr: parent, reason: "failed", error });
 });
 
-Deno.test("a parent that escalation restarts ends all of its children, and tells the new incarnation nothing", async () => {
+Deno.test("a parent restarted by an escalation stops all its children and gets no termination notices", async () => {
   await using stage = new Stage();
   const [addrs, script] = family(stage, { a: {}, b: { strategy: escalate }, c: {} });
   const parent = await stage.spawn("p", script, { strategy: restart });
@@ -34,7 +34,7 @@ Deno.test("a parent that escalation restarts ends all of its children, and tells
   assert(parent.isAlive && addrs.get("b")!.isAlive);
 });
 
-Deno.test("a parent that resumes keeps its other children and is told of the one that escalated", async () => {
+Deno.test("a parent that resumes keeps its other children and is notified of the one that escalated", async () => {
   await using stage = new Stage();
   const [addrs, script] = family(stage, { a: {}, b: { strategy: escalate } });
   await stage.spawn("p", script, { strategy: resume });
@@ -45,7 +45,7 @@ Deno.test("a parent that resumes keeps its other children and is told of the one
   assert(addrs.get("a")!.isAlive);
 });
 
-Deno.test("escalation climbs as many levels as say so", async () => {
+Deno.test("a failure propagates through every ancestor whose strategy is escalate", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const level = (depth: number): Script => {
@@ -70,7 +70,7 @@ Deno.test("escalation at the top level ends the actor with the reason escalated"
   assertEquals((await addr.closed).reason, "escalated");
 });
 
-Deno.test("the asker of a child hears of the failure that escalates", async () => {
+Deno.test("an ask rejects with ActorFailedError when the child escalates its failure", async () => {
   await using stage = new Stage();
   const [addrs, script] = family(stage, { c: { strategy: escalate } });
   await stage.spawn("p", script, { strategy: restart });
@@ -78,7 +78,7 @@ Deno.test("the asker of a child hears of the failure that escalates", async () =
   assertEquals((error.cause as Error).message, "boom");
 });
 
-Deno.test("two children that escalate at once fail their parent once", async () => {
+Deno.test("two children that escalate concurrently fail their parent once", async () => {
   await using stage = new Stage();
   const once = SupervisorStrategy.restart(1, 1_000);
   const [addrs, script] = family(stage, { a: { strategy: escalate }, b: { strategy: escalate } });
@@ -89,7 +89,7 @@ Deno.test("two children that escalate at once fail their parent once", async () 
   assertEquals(stage.log.filter((entry) => entry === "+p").length, 2);
 });
 
-Deno.test("two children that escalate at once do not hide that their parent escalates too", async () => {
+Deno.test("a parent still escalates when two of its children escalate concurrently", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const middle = parentOf(stage.log, addrs, { a: { strategy: escalate }, b: { strategy: escalate } });
@@ -149,7 +149,7 @@ Deno.test("an escalation is not refused by a full mailbox of the parent", async 
   assertEquals(stage.take(), ["-c", "-p", "+p", "queued", "+c", "waiting"]);
 });
 
-Deno.test("a child that escalates while its parent starts fails the parent when started has settled", async () => {
+Deno.test("an escalation during the parent's started() fails the parent once that hook settles", async () => {
   await using stage = new Stage();
   const gates: PromiseWithResolvers<void>[] = [];
   let lives = 0;
@@ -197,7 +197,7 @@ Deno.test("a child that fails while its parent restarts does not fail the parent
   assertEquals(stage.log.filter((entry) => entry === "+p").length, 2);
 });
 
-Deno.test("a child that fails because it was told to stop ends as failed and does not escalate", async () => {
+Deno.test("a child that fails in response to stop() ends as failed and does not escalate", async () => {
   await using stage = new Stage();
   const [addrs, script] = family(stage, { c: { strategy: escalate } });
   const parent = await stage.spawn("p", script, { strategy: stop });
@@ -222,7 +222,7 @@ Deno.test("each level that an escalation passes is reported as failed, once", as
   assertEquals(seen, ["failed /p/c", "stopped /p/c", "failed /p", "stopped /p"]);
 });
 
-Deno.test("a child that escalates while its parent is still starting does not spoil the start: resume goes on", async () => {
+Deno.test("a parent with the resume strategy survives an escalation during its started()", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
   const parent = await stage.spawn("p", {

@@ -26,15 +26,15 @@ const PLACES: Record<string, Child & { trigger?: Do }> = {
   "a handler": { trigger: act(boom) },
   "an async handler": { trigger: act(() => Promise.reject(new Error("boom"))) },
   "started": { script: { started: boom } },
-  "an async started": { script: { started: () => Promise.reject(new Error("boom")) } },
+  "an async started hook": { script: { started: () => Promise.reject(new Error("boom")) } },
   "a timer": { trigger: act((ctx) => void ctx.runLater(0, act(boom))) },
   "an async timer": { trigger: act((ctx) => void ctx.runLater(0, act(() => Promise.reject(new Error("boom"))))) },
   "an interval": { trigger: act((ctx) => void ctx.runInterval(1, act(boom))) },
-  "an item": { trigger: act((ctx) => void ctx.addStream(ReadableStream.from([1]), { item: boom })) },
-  "the end of a stream": {
+  "a stream's item callback": { trigger: act((ctx) => void ctx.addStream(ReadableStream.from([1]), { item: boom })) },
+  "a stream's finished callback": {
     trigger: act((ctx) => void ctx.addStream(ReadableStream.from([]), { item: () => {}, finished: boom })),
   },
-  "the failure of a stream": {
+  "a stream's failed callback": {
     trigger: act((ctx) => void ctx.addStream(broken(), { item: () => {}, failed: boom })),
   },
   "a broken stream without failed()": { trigger: act((ctx) => void ctx.addStream(broken(), { item: () => {} })) },
@@ -56,7 +56,7 @@ function failures(events: SystemEvent[], addr: unknown): string[] {
 }
 
 for (const [place, { trigger, ...child }] of Object.entries(PLACES)) {
-  Deno.test(`S9: a throw in ${place} ends the actor, and parent, watcher, closed and events are told once`, async () => {
+  Deno.test(`a throw in ${place} ends the actor and is reported once to parent, watcher, closed and events`, async () => {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
     const addrs = new Map<string, Addr<Do>>();
@@ -73,7 +73,7 @@ for (const [place, { trigger, ...child }] of Object.entries(PLACES)) {
     assertEquals(failures(events, addr), ["boom"]);
   });
 
-  Deno.test(`S9: a throw in ${place} restarts the actor under restart(), within its limit`, async () => {
+  Deno.test(`a throw in ${place} restarts the actor under restart(), within its limit`, async () => {
     await using stage = new Stage();
     const addrs = new Map<string, Addr<Do>>();
     await stage.spawn("p", parentOf(stage.log, addrs, { c: { ...child, strategy: restart } }));
@@ -91,7 +91,7 @@ for (const [place, { trigger, ...child }] of Object.entries(PLACES)) {
   });
 }
 
-Deno.test("a throw in stopped is told, does not stop a restart, and makes an orderly end a failed one", async () => {
+Deno.test("a throw in stopped() is reported, does not prevent a restart, and turns a stop into a failure", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const stopped = () => Promise.reject(new Error("stopped"));
@@ -107,7 +107,7 @@ Deno.test("a throw in stopped is told, does not stop a restart, and makes an ord
   assertEquals(failures(events, addr), ["boom", "stopped", "stopped"]);
 });
 
-Deno.test("a throw in stopped does not hide the failure that ended the actor", async () => {
+Deno.test("a throw in stopped() does not hide the failure that ended the actor", async () => {
   await using stage = new Stage();
   const stopped = () => {
     throw new Error("stopped");
@@ -121,7 +121,7 @@ Deno.test("a throw in stopped does not hide the failure that ended the actor", a
   assertEquals((await limited.closed).reason, "restart-limit");
 });
 
-Deno.test("a handler may throw undefined: the actor has failed, and everybody is told", async () => {
+Deno.test("a handler that throws undefined is reported like any other failure", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const throwing = act(() => Promise.reject(undefined));
@@ -165,7 +165,7 @@ Deno.test("a Rejection from a message without an asker, a timer's included, is a
   assertEquals(deadLetters(events), [["rejected", rejecting], ["rejected", rejecting]]);
 });
 
-Deno.test("a Rejection from a hook or a stream is a failure, since nobody can be answered", async () => {
+Deno.test("a Rejection thrown by a hook or stream callback is a failure, since there is no caller", async () => {
   await using stage = new Stage();
   const reject = () => {
     throw new Rejection("no");
@@ -177,7 +177,7 @@ Deno.test("a Rejection from a hook or a stream is a failure, since nobody can be
   assertEquals((await second.closed).reason, "failed");
 });
 
-Deno.test("a failing message is answered before any message behind it is taken", async () => {
+Deno.test("a failed ask rejects before the next message is handled", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(1, 1_000) });
   const order: string[] = [];
@@ -187,7 +187,7 @@ Deno.test("a failing message is answered before any message behind it is taken",
   assertEquals(order, ["asker", "next"]);
 });
 
-Deno.test("an un-awaited promise of a handler is no failure of the actor", async () => {
+Deno.test("a rejected promise that a handler does not await does not fail the actor", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const late: unknown[] = [];
@@ -198,7 +198,7 @@ Deno.test("an un-awaited promise of a handler is no failure of the actor", async
   assertEquals(late.length, 1);
 });
 
-Deno.test("an unobserved failure is told once; one that an asker, watcher or reader knows of is not told", async () => {
+Deno.test("onUnobservedFailure runs once for a failure, unless an asker, watcher or event reader sees it", async () => {
   await using stage = new Stage();
   const { clock, system, unobserved } = stage;
   const fail = async (observe: (addr: Addr<Do>) => unknown): Promise<number> => {
@@ -227,7 +227,7 @@ Deno.test("an unobserved failure is told once; one that an asker, watcher or rea
   assertEquals(await fail(() => {}), 1);
 });
 
-Deno.test("an unobserved failure says reason and error; an orderly end, and what a parent hears of, is not told", async () => {
+Deno.test("onUnobservedFailure gets reason and error, and skips normal stops and failures that a parent sees", async () => {
   await using stage = new Stage();
   const { unobserved } = stage;
   const addrs = new Map<string, Addr<Do>>();
@@ -248,7 +248,7 @@ Deno.test("an unobserved failure says reason and error; an orderly end, and what
   assertEquals(unobserved.map(({ reason }) => reason), ["failed", "restart-limit", "escalated"]);
 });
 
-Deno.test("a child's failure is observed by a parent with the hook terminated; of one without, it is told as any other", async () => {
+Deno.test("a child's failure counts as observed only if its parent has a terminated hook", async () => {
   class Deaf extends Actor<Do> {
     do({ run }: Do, ctx: Context<Do>): unknown {
       return run(ctx, new Scripted());
@@ -288,7 +288,7 @@ Deno.test("a child's failure is observed by a parent with the hook terminated; o
   assertEquals(await told(), ["/Deaf-1 failed boom"]);
 });
 
-Deno.test("a child's failure is told when its parent is to end and never hears of it, and not when that drains", async () => {
+Deno.test("a child's failure is reported as unobserved if its parent is stopping, unless the parent drains", async () => {
   for (const drain of [false, true]) {
     await using stage = new Stage();
     const addrs = new Map<string, Addr<Do>>();
@@ -307,7 +307,7 @@ Deno.test("a child's failure is told when its parent is to end and never hears o
   }
 });
 
-Deno.test("a failure is observed by a watcher that rests before it restarts, and hears of it then", async () => {
+Deno.test("a watcher in restart backoff counts as observing a failure, and is notified after the restart", async () => {
   await using stage = new Stage();
   const heard: string[] = [];
   const target = await stage.spawn("target");
@@ -322,7 +322,7 @@ Deno.test("a failure is observed by a watcher that rests before it restarts, and
   assertEquals([heard, stage.unobserved], [["failed"], []]);
 });
 
-Deno.test("a failure is told when the notice of it is queued, and its watcher ends, restarts or takes the watch back first", async () => {
+Deno.test("a failure is reported as unobserved if a stop, restart or unwatch() discards its queued notice", async () => {
   const target = () => new Scripted();
   for (const how of ["stop", "restart", "unwatch", "handled"] as const) {
     await using stage = new Stage();
@@ -350,7 +350,7 @@ Deno.test("a failure is told when the notice of it is queued, and its watcher en
   }
 });
 
-Deno.test("a child that fails while its parent ends is told, whatever hooks that has", async () => {
+Deno.test("a child that fails while its parent stops is reported as an unobserved failure", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const parent = await stage.spawn("p", parentOf([], addrs, { c: { script: { stopped: boom } } }));
@@ -358,7 +358,7 @@ Deno.test("a child that fails while its parent ends is told, whatever hooks that
   assertEquals(stage.unobserved.map(({ addr, reason }) => [addr.id, reason]), [["/p/c", "failed"]]);
 });
 
-Deno.test("an unobserved failure goes to console.error unless it is replaced", async () => {
+Deno.test("an unobserved failure goes to console.error by default", async () => {
   const code = `
     import { Actor, ActorSystem } from "./mod.ts";
     class Broken extends Actor {

@@ -3,7 +3,7 @@ import { type Context, ContextClosedError, SupervisorStrategy } from "../../../.
 import { ownerOf } from "../../../../src/internal/sending/sender.ts";
 import { act, boom, type Do, Stage } from "../../../support/scripted.ts";
 
-Deno.test("the signal aborts as soon as a stop is requested, with ContextClosedError as its reason", async () => {
+Deno.test("ctx.signal aborts as soon as a stop is requested, with ContextClosedError as its reason", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const ctx = await addr.send(act((ctx) => ctx)) as Context<Do>;
@@ -16,7 +16,7 @@ Deno.test("the signal aborts as soon as a stop is requested, with ContextClosedE
   assertEquals(aborted, 1);
 });
 
-Deno.test("a signal that is first asked for after the stop request is aborted already", async () => {
+Deno.test("ctx.signal is already aborted when first read after a stop request", async () => {
   await using stage = new Stage();
   const seen: boolean[] = [];
   const addr = await stage.spawn("a", { stopped: (ctx) => seen.push(ctx.signal.aborted) });
@@ -28,7 +28,7 @@ Deno.test("a signal that is first asked for after the stop request is aborted al
   assertEquals(seen, [true, true]);
 });
 
-Deno.test("the signal does not abort while the actor drains, until it ends", async () => {
+Deno.test("ctx.signal does not abort until a drain has finished", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", { stopped: (ctx) => stage.log.push(`stopped ${ctx.signal.aborted}`) });
   addr.doSend(act((ctx) => stage.log.push(`handler ${ctx.signal.aborted}`)));
@@ -36,7 +36,7 @@ Deno.test("the signal does not abort while the actor drains, until it ends", asy
   assertEquals(stage.take(), ["+a", "handler false", "-a", "stopped true"]);
 });
 
-Deno.test("a handler can pass the signal on, so that a stop ends its io", async () => {
+Deno.test("stop() cancels I/O to which a handler has passed ctx.signal", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const io = (signal: AbortSignal) =>
@@ -47,7 +47,7 @@ Deno.test("a handler can pass the signal on, so that a stop ends its io", async 
   assertEquals([stage.clock.now(), stage.take()], [0, ["+a", "io ended", "-a"]]);
 });
 
-Deno.test("ownerOf() knows whose signal it is, of any incarnation, and of no other signal", async () => {
+Deno.test("ownerOf() returns the actor of a ctx.signal across restarts, and undefined for other signals", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(1, 1_000) });
   const signals = [await addr.send(act((ctx) => ctx.signal))];

@@ -34,7 +34,7 @@ Deno.test("a restart keeps the mailbox and its order, and the failing message is
   assertEquals(deadLetters(events), [["failed", failing]]);
 });
 
-Deno.test("a restart keeps the place of senders that wait for room", async () => {
+Deno.test("a restart keeps the order of senders blocked on a full mailbox", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy, capacity: 1 });
   addr.doSend(act(boom));
@@ -44,7 +44,7 @@ Deno.test("a restart keeps the place of senders that wait for room", async () =>
   assertEquals(stage.take(), ["+a", "-a", "+a", "1", "2", "3"]);
 });
 
-Deno.test("mail queues while a restart backs off, and asks wait with it", async () => {
+Deno.test("tells and asks stay queued during a restart backoff", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(3, 1_000, { backoff: 100 }) });
   addr.doSend(act(boom));
@@ -75,7 +75,7 @@ Deno.test("a backoff function decides how long each restart waits", async () => 
   }
 });
 
-Deno.test("a backoff function that throws stops the actor, and both errors are told", async () => {
+Deno.test("a backoff function that throws stops the actor, and both errors are reported", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const wrong = new TypeError("no back-off");
@@ -90,7 +90,7 @@ Deno.test("a backoff function that throws stops the actor, and both errors are t
   assertEquals(events.flatMap((event) => event.kind === "failed" ? [event.error] : []), [error, wrong]);
 });
 
-Deno.test("a restart ends children and runs stopped, in this order, before the new incarnation starts", async () => {
+Deno.test("a restart ends children and runs stopped(), in this order, before the new incarnation starts", async () => {
   await using stage = new Stage();
   const { log } = stage;
   const slow = async (_: unknown): Promise<void> => {
@@ -115,7 +115,7 @@ Deno.test("a restart ends children and runs stopped, in this order, before the n
   ]);
 });
 
-Deno.test("the signal of an incarnation aborts when a restart is decided, and the next one has its own", async () => {
+Deno.test("a restart aborts ctx.signal and gives the new instance a fresh one", async () => {
   await using stage = new Stage();
   const signals: AbortSignal[] = [];
   const addr = await stage.spawn("a", { started: (ctx) => signals.push(ctx.signal) }, { strategy });
@@ -124,7 +124,7 @@ Deno.test("the signal of an incarnation aborts when a restart is decided, and th
   assertEquals(signals.map((signal) => signal.aborted), [true, false]);
 });
 
-Deno.test("S8: an interval that started() sets has one tick per beat after four restarts", async () => {
+Deno.test("an interval set in started() is not duplicated by restarts", async () => {
   await using stage = new Stage();
   const tick = act(() => stage.log.push("tick"));
   const script = { started: (ctx: Context<Do>) => ctx.runInterval(50, tick) };
@@ -138,7 +138,7 @@ Deno.test("S8: an interval that started() sets has one tick per beat after four 
   assertEquals(stage.take(), Array(20).fill("tick"));
 });
 
-Deno.test("timers and streams of an incarnation end with it, also what was queued already", async () => {
+Deno.test("a restart cancels timers and streams, including their queued ticks and items", async () => {
   await using stage = new Stage();
   const { log } = stage;
   const cancelled: unknown[] = [];
@@ -161,7 +161,7 @@ Deno.test("timers and streams of an incarnation end with it, also what was queue
   assertEquals(cancelled, [1]);
 });
 
-Deno.test("a storm of failures at exactly the limit restarts every time, and one more stops", async () => {
+Deno.test("a burst of failures restarts the actor up to the limit, and one more stops it", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(100, 1_000) });
   for (let i = 0; i < 100; i++) addr.doSend(act(boom));
@@ -173,7 +173,7 @@ Deno.test("a storm of failures at exactly the limit restarts every time, and one
   assertEquals(stage.log.filter((entry) => entry === "-a").length, 101);
 });
 
-Deno.test("restarts that are a window apart go on for ever; at the inclusive edge they do not", async () => {
+Deno.test("restarts more than a window apart never reach the limit, but those exactly a window apart do", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(1, 1_000) });
   for (let i = 0; i < 5; i++) {
@@ -188,7 +188,7 @@ Deno.test("restarts that are a window apart go on for ever; at the inclusive edg
   assertEquals((await addr.closed).reason, "restart-limit");
 });
 
-Deno.test("each child has a budget of its own, also behind one strategy object", async () => {
+Deno.test("children that share a strategy object have separate restart budgets", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const once = SupervisorStrategy.restart(1, 1_000);
@@ -202,7 +202,7 @@ Deno.test("each child has a budget of its own, also behind one strategy object",
   assert(!addrs.get("a")!.isAlive && addrs.get("b")!.isAlive);
 });
 
-Deno.test("a parent that restarts gives its children a fresh budget, since they are new actors", async () => {
+Deno.test("a parent that restarts gives its children a fresh restart budget, since they are new actors", async () => {
   await using stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const family = parentOf(stage.log, addrs, { c: { strategy: SupervisorStrategy.restart(1, 1_000) } });
@@ -233,14 +233,14 @@ Deno.test("resume keeps the state, the timers and the children, and the next mes
   assertEquals(stage.take(), ["+a", "+c", "timer"]);
 });
 
-Deno.test("resume after a failed started means stop, and stopped still runs", async () => {
+Deno.test("a failure in started() stops the actor under resume, and stopped() still runs", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", { started: boom }, { strategy: SupervisorStrategy.resume });
   assertEquals((await addr.closed).reason, "failed");
   assertEquals(stage.take(), ["+a", "-a"]);
 });
 
-Deno.test("resume after a failed factory means stop", async () => {
+Deno.test("a failure in the factory stops the actor under resume", async () => {
   await using stage = new Stage();
   const addr = stage.system.spawn((): Scripted => boom(), { strategy: SupervisorStrategy.resume });
   await stage.clock.settle();
@@ -265,7 +265,7 @@ Deno.test("a factory that fails is retried by the strategy, up to its limit", as
   assertEquals((await hopeless.closed).reason, "restart-limit");
 });
 
-Deno.test("a factory that fails while it restarts is a failure as any other", async () => {
+Deno.test("a factory that throws during a restart triggers another restart", async () => {
   await using stage = new Stage();
   let calls = 0;
   const factory = () => ++calls === 2 ? boom() : new Scripted(noting(stage.log, `a${calls}`));
@@ -312,7 +312,7 @@ Deno.test("a restart waits for busy children up to their stop time-out, then goe
   assertEquals((await busy.closed).reason, "abandoned");
 });
 
-Deno.test("endless restarts leave time for timers and sockets", async () => {
+Deno.test("endless restarts do not starve timers", async () => {
   const { system } = new Stage();
   const addr = system.spawn((): Scripted => boom(), { strategy: SupervisorStrategy.restart(Infinity, 1) });
   await new Promise((resolve) => setTimeout(resolve, 0));

@@ -24,7 +24,7 @@ async function family(stage: Stage, policy: ChildrenPolicy, children: Record<str
 }
 
 for (const policy of ["one-for-all", "rest-for-one"] as const) {
-  Deno.test(`a parent that stops during the back-off of ${policy} starts nobody again, and leaves no timer`, async () => {
+  Deno.test(`a parent that stops during the back-off of ${policy} restarts no child, and leaves no timer`, async () => {
     const stage = new Stage();
     const { parent, addrs } = await family(stage, policy, { a: { strategy: slow }, b: {}, c: {} });
     addrs.get("a")!.doSend(act(boom));
@@ -46,7 +46,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals(stage.take(), ["-a", "-b", "-p", "+p", "+a", "+b"]);
   });
 
-  Deno.test(`a parent that stops while ${policy} waits for a busy child starts nobody again`, async () => {
+  Deno.test(`a parent that stops while ${policy} waits for a busy child restarts no child`, async () => {
     const stage = new Stage();
     const children = { a: { strategy: slow }, b: {}, c: { stopTimeout: 50 } };
     const { parent, addrs } = await family(stage, policy, children);
@@ -62,7 +62,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals(stage.clock.now(), 50);
   });
 
-  Deno.test(`a child that fails while its parent ends begins no ${policy} restart`, async () => {
+  Deno.test(`a child that fails while its parent ends triggers no ${policy} restart`, async () => {
     const stage = new Stage();
     const children = { a: { strategy: slow }, b: {}, c: { stopTimeout: 50, script: { stopped: hang } } };
     const { parent, addrs } = await family(stage, policy, children);
@@ -111,7 +111,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals([stage.clock.now(), stage.take()], [0, ["-a", "-b", "-p"]]);
   });
 
-  Deno.test(`a member that drains is ended by a ${policy} restart, and its queue is not lost silently`, async () => {
+  Deno.test(`a ${policy} restart ends a draining sibling and turns its queue into dead letters`, async () => {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
     const { addrs } = await family(stage, policy, { a: {}, b: {} });
@@ -130,7 +130,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals(deadLetters(events).at(-1), ["stopped", queued]);
   });
 
-  Deno.test(`a parent that drains in the middle of a ${policy} restart lets the members drain that did not rest yet`, async () => {
+  Deno.test(`draining a parent during a ${policy} restart drains the children that are still running`, async () => {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
     const gate = Promise.withResolvers<void>();
@@ -155,7 +155,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
   });
 }
 
-Deno.test("a sibling that fails after the group has started again begins a restart of its own", async () => {
+Deno.test("a child that fails again while its group is starting triggers another group restart", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
   let lives = 0;
@@ -173,7 +173,7 @@ Deno.test("a sibling that fails after the group has started again begins a resta
   assertEquals(stage.take(), ["+c", "-c", "-b", "+a", "+b", "+c"]);
 });
 
-Deno.test("a child that fails while another group restart runs, and is stopped before its own, restarts nobody", async () => {
+Deno.test("a child's pending group restart is dropped if that child is stopped first", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
   const { addrs } = await family(stage, "rest-for-one", { a: {}, b: {}, c: {}, d: {} });
@@ -208,7 +208,7 @@ Deno.test("a child that joins during a group restart and fails does not keep the
   assertEquals(await addrs.get("c")!.send(act(() => "runs"), { timeout: 50 }), "runs");
 });
 
-Deno.test("groups nest: a member ends its own children before it, and they start after it", async () => {
+Deno.test("in nested restart groups, a member's children stop before it and start after it", async () => {
   await using stage = new Stage();
   const inner = new Map<string, Addr<Do>>();
   const script = parentOf(stage.log, inner, { x: { strategy }, y: { strategy } });
@@ -221,7 +221,7 @@ Deno.test("groups nest: a member ends its own children before it, and they start
   assertEquals(stage.take(), ["-x", "-y", "+x", "+y"]);
 });
 
-Deno.test("an inner group that is in the middle of a restart ends with an outer one", async () => {
+Deno.test("an outer group restart cancels an inner group restart in progress", async () => {
   await using stage = new Stage();
   const inner = new Map<string, Addr<Do>>();
   const script = parentOf(stage.log, inner, { x: { strategy: slow }, y: {} });
@@ -233,7 +233,7 @@ Deno.test("an inner group that is in the middle of a restart ends with an outer 
   assertEquals(stage.take(), ["-x", "-y", "-a", "-b", "+a", "+b", "+x", "+y"]);
 });
 
-Deno.test("a group that has restarted once does so again, also after its parent restarted", async () => {
+Deno.test("one-for-all restarts work repeatedly, including after a restart of the parent", async () => {
   await using stage = new Stage();
   const { parent, addrs } = await family(stage, "one-for-all", { a: {}, b: {} });
   for (let round = 0; round < 2; round++) {
@@ -248,7 +248,7 @@ Deno.test("a group that has restarted once does so again, also after its parent 
   }
 });
 
-Deno.test("watchers of a member hear nothing of group restarts, and once of its end", async () => {
+Deno.test("a watcher is not notified of a group restart, and is notified once of the stop", async () => {
   await using stage = new Stage();
   const { addrs } = await family(stage, "one-for-all", { a: {}, b: {} });
   const watching = { started: (ctx: { watch(addr: Addr<Do>): void }) => ctx.watch(addrs.get("b")!) };

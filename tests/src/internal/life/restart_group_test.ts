@@ -60,7 +60,7 @@ for (const [policy, expected] of Object.entries(ORDERS) as [ChildrenPolicy, stri
     assertEquals(stage.take(), expected);
   });
 
-  Deno.test(`${policy} waits for each stopped before the next, and for each started too`, async () => {
+  Deno.test(`${policy} awaits each stopped() and started() hook before the next`, async () => {
     await using stage = new Stage();
     const own = Object.fromEntries(["a", "b", "c", "d"].map((name) => [name, { script: slowly(stage, name) }]));
     const { b } = await siblings(stage, policy, own);
@@ -72,7 +72,7 @@ for (const [policy, expected] of Object.entries(ORDERS) as [ChildrenPolicy, stri
 }
 
 for (const policy of ["one-for-all", "rest-for-one"] as const) {
-  Deno.test(`${policy} charges the budget of the failed child only`, async () => {
+  Deno.test(`${policy} charges the restart budget of the failed child only`, async () => {
     await using stage = new Stage();
     const { a, b, c, d } = await siblings(stage, policy);
     for (let i = 0; i < 2; i++) {
@@ -93,7 +93,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assert(b!.isAlive && c!.isAlive && d!.isAlive);
   });
 
-  Deno.test(`${policy} restarts siblings whatever their own strategy is, with mailbox and address`, async () => {
+  Deno.test(`${policy} restarts siblings whatever their own strategy is, keeping mailbox and address`, async () => {
     await using stage = new Stage();
     const { stop, escalate, resume } = SupervisorStrategy;
     const own = { b: { strategy: stop }, c: { strategy: escalate }, d: { strategy: resume } };
@@ -123,7 +123,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals(stage.take(), ["-a", "-d", "-c", "-b", "+a", "+b", "+c", "+d"]);
   });
 
-  Deno.test(`${policy} abandons a busy sibling after its stop time-out, without its stopped`, async () => {
+  Deno.test(`${policy} abandons a busy sibling after its stopTimeout and skips its stopped()`, async () => {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
     const { a, c } = await siblings(stage, policy, { c: { strategy, stopTimeout: 300 } });
@@ -139,7 +139,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals(await c!.send(act(() => "fresh")), "fresh");
   });
 
-  Deno.test(`${policy} treats what fails while it ends as restarted, and charges nothing for it`, async () => {
+  Deno.test(`${policy} does not charge the restart budget of a sibling that fails while being stopped`, async () => {
     await using stage = new Stage();
     const once = SupervisorStrategy.restart(1, 1_000);
     const { a, c } = await siblings(stage, policy, { c: { strategy: once } });
@@ -154,7 +154,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assert(c!.isAlive);
   });
 
-  Deno.test(`${policy} starts the group once for two that fail at once`, async () => {
+  Deno.test(`${policy} restarts the group once when two children fail concurrently`, async () => {
     await using stage = new Stage();
     const { a, c } = await siblings(stage, policy);
     a!.doSend(act(boom));
@@ -164,7 +164,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals(starts, ["+a", "+b", "+c", "+d"]);
   });
 
-  Deno.test(`${policy} rests for the back-off of the failed child with all of the group ended`, async () => {
+  Deno.test(`${policy} keeps the whole group stopped during the failed child's backoff`, async () => {
     await using stage = new Stage();
     const own = { a: { strategy: SupervisorStrategy.restart(2, 1_000, { backoff: 100 }) } };
     const { a, c } = await siblings(stage, policy, own);
@@ -183,7 +183,7 @@ function failingIn(...lives: number[]): Script {
   return { started: () => lives.includes(++life) ? boom() : undefined };
 }
 
-Deno.test("a member whose started fails in a rest-for-one restart restarts its own rest, and nobody before it", async () => {
+Deno.test("a failure in started() during a rest-for-one restart restarts only that child and later ones", async () => {
   await using stage = new Stage();
   const { a, c } = await siblings(stage, "rest-for-one", { c: { strategy, script: failingIn(2) } });
   a!.doSend(act(boom));
@@ -192,7 +192,7 @@ Deno.test("a member whose started fails in a rest-for-one restart restarts its o
   assert(c!.isAlive);
 });
 
-Deno.test("a member whose started fails in a one-for-all restart restarts all again", async () => {
+Deno.test("a failure in started() during a one-for-all restart restarts all children again", async () => {
   await using stage = new Stage();
   const { a } = await siblings(stage, "one-for-all", { c: { strategy, script: failingIn(2) } });
   a!.doSend(act(boom));
@@ -201,7 +201,7 @@ Deno.test("a member whose started fails in a one-for-all restart restarts all ag
   assertEquals(stage.take(), ["-a", "-d", "-c", "-b", "+a", "+b", "+c", ...again]);
 });
 
-Deno.test("a member whose started fails in a group restart answers by its strategy, and the others go on", async () => {
+Deno.test("a failure in started() during a group restart follows that child's strategy, and the others start", async () => {
   for (const policy of ["one-for-all", "rest-for-one"] as const) {
     for (const own of [SupervisorStrategy.stop, SupervisorStrategy.resume, SupervisorStrategy.restart(0, 1)]) {
       await using stage = new Stage();
@@ -216,7 +216,7 @@ Deno.test("a member whose started fails in a group restart answers by its strate
   }
 });
 
-Deno.test("a member that escalates from its started in a group restart ends them all with the parent", async () => {
+Deno.test("an escalation from started() during a group restart ends the parent and all children", async () => {
   await using stage = new Stage();
   const own = { c: { strategy: SupervisorStrategy.escalate, script: failingIn(2) } };
   const { a, d, parent } = await siblings(stage, "one-for-all", own);
@@ -226,7 +226,7 @@ Deno.test("a member that escalates from its started in a group restart ends them
   assertEquals((await d!.closed).reason, "parent");
 });
 
-Deno.test("a member that fails again and again in its started ends at its limit, and the others are left alone", async () => {
+Deno.test("a group member whose started() keeps failing stops at its restart limit, and its siblings run", async () => {
   await using stage = new Stage();
   const { a, c, d } = await siblings(stage, "rest-for-one", { c: { strategy, script: failingIn(2, 3, 4) } });
   a!.doSend(act(boom));

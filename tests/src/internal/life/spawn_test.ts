@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { type ChildrenPolicy, NameTakenError, type SpawnOptions, type SupervisorStrategy } from "../../../../mod.ts";
 import { act, boom, type Do, Scripted, Stage } from "../../../support/scripted.ts";
 
-Deno.test("spawn() refuses wrong options at the caller, says which, and spawns nothing", async () => {
+Deno.test("spawn() throws an error that names the invalid option, and spawns nothing", async () => {
   await using stage = new Stage();
   const wrong: [SpawnOptions<Do>, typeof TypeError | typeof RangeError, string][] = [
     [{ strategy: { kind: "stop" } as unknown as SupervisorStrategy }, TypeError, "must be a SupervisorStrategy"],
@@ -37,7 +37,7 @@ Deno.test("spawn() refuses wrong options at the caller, says which, and spawns n
   assertEquals([made, stage.system.actors.length], [0, 0]);
 });
 
-Deno.test("spawn() keeps the options as they were, also when the caller changes the object for the next actor", async () => {
+Deno.test("spawn() copies its options, so later changes to the object have no effect", async () => {
   await using stage = new Stage();
   const options: { name: string; capacity: number } = { name: "a", capacity: 5 };
   const first = stage.system.spawn(() => new Scripted(), options);
@@ -50,7 +50,7 @@ Deno.test("spawn() keeps the options as they were, also when the caller changes 
   assertEquals(stage.system.actors, [second, third]);
 });
 
-Deno.test("spawn() refuses what is no factory", async () => {
+Deno.test("spawn() throws if the factory is not a function", async () => {
   await using stage = new Stage();
   for (const wrong of [undefined, null, new Scripted(), "Scripted", {}]) {
     assertThrows(() => stage.system.spawn(wrong as never), TypeError, "expected a function that creates the actor");
@@ -58,7 +58,7 @@ Deno.test("spawn() refuses what is no factory", async () => {
   assertEquals(stage.system.actors, []);
 });
 
-Deno.test("spawn() calls the factory at once and started in a microtask", async () => {
+Deno.test("spawn() calls the factory synchronously and started() in a microtask", async () => {
   await using stage = new Stage();
   const order: string[] = [];
   stage.system.spawn(() => {
@@ -76,7 +76,7 @@ Deno.test("spawn() never throws what the factory throws", async () => {
   assertEquals([addr.id, (await addr.closed).reason], ["/a", "failed"]);
 });
 
-Deno.test("an actor may be sent to before it has started", async () => {
+Deno.test("a message sent before started() finishes is handled afterwards", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
   const addr = stage.system.spawn(() => new Scripted({ started: () => gate.promise }));

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { Suspension } from "../../../../src/internal/life/control_requests.ts";
 
 Deno.test({
-  name: "Suspension.cancel() lets everybody go on who waits for it",
+  name: "Suspension.cancel() resolves all its pending promises",
   permissions: "none",
   async fn() {
     const suspension = new Suspension();
@@ -13,7 +13,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Suspension.cancel() changes nothing that has been told already",
+  name: "Suspension.cancel() does not change a promise that has already resolved",
   permissions: "none",
   async fn() {
     const suspension = new Suspension();

@@ -29,7 +29,7 @@ class Distant implements Watchable {
 }
 
 Deno.test({
-  name: "watchableOf gives what was set, and nothing for what is no address",
+  name: "watchableOf() returns the registered watch target, and undefined for a non-address",
   permissions: "none",
   fn() {
     const distant = new Distant();
@@ -38,7 +38,7 @@ Deno.test({
   },
 });
 
-Deno.test("the end of a distant actor is one notice for each watcher, with the address that was watched", async () => {
+Deno.test("each watcher of a remote actor gets one termination notice with the address it watched", async () => {
   await using system = new VirtualSystem();
   const distant = new Distant();
   const address = distant.address();
@@ -48,7 +48,7 @@ Deno.test("the end of a distant actor is one notice for each watcher, with the a
   for (const probe of probes) assertEquals(await probe.receiveTerminated(), { addr: address, reason: "node-down" });
 });
 
-Deno.test("two addresses of one distant actor are one watch, however often it is asked for", async () => {
+Deno.test("watching one remote actor through two addresses creates a single watch", async () => {
   await using system = new VirtualSystem();
   const distant = new Distant();
   const probe = new TestProbe(system);
@@ -60,7 +60,7 @@ Deno.test("two addresses of one distant actor are one watch, however often it is
   await assertRejects(() => probe.receiveTerminated({ timeout: 1 }), Error, "no termination notice arrived");
 });
 
-Deno.test("after its notice a distant actor can be watched anew", async () => {
+Deno.test("a remote actor can be watched again after its termination notice", async () => {
   await using system = new VirtualSystem();
   const distant = new Distant();
   const probe = new TestProbe(system);
@@ -71,7 +71,7 @@ Deno.test("after its notice a distant actor can be watched anew", async () => {
   }
 });
 
-Deno.test("a watcher whose mailbox is full gets the notice all the same, behind what was there before", async () => {
+Deno.test("a watcher with a full mailbox gets a remote termination notice after its queued messages", async () => {
   await using system = new VirtualSystem();
   const distant = new Distant();
   const probe = new TestProbe<Take>(system, { capacity: 1 });
@@ -87,7 +87,7 @@ Deno.test("a watcher whose mailbox is full gets the notice all the same, behind 
   assertEquals(probe.pending.map(({ n }) => n), [1, 2]);
 });
 
-Deno.test("a watcher that ends takes its distant watches back", async () => {
+Deno.test("stopping a watcher removes its remote watches", async () => {
   await using system = new VirtualSystem();
   const distant = new Distant();
   const probe = new TestProbe(system);
@@ -96,7 +96,7 @@ Deno.test("a watcher that ends takes its distant watches back", async () => {
   assertEquals(distant.watchers.size, 0);
 });
 
-Deno.test("unwatch() takes a distant watch back, through whichever address, with a notice that is queued already", async () => {
+Deno.test("unwatch() through any address of a remote actor removes the watch and its queued notice", async () => {
   await using system = new VirtualSystem();
   const distant = new Distant();
   const notices: StopReason[] = [];
@@ -119,7 +119,7 @@ Deno.test("unwatch() takes a distant watch back, through whichever address, with
   assertEquals([notices, distant.watchers.size], [[], 0]);
 });
 
-Deno.test("an address of nowhere cannot be watched", async () => {
+Deno.test("watch() throws for an address that belongs to no system", async () => {
   await using system = new VirtualSystem();
   const probe = new TestProbe(system);
   await assertRejects(() => probe.watch({ id: "x@y" } as ActorRef<never>), TypeError, "Cannot watch x@y");

@@ -5,7 +5,7 @@ function pure(name: string, fn: () => void): void {
   Deno.test({ name, permissions: "none", fn });
 }
 
-pure("checkNumber() gives back what the rule allows", () => {
+pure("checkNumber() returns a value that satisfies the rule", () => {
   const allowed: [number, NumberRule?][] = [
     [0],
     [1.5],
@@ -17,7 +17,7 @@ pure("checkNumber() gives back what the rule allows", () => {
   for (const [value, rule] of allowed) assertEquals(checkNumber("x", value, rule), value);
 });
 
-pure("checkNumber() names the option, the value and what it must be; text is no number, whatever is in it", () => {
+pure("checkNumber() throws an error that names option, value and rule, even for a numeric string", () => {
   const refused: [unknown, NumberRule | undefined, string][] = [
     ["100", undefined, 'Cannot use "100" as backoff: it must be a finite number >= 0, not a string'],
     ["", { above: 0 }, 'Cannot use "" as backoff: it must be a finite number > 0, not a string'],

@@ -32,13 +32,13 @@ Deno.test("Inspection shows an idle actor, before and after its first message", 
   assertEquals(only(stage), { ...idle, taken: 1 } as ActorView);
 });
 
-Deno.test("Inspection does not make a mailbox, nor anything else that an idle actor has not", async () => {
+Deno.test("Inspection reports an empty default mailbox for an actor that has had no message", async () => {
   await using stage = new Stage();
   const { addr, capacity } = (await stage.spawn("a"), only(stage));
   assertEquals([capacity, addr.id, only(stage).queued], [256, "/a", 0]);
 });
 
-Deno.test("Inspection shows what is queued, who waits, and how long a handler has been busy", async () => {
+Deno.test("Inspection shows queued messages, blocked senders and how long a handler has been busy", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { mailbox: { highWaterMark: 10, size: () => 4 }, stopTimeout: 0 });
   for (let n = 0; n < 5; n++) addr.doSend(act(hang));
@@ -88,7 +88,7 @@ Deno.test("Inspection shows how an actor starts, is restarted after its back-off
   assertEquals(new Inspection(stage.system).topLevel(10), []);
 });
 
-Deno.test("Inspection shows an actor that still ends before its restart as one that restarts", async () => {
+Deno.test("Inspection shows `restarting` while stopped() runs before a restart", async () => {
   await using stage = new Stage();
   const strategy = SupervisorStrategy.restart(3, 60_000);
   const { promise, resolve } = Promise.withResolvers<void>();
@@ -101,7 +101,7 @@ Deno.test("Inspection shows an actor that still ends before its restart as one t
   assertEquals([status, busyMs, only(stage).status, only(stage).restarts], ["restarting", 0, "idle", 1]);
 });
 
-Deno.test("Inspection walks the tree as far as it is asked to, and counts what it does not show", async () => {
+Deno.test("Inspection lists actors up to the given limit and counts the rest", async () => {
   await using stage = new Stage();
   await stage.spawn("p", parentOf([], new Map(), { a: {}, b: {}, c: {} }));
   await stage.spawn("q");
@@ -116,7 +116,7 @@ Deno.test("Inspection walks the tree as far as it is asked to, and counts what i
   assertEquals([inspection.living, inspection.topLevelCount, inspection.children(parent!, 3)], [1, 1, []]);
 });
 
-Deno.test("Inspection counts the living and the turns of its own system only, and nobody lives at the end", async () => {
+Deno.test("Inspection counts the actors and turns of its own system only, and no actors after shutdown", async () => {
   const [stage, other] = [new Stage(), new Stage()];
   const [inspection, stranger] = [stage, other].map(({ system }) => new Inspection(system)) as [Inspection, Inspection];
   const addr = await stage.spawn("a");
@@ -133,6 +133,6 @@ Deno.test("Inspection counts the living and the turns of its own system only, an
   assertEquals([inspection.living, inspection.topLevelCount], [0, 0]);
 });
 
-Deno.test("Inspection looks only into a system", () => {
+Deno.test("new Inspection() throws for an object that is not an ActorSystem", () => {
   assertThrows(() => new Inspection({} as ActorSystem), TypeError);
 });

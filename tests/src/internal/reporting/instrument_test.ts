@@ -74,7 +74,7 @@ async function spawn(stage: Stage, options: Parameters<Stage["spawn"]>[2] = {}):
 }
 
 Deno.test({
-  name: "an instrument hears of the messages of systems that are created while it is set, and of no others",
+  name: "setInstrument() affects only systems that are created while it is set",
   permissions: "none",
   async fn() {
     const notes = new Notes();
@@ -90,7 +90,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a tell lies in a mailbox without an envelope, unless an instrument hears of it",
+  name: "a tell is wrapped in a TracedEnvelope only in an instrumented system",
   permissions: "none",
   async fn() {
     await using plain = new ActorSystem();
@@ -112,7 +112,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "each ticket is admitted and taken once, or never: at once, after a wait for room, or when the actor ends",
+  name: "instrumentation sees each accepted message enqueued and dequeued exactly once",
   permissions: "none",
   async fn() {
     const notes = new Notes();
@@ -151,7 +151,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a tell that waits for room is admitted when there is some, whether it comes from here or from elsewhere",
+  name: "instrumentation sees a blocked local or remote tell enqueued once there is capacity",
   permissions: "none",
   async fn() {
     const notes = new Notes();
@@ -174,7 +174,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a failure, a restart, a message without a handler and a handler that is given up are told of once",
+  name: "instrumentation sees each failure, restart, unhandled message and abandoned handler once",
   permissions: "none",
   async fn() {
     const notes = new Notes();
@@ -206,7 +206,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a tick is a message that nobody has sent; one that was cancelled, a hook and a notice are none",
+  name: "instrumentation counts a timer tick as a message, but not a cancelled tick, hook or notice",
   permissions: "none",
   async fn() {
     const notes = new Notes();

@@ -28,7 +28,7 @@ function pure(name: string, fn: () => void): void {
   Deno.test({ name, permissions: "none", fn });
 }
 
-pure("LagMeter.take gives the most that a timer was late since it was called last", () => {
+pure("LagMeter.take() returns the largest timer lag since the previous call", () => {
   const clock = new LateClock();
   const lag = new LagMeter(clock);
   lag.start();
@@ -48,7 +48,7 @@ pure("LagMeter.take counts a timer that is due and has not fired", () => {
   assertEquals(lag.take(), 700);
 });
 
-pure("LagMeter that does not run measures nothing and has no timer", () => {
+pure("a stopped LagMeter reports no lag and holds no timer", () => {
   const clock = new LateClock();
   const lag = new LagMeter(clock);
   clock.time = 1_000;

@@ -64,7 +64,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "handlerOf() never finds hooks or what every object has, not even as own fields or overridden",
+  name: "handlerOf() never returns hooks or Object.prototype members, even if overridden",
   permissions: "none",
   fn() {
     class Hooked extends Actor {
@@ -91,7 +91,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "handlerOf() knows `then`, `name`, `length` and the empty string as any other type",
+  name: "handlerOf() treats `then`, `name`, `length` and the empty string like any other message type",
   permissions: "none",
   fn() {
     class Plain extends Actor {
@@ -114,7 +114,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "handlerOf() takes no symbols, statics, private methods or values that are no functions",
+  name: "handlerOf() ignores symbols, statics, private methods and non-function values",
   permissions: "none",
   fn() {
     class Odd extends Actor {

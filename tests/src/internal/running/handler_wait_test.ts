@@ -48,7 +48,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait treats what only looks like a native promise as await does",
+  name: "HandlerWait treats a fake native promise as await does",
   permissions: "none",
   async fn() {
     const { handlerWait } = setUp();
@@ -75,7 +75,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait.limit() abandons the current wait when its time has come, not before",
+  name: "HandlerWait.limit() abandons the current wait at its deadline and no earlier",
   permissions: "none",
   async fn() {
     const { clock, handlerWait } = setUp();
@@ -89,7 +89,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait.limit() counts for waits that begin later, and an earlier limit stays",
+  name: "HandlerWait.limit() applies to later waits, and the earliest deadline wins",
   permissions: "none",
   async fn() {
     const { clock, handlerWait } = setUp();
@@ -120,7 +120,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait.renew() takes the limit away",
+  name: "HandlerWait.renew() clears the deadline",
   permissions: "none",
   async fn() {
     const { clock, handlerWait } = setUp();
@@ -148,7 +148,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait reports an error that comes after it gave up, and drops a value",
+  name: "HandlerWait reports an error and ignores a value that arrives after the deadline",
   permissions: "none",
   async fn() {
     const { clock, handlerWait, late } = setUp();
@@ -168,7 +168,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait lets a wait that was abandoned not disturb the next one",
+  name: "an abandoned HandlerWait that settles late does not affect the next wait",
   permissions: "none",
   async fn() {
     const { clock, handlerWait, late } = setUp();
@@ -190,7 +190,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait takes thenables, the hostile ones too, and is not busy afterwards",
+  name: "HandlerWait accepts misbehaving thenables and is idle afterwards",
   permissions: "none",
   async fn() {
     const { clock, handlerWait, late } = setUp();
@@ -219,7 +219,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "HandlerWait.isOver from the moment that the limit is reached until it is taken away",
+  name: "HandlerWait.isOver is true from the deadline until renew()",
   permissions: "none",
   async fn() {
     const { clock, handlerWait } = setUp();

@@ -33,7 +33,7 @@ class Relay extends MethodActor {
 
 const newSystem = () => new ActorSystem({ clock: new ManualClock() });
 
-Deno.test("a script continues after idle actors have passed its tell or ask on", { permissions }, async () => {
+Deno.test("an awaited send resolves after idle actors have forwarded it", { permissions }, async () => {
   for (const hops of [1, 2, 3, AWAITED_HOPS_MAX - 1]) {
     await using system = newSystem();
     let arrived = 0;
@@ -46,14 +46,14 @@ Deno.test("a script continues after idle actors have passed its tell or ask on",
   }
 });
 
-Deno.test("a longer exchange does not hold a script up", { permissions }, async () => {
+Deno.test("an awaited tell does not wait for a long chain of forwarding actors", { permissions }, async () => {
   await using system = newSystem();
   let arrived = 0;
   await tell(system.spawn(() => new Relay(3 * AWAITED_HOPS_MAX, () => arrived++))).pass();
   assertEquals(arrived, 0);
 });
 
-Deno.test("a tell that is not passed on waits for no further hops", { permissions }, async () => {
+Deno.test("a tell that is not forwarded resolves within a few microtasks", { permissions }, async () => {
   await using system = newSystem();
   let isSent = false;
   tell(system.spawn(() => new Relay(0, () => {}))).pass().then(() => isSent = true);
@@ -62,7 +62,7 @@ Deno.test("a tell that is not passed on waits for no further hops", { permission
   assertLess(microtasks, 4);
 });
 
-Deno.test("replies that are held back keep their order", { permissions }, async () => {
+Deno.test("concurrent asks to idle actors resolve in the order they were sent", { permissions }, async () => {
   await using system = newSystem();
   const actors = [0, 1, 2].map(() => system.spawn(() => new Relay(0, () => {})));
   const order: number[] = [];
@@ -70,7 +70,7 @@ Deno.test("replies that are held back keep their order", { permissions }, async 
   assertEquals(order, [0, 1, 2]);
 });
 
-Deno.test("the reply of an actor arrives before its end", { permissions }, async () => {
+Deno.test("an ask resolves before Addr.closed when its handler stops the actor", { permissions }, async () => {
   await using system = newSystem();
   const line = system.spawn(() => new Relay(AWAITED_HOPS_MAX, () => {}));
   class Leaver extends MethodActor {

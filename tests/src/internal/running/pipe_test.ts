@@ -5,7 +5,7 @@ import { act, boom, type Do, Stage } from "../../../support/scripted.ts";
 /** Makes the message that notes a result in the log of the stage. */
 const noteIn = (stage: Stage) => (result: unknown) => act(() => stage.log.push(`${result}`));
 
-Deno.test("a piped promise leaves the actor free, and its value or error comes back as a message", async () => {
+Deno.test("pipeToSelf() does not block the actor, and delivers the value or error as a message", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { capacity: 1 });
   const note = noteIn(stage);
@@ -21,7 +21,7 @@ Deno.test("a piped promise leaves the actor free, and its value or error comes b
   assertEquals(stage.take(), ["+a", "free", "busy", "full", "value", "Error: boom"]);
 });
 
-Deno.test("a rejection without onError, and a function that makes no message, are failures of the actor", async () => {
+Deno.test("pipeToSelf() fails the actor on a rejection without onError, or if the mapper returns no message", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
   await addr.send(act((ctx) => {
@@ -32,7 +32,7 @@ Deno.test("a rejection without onError, and a function that makes no message, ar
   assertEquals(stage.unobserved.map(({ error }) => (error as Error).name), ["TypeError", "Error"]);
 });
 
-Deno.test("a result never reaches the next incarnation, and is reported unless the restart has cancelled it", async () => {
+Deno.test("a pipeToSelf() result is dropped after a restart, and reported unless the restart cancelled it", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(1, 1_000) });
   const note = noteIn(stage);
@@ -59,7 +59,7 @@ Deno.test("a result never reaches the next incarnation, and is reported unless t
   assertThrows(() => old.pipeToSelf(late.promise, note), ContextClosedError);
 });
 
-Deno.test("an actor is not idle while it waits for a piped promise, and its result counts as a message", async () => {
+Deno.test("a pending pipeToSelf() suspends idleTimeout, and its result resets it", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { idleTimeout: 100 });
   await addr.send(act((ctx) => ctx.pipeToSelf(ctx.sleep(250), noteIn(stage))));

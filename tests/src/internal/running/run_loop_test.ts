@@ -16,7 +16,7 @@ const quiet: Partial<ActorProbe> = {
 const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
 
 Deno.test({
-  name: "Scheduler.launch() resumes in order, also what is launched meanwhile, and lets promises of others in between",
+  name: "Scheduler.launch() runs tasks in FIFO order without starving other microtasks",
   permissions: "none",
   async fn() {
     const scheduler = new Scheduler({
@@ -54,7 +54,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Scheduler.pauseFor() resumes in order, also when a look at the clock cuts the turns short for one of them",
+  name: "Scheduler.pauseFor() resumes in order, even when the time slice ends early",
   permissions: "none",
   async fn() {
     let time = 0;
@@ -75,7 +75,7 @@ interface Nothing extends Message {
 }
 
 Deno.test({
-  name: "actors that are spawned together start in order, although there are more than turns until a pause",
+  name: "actors spawned together start in order, even across scheduler yields",
   permissions: "none",
   async fn() {
     const started: number[] = [];
@@ -100,7 +100,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an actor that breaks as it starts does not hold up those that start with it",
+  name: "an actor that crashes on startup does not block others spawned with it",
   permissions: "none",
   async fn() {
     class Broken extends Actor<Nothing> {
@@ -121,7 +121,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an actor whose loop breaks takes nothing any more, and nothing outlives it",
+  name: "an internal error in an actor's run loop closes its mailbox and stops its children",
   permissions: "none",
   async fn() {
     const fault = new Error("broken");

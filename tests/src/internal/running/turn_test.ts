@@ -58,7 +58,7 @@ const thrown: unknown[] = [
   () => 1,
 ];
 
-Deno.test("A handler that throws anything, at once or later, fails: the asker gets it as the cause", async () => {
+Deno.test("any value that a handler throws or rejects with becomes the cause of ActorFailedError", async () => {
   await using system = new ActorSystem();
   const addr = spawnDoer(system);
   for (const error of thrown) {
@@ -83,7 +83,7 @@ Deno.test("A handler that throws on a tell makes a dead letter with the error, a
   assertEquals(events.flatMap((event) => event.kind === "failed" ? [event.error] : []), thrown);
 });
 
-Deno.test("A Rejection reaches the asker as the same object, and the actor lives on with its state", async () => {
+Deno.test("A Rejection reaches the asker as the same object, and the actor keeps its state", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Doer());
   class Own extends Rejection<number> {}
@@ -94,7 +94,7 @@ Deno.test("A Rejection reaches the asker as the same object, and the actor lives
   assertEquals(await addr.send(count), 4);
 });
 
-Deno.test("A Rejection of a tell is a dead letter and no failure", async () => {
+Deno.test("a Rejection thrown for a tell is a dead letter, not a failure", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -155,7 +155,7 @@ Deno.test("A handler may return any thenable: it is waited for, called once, and
   }
 });
 
-Deno.test("A hostile thenable is a failure of the actor at most, never of the process", async () => {
+Deno.test("a misbehaving thenable can fail the actor but never crashes the process", async () => {
   await using system = new ActorSystem();
   const addr = spawnDoer(system);
   const error = new RangeError("hostile");
@@ -188,7 +188,7 @@ Deno.test("A handler may reply with anything: undefined, a function, an object w
   }
 });
 
-Deno.test("A message whose type can be read only once ends in a defined outcome, not with the process", async () => {
+Deno.test("a message whose type getter throws on a second read does not crash the process", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const addr = spawnDoer(system);
@@ -210,7 +210,7 @@ Deno.test("A message whose type can be read only once ends in a defined outcome,
   assertEquals((await outcomes).map(({ status }) => status), ["fulfilled", "rejected", "rejected", "fulfilled"]);
 });
 
-Deno.test("An unknown type rejects with UnhandledMessageError, a tell is a dead letter, and the actor lives on", async () => {
+Deno.test("an unknown message type rejects an ask and dead-letters a tell without failing the actor", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -229,7 +229,7 @@ Deno.test("An unknown type rejects with UnhandledMessageError, a tell is a dead 
 });
 
 Deno.test({
-  name: "isThenable() knows promises and what behaves as one",
+  name: "isThenable() is true only for values with a then method",
   permissions: "none",
   fn() {
     const then = () => {};

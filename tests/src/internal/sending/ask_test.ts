@@ -11,7 +11,7 @@ import { spawnTaker, type Take, take } from "../../../support/taker.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 
 Deno.test({
-  name: "Ask settles once: what comes later is dropped",
+  name: "PendingAsk settles once and ignores later results",
   permissions: "none",
   async fn() {
     const runtime = { deadlines: new Deadlines(new ManualClock()), scheduler: new Scheduler(new ManualClock()) };
@@ -38,7 +38,7 @@ Deno.test({
   },
 });
 
-Deno.test("Addr.send() has 5 s unless the system or the caller says otherwise, and is never early", async () => {
+Deno.test("Addr.send() times out after exactly 5 s unless askTimeout or timeout overrides that", async () => {
   for (const [askTimeout, timeout, ms] of [[undefined, undefined, 5_000], [300, undefined, 300], [300, 70, 70]]) {
     await using system = new VirtualSystem({ ...(askTimeout === undefined ? {} : { askTimeout }) });
     const { clock } = system;
@@ -53,7 +53,7 @@ Deno.test("Addr.send() has 5 s unless the system or the caller says otherwise, a
   }
 });
 
-Deno.test("Addr.send() in real time is not early, and late by a few ticks only", async () => {
+Deno.test("Addr.send() on the real clock never times out early, and at most a few ticks late", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system, { held: true });
   for (const timeout of [0, 1, 20]) {
@@ -68,7 +68,7 @@ Deno.test("Addr.send() in real time is not early, and late by a few ticks only",
   ledger.release();
 });
 
-Deno.test("AskTimeoutError tells a handler that runs from a message that waits its turn, or waits for room", async () => {
+Deno.test("AskTimeoutError distinguishes a running handler from a queued or blocked message", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { capacity: 1, held: true });
@@ -89,7 +89,7 @@ Deno.test("AskTimeoutError tells a handler that runs from a message that waits i
   ledger.release();
 });
 
-Deno.test("Addr.send() that timed out before its turn is skipped, and one that had started is finished", async () => {
+Deno.test("a timed-out ask is skipped if still queued, and runs to completion if already started", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { capacity: 1, held: true });
@@ -103,7 +103,7 @@ Deno.test("Addr.send() that timed out before its turn is skipped, and one that h
   assertEquals(await addr.send(take(4)), 4);
 });
 
-Deno.test("Addr.send() with an endless time-out waits, and a time-out of 0 gives the actor the current instant", async () => {
+Deno.test("Addr.send() never times out with Infinity, and can still get an immediate reply with timeout 0", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { held: true });
@@ -116,7 +116,7 @@ Deno.test("Addr.send() with an endless time-out waits, and a time-out of 0 gives
   assertEquals(await addr.send(take(2), { timeout: 0 }), 2);
 });
 
-Deno.test("Addr.send() rejects with RangeError for a time-out that is negative or no number", async () => {
+Deno.test("Addr.send() rejects with RangeError for a negative or NaN timeout", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system);
   for (const timeout of [-1, NaN, -Infinity]) {
@@ -136,7 +136,7 @@ Deno.test("Addr.send() with a signal that has aborted is not sent", async () => 
   assertEquals(ledger.handled, [2]);
 });
 
-Deno.test("Addr.send() ends when its signal aborts: waiting for room, queued, or while its handler runs", async () => {
+Deno.test("Addr.send() rejects when its signal aborts, whether it is blocked, queued or running", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { capacity: 1, held: true });
@@ -179,7 +179,7 @@ Deno.test("Addr.send() leaves no listener on its signal, however it ends", async
   assertEquals(await counting.listenersLeft(), 0);
 });
 
-Deno.test("Addr.send() that was cancelled is no dead letter, and its late failure is still one of the actor", async () => {
+Deno.test("an aborted Addr.send() emits no dead letter and leaves the actor running", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   const { clock } = system;
   const events = recordEvents(system);
@@ -202,7 +202,7 @@ class Boom extends Actor<Take> {
   }
 }
 
-Deno.test("Addr.send() to an actor that fails rejects with the failure, those behind it as the mailbox closes", async () => {
+Deno.test("a failure rejects its ask with ActorFailedError, and queued asks with MailboxClosedError", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Boom(), { capacity: 1 });
   const [failed, ...others] = await Promise.allSettled([1, 2, 3].map((n) => addr.send(take(n))));

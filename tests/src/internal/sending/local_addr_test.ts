@@ -25,7 +25,7 @@ Deno.test("Addr.desiredSize falls with each message, is below zero when senders 
   assertEquals(addr.desiredSize, null);
 });
 
-Deno.test("Addr.desiredSize speaks the unit of the strategy", async () => {
+Deno.test("Addr.desiredSize is measured in the units of the mailbox's size()", async () => {
   await using system = new ActorSystem();
   const { addr } = spawnTaker(system, { mailbox: { highWaterMark: 100, size: ({ n }) => n } });
   addr.trySend(take(60));
@@ -35,7 +35,7 @@ Deno.test("Addr.desiredSize speaks the unit of the strategy", async () => {
   assertEquals(addr.desiredSize, 100);
 });
 
-Deno.test("Addr.ready resolves when there is room, not while others wait", async () => {
+Deno.test("Addr.ready resolves once the mailbox has capacity and no sender is blocked", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { capacity: 1, held: true });
@@ -110,7 +110,7 @@ Deno.test("Addr stays the same and open over a restart", async () => {
   assertEquals([addr.isAlive, isClosed, addr.desiredSize], [true, false, 256]);
 });
 
-Deno.test("Addr shows whose it is, as a text and in a log", async () => {
+Deno.test("Addr prints the actor's id in a string and in a log", async () => {
   await using system = new ActorSystem();
   const { addr } = spawnTaker(system, { name: "store" });
   assertEquals([addr.id, `${addr}`], ["/store", "/store"]);
@@ -119,14 +119,14 @@ Deno.test("Addr shows whose it is, as a text and in a log", async () => {
   assertEquals(Object.keys(addr), []);
 });
 
-Deno.test("cellOf() knows local addresses only", async () => {
+Deno.test("cellOf() returns undefined for anything but a real local address", async () => {
   await using system = new ActorSystem();
   const { addr } = spawnTaker(system);
   assertStrictEquals(cellOf(addr)?.addr, addr);
   for (const other of [{}, { ...addr }, Object.create(addr), () => {}]) assertEquals(cellOf(other), undefined);
 });
 
-Deno.test("Addr cannot be made or changed by its user", async () => {
+Deno.test("the id and isAlive properties of Addr are read-only", async () => {
   await using system = new ActorSystem();
   const { addr } = spawnTaker(system);
   assertThrows(() => Object.assign(addr, { id: "/other" }), TypeError);

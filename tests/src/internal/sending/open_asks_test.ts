@@ -4,7 +4,7 @@ import { cellOf } from "../../../../src/internal/sending/sending.ts";
 import { openAsksOf } from "../../../../src/internal/sending/ask.ts";
 import { act, boom, type Do, Scripted, Stage } from "../../../support/scripted.ts";
 
-Deno.test("open asks are kept only while somebody waits: a reply, a time-out and the end each take theirs out", async () => {
+Deno.test("a pending LateReply ask is released on its reply, its timeout or the actor's end", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const cell = cellOf(addr)!;
@@ -23,7 +23,7 @@ Deno.test("open asks are kept only while somebody waits: a reply, a time-out and
   assertEquals(ends.slice(0, 3), ["AskTimeoutError", "reply", HandlerAbandonedError.name]);
 });
 
-Deno.test("an ask that was settled before its handler returned is not kept", async () => {
+Deno.test("a LateReply settled before its handler returns is not tracked as a pending ask", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   const late = new LateReply<unknown>();
@@ -34,7 +34,7 @@ Deno.test("an ask that was settled before its handler returned is not kept", asy
   assertEquals(openAsksOf(cellOf(addr)!), 0);
 });
 
-Deno.test("open asks are told also when the loop of their actor breaks, and a hook that breaks when looked at breaks no child", async () => {
+Deno.test("a pending LateReply ask rejects when the actor ends because a hook getter throws", async () => {
   class Broken extends Scripted {}
   for (const name of ["stopped", "terminated"]) Object.defineProperty(Broken.prototype, name, { get: boom });
   await using stage = new Stage();

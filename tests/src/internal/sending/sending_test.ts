@@ -25,7 +25,7 @@ function nonMessages(): unknown[] {
   return [undefined, null, 0, "take", true, 1n, Symbol("take"), () => {}, [], {}, throwing, ...wrongTypes];
 }
 
-Deno.test("Addr refuses what is no message, in its own way for each kind of send, and lives on", async () => {
+Deno.test("send(), doSend() and trySend() refuse a value that is not a message, and the actor keeps running", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -45,7 +45,7 @@ Deno.test("Addr refuses what is no message, in its own way for each kind of send
   assertEquals(new Set(letters.map(([reason]) => reason)), new Set(["refused"]));
 });
 
-Deno.test("Addr refuses a message whose size() throws or is no size, and does not count it", async () => {
+Deno.test("Addr refuses a message whose size() throws or returns an invalid size, and does not count it", async () => {
   await using system = new ActorSystem();
   const sizes: (() => unknown)[] = [() => -1, () => NaN, () => Infinity, () => "1", () => undefined, () => Symbol("1")];
   sizes.push(() => {
@@ -60,7 +60,7 @@ Deno.test("Addr refuses a message whose size() throws or is no size, and does no
   }
 });
 
-Deno.test("Addr asks for the size of a message once, and no more when it waits for room", async () => {
+Deno.test("the mailbox calls size() once per message, even if the sender blocks", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const asked: number[] = [];
@@ -75,7 +75,7 @@ Deno.test("Addr asks for the size of a message once, and no more when it waits f
   assertEquals([ledger.handled, asked], [[1, 2, 3, 4], [1, 2, 3, 4]]);
 });
 
-Deno.test("Addr takes messages of any unit up to the mark, and one over it at most", async () => {
+Deno.test("the mailbox accepts messages up to highWaterMark, exceeding it by at most one message", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { mailbox: { highWaterMark: 100, size: ({ n }) => n }, held: true });
@@ -88,7 +88,7 @@ Deno.test("Addr takes messages of any unit up to the mark, and one over it at mo
   assertEquals([ledger.handled, addr.desiredSize], [[0, 60, 30, 500], 100]);
 });
 
-Deno.test("Addr says closed to every kind of send once a stop was requested, and when it has ended", async () => {
+Deno.test("every send method reports a closed mailbox once a stop has been requested", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -135,7 +135,7 @@ Deno.test("Addr admits waiting senders first come, first served, whichever way t
   assertEquals([ledger.handled, refused.length], [sent, 10]);
 });
 
-Deno.test("Addr.trySend() says full as long as anybody waits, so it never overtakes", async () => {
+Deno.test("Addr.trySend() returns `full` while any sender is blocked, so it never overtakes", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const { addr, ledger } = spawnTaker(system, { mailbox: { highWaterMark: 10, size: ({ n }) => n }, held: true });
@@ -154,7 +154,7 @@ Deno.test("Addr.trySend() says full as long as anybody waits, so it never overta
   assertEquals([ledger.handled, addr.trySend(take(0))], [[1, 12, 20, 30], "sent"]);
 });
 
-Deno.test("Addr lets as many senders wait as maxWaiting says, further ones hear full", async () => {
+Deno.test("Addr lets up to maxWaiting senders block, and further sends get `full`", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -175,7 +175,7 @@ Deno.test("Addr lets as many senders wait as maxWaiting says, further ones hear 
   assertEquals(deadLetters(events), Array(3).fill(["full", take(98)]));
 });
 
-Deno.test("Addr.doSend() gives up after its time-out, not before, and leaves its place in the line", async () => {
+Deno.test("Addr.doSend() resolves to `timeout` at its deadline and leaves the queue of senders", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -200,7 +200,7 @@ Deno.test("Addr.doSend() gives up after its time-out, not before, and leaves its
   assertEquals(deadLetters(events), [["timeout", take(2)], ["timeout", take(3)]]);
 });
 
-Deno.test("Addr.doSend() throws RangeError for a time-out that is negative or no number, before it sends", async () => {
+Deno.test("Addr.doSend() throws RangeError for a negative or NaN timeout, before it sends", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system);
   for (const timeout of [-1, NaN, -Infinity]) {
@@ -211,7 +211,7 @@ Deno.test("Addr.doSend() throws RangeError for a time-out that is negative or no
   assertEquals(ledger.handled, [2, 3]);
 });
 
-Deno.test("Addr.doSend() resolves as aborted, before or while it waits, and what was accepted stays sent", async () => {
+Deno.test("Addr.doSend() resolves to `aborted` only if its signal aborts before the message is accepted", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -264,7 +264,7 @@ Deno.test("Addr.doSend() leaves no listener on its signal, however the wait ends
   assertEquals([sends[2]?.ended, await counting.listenersLeft()], ["closed", 0]);
 });
 
-Deno.test("Addr turns waiting senders away when it stops, each in its own way", async () => {
+Deno.test("stop() resolves a blocked doSend() to `closed` and rejects a blocked send()", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const events = recordEvents(system);
@@ -283,7 +283,7 @@ Deno.test("Addr turns waiting senders away when it stops, each in its own way", 
   assertEquals(deadLetters(events), [["closed", take(2)], ["stopped", take(1)]]);
 });
 
-Deno.test("Addr.doSend() a million times without awaiting any: memory is bounded, and each outcome is known", async () => {
+Deno.test("a million unawaited doSend() calls queue a bounded number, and each resolves to `sent` or `full`", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system);
   const total = 1_000_000;
@@ -302,7 +302,7 @@ Deno.test("Addr.doSend() a million times without awaiting any: memory is bounded
   assertEquals(ledger.handled.slice(0, 10_256), Array.from({ length: 10_256 }, (_, n) => n));
 });
 
-Deno.test("Addr.doSend() a hundred thousand times, each awaited, loses and reorders nothing in a mailbox of one", async () => {
+Deno.test("100,000 awaited doSend() calls arrive in order through a mailbox of capacity 1", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system, { capacity: 1 });
   for (let n = 0; n < 100_000; n++) assertEquals(await addr.doSend(take(n)), "sent");

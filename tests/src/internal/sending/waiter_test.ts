@@ -17,7 +17,7 @@ function inLine({ first }: WaitingSenders): Waiter[] {
 }
 
 Deno.test({
-  name: "WaitingLine keeps the order of arrival, wherever one leaves",
+  name: "the queue of blocked senders keeps arrival order when any sender leaves",
   permissions: "none",
   async fn() {
     await forSeeds(100, (random) => {
@@ -42,7 +42,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "WaitingLine that became empty has no size left, also after fractions",
+  name: "an emptied queue of blocked senders has size 0, even after fractional sizes",
   permissions: "none",
   fn() {
     const { senderQueue } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
@@ -54,7 +54,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Waiter.leave() tells how the wait ended, once, and lets go of the line",
+  name: "Waiter.leave() reports the result once and removes the waiter from its queue",
   permissions: "none",
   fn() {
     const { senderQueue } = new Mailbox({}, { isReady: false, reading() {}, received() {} });
@@ -71,7 +71,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Waiter that expires leaves with a time-out, and one that never stood in line may leave too",
+  name: "Waiter.expire() reports a timeout, even if the waiter was never queued",
   permissions: "none",
   fn() {
     const told: WaitResult[] = [];

@@ -20,7 +20,7 @@ class CountedSignal {
   }
 }
 
-Deno.test("onAbort() puts one listener on a signal, however many wait, and takes it off when nobody does", async () => {
+Deno.test("onAbort() shares one listener per signal and removes it with the last callback", async () => {
   const counted = new CountedSignal();
   const waits = Array.from({ length: 100 }, () => onAbort(counted.signal, () => {}));
   assertEquals(counted.listeners, 1);
@@ -32,7 +32,7 @@ Deno.test("onAbort() puts one listener on a signal, however many wait, and takes
   assertEquals(counted.listeners, 1);
 });
 
-Deno.test("onAbort() calls everybody once, in order, but for those that were taken back, also meanwhile", () => {
+Deno.test("onAbort() calls each callback once, in order, and skips removed ones", () => {
   const controller = new AbortController();
   const called: string[] = [];
   const wait = (name: string) => onAbort(controller.signal, () => called.push(name));

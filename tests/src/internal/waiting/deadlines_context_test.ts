@@ -20,7 +20,7 @@ class Silent extends Actor<Get> {
   }
 }
 
-Deno.test("what a request has in its async context is let go of, however long others wait for answers", async () => {
+Deno.test("a request's async context is garbage-collected while other asks are still pending", async () => {
   setFlagsFromString("--expose-gc");
   const collect: () => void = runInNewContext("gc");
   const user = new AsyncLocalStorage<object>();

@@ -33,7 +33,7 @@ class Note extends Deadline {
 }
 
 Deno.test({
-  name: "Deadlines expire to the millisecond where time stands still between ticks",
+  name: "Deadlines expire at the exact millisecond on a ManualClock",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
@@ -49,7 +49,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadlines on a coarse tick are never met early, and at most two ticks late",
+  name: "Deadlines on a coarse clock never expire early, and at most two ticks late",
   permissions: "none",
   async fn() {
     await forSeeds(20, async (random) => {
@@ -71,7 +71,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadlines ask the clock for one timer, however many they are",
+  name: "Deadlines uses one timer for any number of deadlines",
   permissions: "none",
   async fn() {
     const clock = new CoarseClock();
@@ -85,7 +85,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadlines that are done do not expire, and soon need no timer",
+  name: "completed deadlines do not expire and soon release their timer",
   permissions: "none",
   async fn() {
     const clock = new CoarseClock();
@@ -103,7 +103,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadlines.remove() takes a fresh one out, wherever it is in the list",
+  name: "Deadlines.remove() cancels a newly added deadline at any position",
   permissions: "none",
   async fn() {
     await forSeeds(30, async (random) => {
@@ -121,7 +121,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadlines wake from a long sleep for a new one that is nearer",
+  name: "Deadlines reschedules its timer when an earlier deadline is added",
   permissions: "none",
   async fn() {
     const clock = new CoarseClock();
@@ -138,7 +138,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadline may add another one when it expires",
+  name: "a deadline's callback can add another deadline",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
@@ -155,7 +155,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Deadlines forget thousands that are done without losing one that is not",
+  name: "Deadlines purges thousands of completed entries without losing a pending one",
   permissions: "none",
   async fn() {
     const clock = new ManualClock();

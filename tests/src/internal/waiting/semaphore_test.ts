@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { Semaphore } from "../../../../src/internal/waiting/semaphore.ts";
 
-Deno.test("whichever waiters leave, the others get the permit in order", { permissions: "none" }, async () => {
+Deno.test("Semaphore grants permits in order, whichever waiters cancel", { permissions: "none" }, async () => {
   for (let leavers = 0; leavers < 16; leavers++) {
     const semaphore = new Semaphore(1);
     assertEquals(semaphore.enter(), undefined);
@@ -18,7 +18,7 @@ Deno.test("whichever waiters leave, the others get the permit in order", { permi
   }
 });
 
-Deno.test("urgent waiters go first, in their order, also after one has left", { permissions: "none" }, async () => {
+Deno.test("Semaphore serves urgent waiters first, even after one cancels", { permissions: "none" }, async () => {
   const semaphore = new Semaphore(1);
   semaphore.enter();
   const granted: string[] = [];
@@ -31,7 +31,7 @@ Deno.test("urgent waiters go first, in their order, also after one has left", { 
   assertEquals(granted, ["B", "D", "a", "c"]);
 });
 
-Deno.test("a caller gets all its permits as soon as any is free", { permissions: "none" }, () => {
+Deno.test("Semaphore grants a weighted request in full as soon as any permit is free", { permissions: "none" }, () => {
   const semaphore = new Semaphore(10);
   const waiters = [9, 50, 4, 4, 4, 4].map((weight) => semaphore.enter(false, weight));
   const counts = () => [semaphore.taken, semaphore.waiting];

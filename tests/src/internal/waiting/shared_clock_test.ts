@@ -25,7 +25,7 @@ class CountingClock implements Clock {
 }
 
 Deno.test({
-  name: "SharedClock fires timers in the order in which they are due, those of one moment in the order set",
+  name: "SharedClock fires timers by due time, and ties in scheduling order",
   permissions: "none",
   async fn() {
     const base = new CountingClock();
@@ -41,7 +41,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SharedClock sets one timer of the other clock, however many are set at it",
+  name: "SharedClock uses one underlying timer for any number of timers",
   permissions: "none",
   async fn() {
     const base = new CountingClock();
@@ -76,7 +76,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a timer of SharedClock may cancel another of the same moment, and what it sets fires later",
+  name: "a SharedClock callback can cancel a timer due at the same time and schedule a new one",
   permissions: "none",
   async fn() {
     const base = new CountingClock();
@@ -98,7 +98,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a timer of SharedClock that was cancelled in the moment it is due is not counted twice",
+  name: "SharedClock still fires later timers after one is cancelled at its due time",
   permissions: "none",
   async fn() {
     const base = new CountingClock();
@@ -113,7 +113,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SharedClock takes the word of a clock that fires a little early",
+  name: "SharedClock fires a timer when the underlying clock calls back slightly early",
   permissions: "none",
   async fn() {
     let ring: (() => void) | undefined;
@@ -135,7 +135,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SharedClock does what timers of the other clock itself would do",
+  name: "SharedClock matches plain timers under random scheduling and cancelling",
   permissions: "none",
   async fn() {
     for (let seed = 1; seed <= 20; seed++) {
@@ -168,7 +168,7 @@ interface Tick extends Message {
   readonly type: "tick";
 }
 
-Deno.test("the timers of many actors share one timer of the system's clock, unless time stands still in it", async () => {
+Deno.test("the timers of many actors share one timer of a real-time clock", async () => {
   class Sleeper extends Actor<Tick> {
     override started(ctx: Context<Tick>): void {
       ctx.runLater(1_000, { type: "tick" });
