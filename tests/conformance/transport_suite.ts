@@ -112,7 +112,7 @@ function testBytes(test: Test): void {
     assert(there.every((byte, at) => byte === data[at]) && back.every((byte, at) => byte === data[at]));
   });
 
-  test("what was sent before a close arrives, and then the end", async (subject) => {
+  test("data written before close() arrives, followed by end of stream", async (subject) => {
     using pair = await Pair.open(subject);
     await pair.settle();
     await pair.client.write(bytes("last words"));
@@ -149,7 +149,7 @@ function testBytes(test: Test): void {
 }
 
 function testFlow(test: Test): void {
-  test("a peer that does not read holds up the writer, and close() frees it", async (subject) => {
+  test("a peer that does not read blocks the writer, and close() unblocks it", async (subject) => {
     using pair = await Pair.open(subject);
     const chunk = new Uint8Array(1_000_000);
     let written = 0;
@@ -206,7 +206,7 @@ function testListening(test: Test): void {
     await Promise.all(serving);
   });
 
-  test("connecting rejects where nobody listens, or nobody does any more", async ({ transport, hostname }) => {
+  test("connect() rejects after the listener has closed", async ({ transport, hostname }) => {
     const listener = await transport.listen({ hostname, port: 0 });
     const { address } = listener;
     listener.close();
@@ -222,7 +222,7 @@ function testListening(test: Test): void {
     assertEquals(await accepting, undefined);
   });
 
-  test("an address is listened on once, and again when it is free", async ({ transport, hostname }) => {
+  test("listen() rejects an address in use and succeeds once it is free", async ({ transport, hostname }) => {
     const listener = await transport.listen({ hostname, port: 0 });
     const address: Address = listener.address;
     assert(address.port > 0);

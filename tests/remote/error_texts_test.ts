@@ -77,7 +77,7 @@ Deno.test("an error that comes through two nodes, local actors and a LateReply k
   assertEquals([rejection.message, rejection.detail], ["no disk", { text: "no disk" }]);
 });
 
-Deno.test("an error with a text of any length fails its own ask and no other, and the text shows that it was cut", async () => {
+Deno.test("a huge error message is truncated with an ellipsis and fails only its own ask", async () => {
   const transport = new MemoryNetwork();
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   const worker = system.spawn(() => new Last(), { strategy: SupervisorStrategy.resume });

@@ -3,7 +3,7 @@ import { CinemaError } from "../../mod.ts";
 import { HandshakeError } from "../../remote/errors.ts";
 
 Deno.test({
-  name: "HandshakeError says why the handshake failed, to programs and to people",
+  name: "HandshakeError carries a code, a message and a cause",
   permissions: "none",
   fn() {
     const cause = new Error("reset");

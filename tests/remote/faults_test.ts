@@ -21,7 +21,7 @@ function travel(error: unknown): Error {
   return errorOf({ ...faultOf(error), sequence: 0 }, here, 100);
 }
 
-Deno.test("every error about a message comes out as the same class, and says what became of it", () => {
+Deno.test("every MessageError keeps its class and outcome across the wire", () => {
   const cause = new TypeError("inner");
   const timeout = { ...about, timeoutMs: 5, started: true, queued: 0, busyMs: 1 };
   const errors: readonly MessageError[] = [
@@ -43,7 +43,7 @@ Deno.test("every error about a message comes out as the same class, and says wha
   }
 });
 
-Deno.test("nobody knows here how many messages were queued for an actor over there", () => {
+Deno.test("a remote AskTimeoutError has no queued, started or busyMs values", () => {
   const arrived = travel(new AskTimeoutError({ ...about, timeoutMs: 5, started: true, queued: 7, busyMs: 1 }));
   assertInstanceOf(arrived, AskTimeoutError);
   assertEquals([arrived.queued, arrived.started, arrived.busyMs, arrived.timeoutMs], [
@@ -54,7 +54,7 @@ Deno.test("nobody knows here how many messages were queued for an actor over the
   ]);
 });
 
-Deno.test("what a handler threw is the cause: its class and its text", () => {
+Deno.test("a remote failure's cause carries the class name and message of the thrown value", () => {
   const arrived = travel(new ActorFailedError("failed", { ...about, cause: new RangeError("too far") }));
   assertInstanceOf(arrived.cause, RemoteFailure);
   assertEquals([arrived.cause.remoteName, arrived.cause.message], ["RangeError", "too far"]);
@@ -63,7 +63,7 @@ Deno.test("what a handler threw is the cause: its class and its text", () => {
   assertEquals([odd.cause.remoteName, odd.cause.message], ["string", "a text"]);
 });
 
-Deno.test("a Rejection keeps its text and its detail, where that is JSON", () => {
+Deno.test("a Rejection keeps its message across the wire, and its detail if that is serializable", () => {
   const cycle: { self?: unknown } = {};
   cycle.self = cycle;
   for (
@@ -80,12 +80,12 @@ Deno.test("a Rejection keeps its text and its detail, where that is JSON", () =>
   );
 });
 
-Deno.test("a detail that is no JSON after all is given as it came", () => {
+Deno.test("a Rejection detail that is invalid JSON is passed on as raw text", () => {
   const fault = { code: "rejected", message: "no", name: "Rejection", detail: "{", sequence: 0 } as const;
   assertEquals((errorOf(fault, here, 1) as Rejection<unknown>).detail, "{");
 });
 
-Deno.test("whatever is thrown can be described, even what cannot be read", () => {
+Deno.test("any thrown value converts to a wire fault, even one that throws when read", () => {
   const unreadable = {
     toString() {
       throw new Error("never");
@@ -104,7 +104,7 @@ Deno.test("whatever is thrown can be described, even what cannot be read", () =>
   assertEquals(describe("failed", undefined), { code: "failed", message: "undefined", name: "undefined", detail: "" });
 });
 
-Deno.test("a tell that was not taken says which word the mailbox had for it", () => {
+Deno.test("faultOfResult() maps each failed send result to a fault code", () => {
   assertEquals(
     (["closed", "full", "refused", "timeout", "aborted"] as const).map((result) => faultOfResult(result).code),
     [

@@ -19,7 +19,7 @@ Deno.test("Messages of one client to one remote actor are handled in the order s
   assert(handled.length > 1_000, `${handled.length} were handled`);
 });
 
-Deno.test("A remote message is handled once at most: nothing is sent again by itself.", async () => {
+Deno.test("A remote message is handled at most once: nothing is resent automatically.", async () => {
   for (const seed of SEEDS) {
     const { handled, lost, failed } = await storm(seed, 100);
     assertEquals(new Set(handled).size, handled.length);
@@ -28,7 +28,7 @@ Deno.test("A remote message is handled once at most: nothing is sent again by it
   }
 });
 
-Deno.test("Every remote ask gets its own reply or an error that says what became of it, and none waits beyond its time-out.", async () => {
+Deno.test("Every remote ask gets its own reply or an error with its outcome, within its timeout.", async () => {
   for (const seed of SEEDS) {
     const { open, answered, failed, handled } = await storm(seed, 100);
     assertEquals(open, 0);
@@ -38,7 +38,7 @@ Deno.test("Every remote ask gets its own reply or an error that says what became
   }
 });
 
-Deno.test("A remote tell that was sent is handled, or it is a dead letter of the client that says what is known of it.", async () => {
+Deno.test("A sent remote tell is either handled or reported as a dead letter with its outcome.", async () => {
   for (const seed of SEEDS) {
     const { sent, handled, lost } = await storm(seed, 100);
     const accounted = new Set([...handled, ...lost.unknown, ...lost["not-delivered"]]);
@@ -47,7 +47,7 @@ Deno.test("A remote tell that was sent is handled, or it is a dead letter of the
   }
 });
 
-Deno.test("A remote actor that is slow holds up who sends to it, and nobody else.", async () => {
+Deno.test("A slow remote actor delays only its own senders.", async () => {
   await using office = await Office.open();
   office.addDesk("slow", { capacity: 1 });
   const client = await office.connect();
@@ -62,7 +62,7 @@ Deno.test("A remote actor that is slow holds up who sends to it, and nobody else
   await Promise.all([held, ...waiting]);
 });
 
-Deno.test("A peer reaches what was routed and nothing else, and with a key or TLS only who has it reaches that.", async () => {
+Deno.test("A peer reaches only routed actors, and only with the key if the server requires one.", async () => {
   const key = "a secret of 32 random bytes or more";
   await using office = await Office.open({ key });
   office.system.spawn(() => {
@@ -113,7 +113,7 @@ Deno.test("A tell that has reached its mailbox may be lost unreported when its p
   assertLess((await events).filter(({ kind }) => kind === "dead-letter").length, 200);
 });
 
-Deno.test("A reply that the client expects and the server's protocol lacks is warned of once.", async () => {
+Deno.test("A client warns once if it expects a reply that the server's protocol does not define.", async () => {
   interface Note extends Message<number> {
     readonly type: "note";
     readonly n: number;

@@ -43,7 +43,7 @@ function changing(from: End, step: string, change: (message: HandshakeMessage) =
 }
 
 Deno.test({
-  name: "A handshake in which anything was changed on the way fails, and nobody is admitted",
+  name: "a handshake fails if any part is tampered with in transit",
   permissions: "none",
   async fn() {
     const flip = (bytes: Uint8Array): Uint8Array => bytes.map((byte, at) => at === 5 ? byte ^ 1 : byte);
@@ -95,7 +95,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A client with a key is not talked out of it, by a welcome or by a refusal to prove one",
+  name: "a client with a key refuses a downgrade to an unauthenticated handshake",
   permissions: "none",
   async fn() {
     const answers: [HandshakeMessage, string][] = [
@@ -114,7 +114,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A client gives no proof to a server that has only seen the name of its key",
+  name: "a client sends no proof to a server that knows only the key's id",
   permissions: "none",
   async fn() {
     const ends = pipe();
@@ -127,7 +127,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "What a client or a server has said cannot be said again to another",
+  name: "a recorded handshake cannot be replayed to a client or a server",
   permissions: "none",
   async fn() {
     const said: Record<End, Uint8Array[]> = { client: [], server: [] };
@@ -152,7 +152,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A proof cannot be sent back to its maker, nor got from another server",
+  name: "a server refuses a handshake proof that is reflected or taken from another server",
   permissions: "none",
   async fn() {
     // Somebody without the key asks a server for its proof, and gives it back as their own.
@@ -182,7 +182,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Two clients that are connected to each other do not shake hands",
+  name: "a handshake between two clients fails as malformed",
   permissions: "none",
   async fn() {
     for (const key of [undefined, KEY]) {
@@ -197,7 +197,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Nobody gets a word in after the handshake, nor has what is sent back to its sender taken",
+  name: "injected or reflected data after the handshake closes the connection",
   permissions: "none",
   async fn() {
     for (const attack of ["inject", "reflect"] as const) {
@@ -216,7 +216,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "What somebody puts behind the last plain step is not taken, neither as plain nor at all",
+  name: "plaintext appended to the last unencrypted handshake step is never accepted",
   permissions: "none",
   async fn() {
     const behind = (from: End, step: string, message: HandshakeMessage): Middle => {
@@ -240,7 +240,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A welcome that was not encrypted is none for a client that has given its proof",
+  name: "a client that has sent its proof refuses an unencrypted welcome",
   permissions: "none",
   async fn() {
     let count = 0;
@@ -254,7 +254,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A handshake that breaks off anywhere fails on both sides",
+  name: "A handshake truncated at any byte fails on both sides",
   permissions: "none",
   async fn() {
     const said: Record<End, number> = { client: 0, server: 0 };
@@ -280,7 +280,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A handshake takes small frames only, and steps only",
+  name: "a handshake refuses oversized frames and frames that are not handshake messages",
   permissions: "none",
   async fn() {
     const wrong: Uint8Array[] = [

@@ -15,7 +15,7 @@ import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
 Deno.test({
-  name: "json() carries what JSON can say as it is, and undefined as nothing",
+  name: "json() round-trips JSON values and encodes undefined as an empty payload",
   permissions: "none",
   fn() {
     const codec: Codec<unknown> = json();
@@ -31,7 +31,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "json() refuses what is no value, and bytes that are none",
+  name: "json() throws for unsupported values and invalid bytes",
   permissions: "none",
   fn() {
     const codec: Codec<unknown> = json();
@@ -54,7 +54,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "json(check) sends what writes itself, for the check to make whole, and no address",
+  name: "json(check) sends toJSON() output for the check to revive, but refuses an address",
   permissions: "none",
   async fn() {
     const codec = json((value) => ({ at: new Date((value as { at: string }).at) }));
@@ -117,7 +117,7 @@ Deno.test("A message in JSON that does not pass its check is refused, and no han
   assertEquals(lost.outcome, "handled");
 });
 
-Deno.test("json() carries a replacement character, and refuses bytes that would turn into one", () => {
+Deno.test("json() accepts U+FFFD but refuses invalid UTF-8", () => {
   const codec = json<string>();
   assertEquals(codec.decode(new TextEncoder().encode('"\uFFFD"')), "\uFFFD");
   assertThrows(() => codec.decode(Uint8Array.of(0x22, 0xFF, 0x22)), TypeError);

@@ -54,7 +54,7 @@ function stage() {
   return { connection, writer, outgoing, log, send, time };
 }
 
-Deno.test("what is sent in one turn is one write, and what comes while it is under way is the next", async () => {
+Deno.test("frames sent in one turn share a write, and those sent during it share the next", async () => {
   const { connection, send, log } = stage();
   send(100);
   await undefined;
@@ -85,16 +85,16 @@ async function awaitedSends(count: number, msEach: number): Promise<number[]> {
   return writes;
 }
 
-Deno.test("the first of many awaited sends is written at once, and the others share a write", async () => {
+Deno.test("the first of many awaited sends is written immediately, and the rest are batched", async () => {
   assertEquals(await awaitedSends(1_000, 0), [1, 999]);
 });
 
-Deno.test("awaited sends gather for a millisecond at most, so a sender that computes is not held back", async () => {
+Deno.test("awaited sends are batched for at most a millisecond", async () => {
   assertLessOrEqual(Math.max(...await awaitedSends(1_000, 1 / 64)), 64 + 10);
   assertLessOrEqual(Math.max(...await awaitedSends(100, 5)), 3);
 });
 
-Deno.test("what is gathering when the queue stops is never reported as handed over", async () => {
+Deno.test("frames still buffered when the write queue stops are not reported as flushed", async () => {
   const { connection, outgoing, send, log } = stage();
   send(1);
   await undefined;
@@ -105,7 +105,7 @@ Deno.test("what is gathering when the queue stops is never reported as handed ov
   assertEquals([connection.written.length, log], [1, ["flushed"]]);
 });
 
-Deno.test("drained() resolves when everything was handed over, and at once where nothing waits", async () => {
+Deno.test("drained() resolves once all frames are written, or immediately if none is pending", async () => {
   const { connection, outgoing, send } = stage();
   await outgoing.drained();
   send(1);
@@ -117,7 +117,7 @@ Deno.test("drained() resolves when everything was handed over, and at once where
   assertEquals(isDrained, true);
 });
 
-Deno.test("a large write goes in pieces, and is stuck only while none of them is taken", async () => {
+Deno.test("a large write is split into chunks, and counts as stuck only while no chunk completes", async () => {
   const { connection, writer, outgoing } = stage();
   writer.append({ payload: new Uint8Array(600_000) });
   outgoing.schedule();
@@ -130,7 +130,7 @@ Deno.test("a large write goes in pieces, and is stuck only while none of them is
   assertEquals([readFrames(connection.written)[0]?.payload.length, outgoing.isStuck()], [600_000, false]);
 });
 
-Deno.test("a write that fails is told once, and nothing is written after it", async () => {
+Deno.test("a write that fails is reported once, and nothing is written after it", async () => {
   const { connection, outgoing, send, log } = stage();
   send(1);
   await undefined;
@@ -143,7 +143,7 @@ Deno.test("a write that fails is told once, and nothing is written after it", as
   await outgoing.stop();
 });
 
-Deno.test("stop() lets the write that is under way end, and nothing that has gathered meanwhile is written", async () => {
+Deno.test("stopping the write queue finishes the current write and discards buffered frames", async () => {
   const { connection, outgoing, send, log } = stage();
   send(1);
   await undefined;

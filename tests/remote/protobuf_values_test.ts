@@ -15,7 +15,7 @@ function codecsOf(fields: string, keepCase = false) {
   return { type, codecs, carry };
 }
 
-Deno.test("each integer type carries its whole range, and refuses what lies outside", { permissions: "none" }, () => {
+Deno.test("protobuf integer types accept their full range and refuse other values", { permissions: "none" }, () => {
   for (
     const [types, least, most, below, above] of [
       [["int32", "sint32", "sfixed32", "E"], -(2 ** 31), 2 ** 31 - 1, -(2 ** 31) - 1, 2 ** 31],
@@ -32,7 +32,7 @@ Deno.test("each integer type carries its whole range, and refuses what lies outs
   }
 });
 
-Deno.test("the error names the field, wherever it is, in a message or a reply", { permissions: "none" }, () => {
+Deno.test("a protobuf range error names the field's path, in a message or a reply", { permissions: "none" }, () => {
   const { codecs, carry } = codecsOf(`
     int32 n = 1; repeated uint32 list = 2; repeated M children = 3; map<string, M> named = 4;
     map<int32, string> texts = 5; oneof either { sint32 one = 6; }`);
@@ -50,7 +50,7 @@ Deno.test("the error names the field, wherever it is, in a message or a reply", 
   }
 });
 
-Deno.test("a fraction is dropped, with one warning for each field", { permissions: "none" }, () => {
+Deno.test("protobuf integer fields truncate fractions and warn once per field", { permissions: "none" }, () => {
   const { carry } = codecsOf("int32 n = 1; repeated int64 list = 2; double real = 3;");
   const { warn } = console;
   const warnings: string[] = [];
@@ -67,13 +67,13 @@ Deno.test("a fraction is dropped, with one warning for each field", { permission
   ]);
 });
 
-Deno.test("Longs, absent fields and NaN in a double are carried as before", { permissions: "none" }, () => {
+Deno.test("the protobuf codec accepts Longs, absent fields and NaN in a double", { permissions: "none" }, () => {
   assertEquals(codecsOf("double n = 1;").carry({ n: NaN }).n, NaN);
   const { carry } = codecsOf("int64 n = 1; M next = 2; repeated int32 list = 3; map<int32, int32> map = 4;");
   assertEquals(`${carry({ n: carry({ n: 2 ** 40 }).n, next: null }).n}`, `${2 ** 40}`);
 });
 
-Deno.test("a value with one meaning is converted, wherever it is", { permissions: "none" }, async () => {
+Deno.test("the protobuf codec converts unambiguous values such as bigints", { permissions: "none" }, async () => {
   using log = recordLog();
   const bytes = Uint8Array.of(1, 2, 3);
   for (
@@ -106,7 +106,7 @@ Deno.test("a value with one meaning is converted, wherever it is", { permissions
   assertEquals(log.records, []);
 });
 
-Deno.test("any other value is sent as it is, and one warning names its field", { permissions: "none" }, async () => {
+Deno.test("a mistyped protobuf value is sent as is, with one warning per field", { permissions: "none" }, async () => {
   const losses = [
     ["E", "C"],
     ["E", "toString"],
@@ -145,7 +145,7 @@ Deno.test("any other value is sent as it is, and one warning names its field", {
 });
 
 Deno.test(
-  "a value that protobufjs understands keeps its bytes, without a warning",
+  "a value that protobufjs supports is encoded unchanged, without a warning",
   { permissions: "none" },
   async () => {
     using log = recordLog();

@@ -29,24 +29,24 @@ Deno.test("protocol() takes reflection types, generated classes and plain codecs
   assertEquals(plain.decode(plain.encode(message)), message);
 });
 
-Deno.test("a decoded message has its type, and its defaults where protobufjs keeps them", () => {
+Deno.test("a decoded protobuf message has its type field and inherits its default values", () => {
   const message = codecs({ add: reflected }).decode(new Uint8Array(0)) as unknown as Add;
   assertEquals([message.type, message.n, Object.hasOwn(message, "n")], ["add", 0, false]);
 });
 
-Deno.test("a message without a reply has none on the wire", () => {
+Deno.test("a message without a reply codec has an empty reply payload", () => {
   const { encodeReply, decodeReply, hasReply } = codecs({ add: { name: "Add", request: json() } });
   assertEquals([encodeReply.call(codecs({ add: { name: "Add", request: json() } }), 1).length, hasReply], [0, false]);
   assertEquals(decodeReply.call(codecs({ add: { name: "Add", request: json() } }), new Uint8Array(9)), undefined);
 });
 
-Deno.test("what a codec gives that is no bytes, or no message, is an error", () => {
+Deno.test("a codec that encodes to non-bytes or decodes to a non-object causes a TypeError", () => {
   const wrong = codecs({ add: { name: "Add", request: { encode: () => "text", decode: () => 7 }, reply: json() } });
   assertThrows(() => wrong.encode({ type: "add" } as AnyMessage), TypeError, "must return a Uint8Array");
   assertThrows(() => wrong.decode(new Uint8Array(0)), TypeError, "must return an object");
 });
 
-Deno.test("protocol() refuses a table with a name missing or twice, and codecs that are none", () => {
+Deno.test("protocol() throws for a missing or duplicate name, or an invalid codec", () => {
   assertThrows(() => codecs({ add: { ...reflected, name: "" } }), TypeError, "needs a non-empty name");
   assertThrows(() => codecs({ add: { request: json() } }), TypeError, "needs a non-empty name");
   assertThrows(() => codecs({ add: undefined }), TypeError, "needs a non-empty name");
@@ -56,7 +56,7 @@ Deno.test("protocol() refuses a table with a name missing or twice, and codecs t
   assertThrows(() => CodecTable.of({ types: ["add"] }), TypeError, "protocol()");
 });
 
-Deno.test("a message that its schema has frozen gets its type all the same, and the rest of it stays", () => {
+Deno.test("a frozen decoded message still gets its type field and keeps its other fields", () => {
   const request = { ...json(), decode: (bytes: Uint8Array) => Object.freeze(json<object>().decode(bytes)) };
   const frozen = codecs({ add: { name: "Add", request, reply: json() } });
   for (const text of ['{"n":5}', '{"n":5,"type":"add"}', '{"n":5,"type":"other"}']) {
@@ -64,7 +64,7 @@ Deno.test("a message that its schema has frozen gets its type all the same, and 
   }
 });
 
-Deno.test("a name with half a character is refused: in UTF-8 it would be another name", () => {
+Deno.test("protocol() throws for a name with an unpaired surrogate", () => {
   for (const name of ["\ud83d", "a\udc00b"]) {
     assertThrows(() => codecs({ add: { ...reflected, name } }), TypeError, "unpaired surrogate");
     assertThrows(() => codecs({ add: { ...reflected, replyName: name } }), TypeError, "unpaired surrogate");

@@ -106,7 +106,7 @@ longTest(
   },
 );
 
-Deno.test("large messages in bursts are no reason to lose a connection, nor do they hold up small ones for long", async () => {
+Deno.test("bursts of large messages neither drop the connection nor starve small messages", async () => {
   await using office = await Office.open({ silenceTimeout: 1_000 });
   office.addDesk("large");
   const client = await office.connect();
@@ -119,7 +119,7 @@ Deno.test("large messages in bursts are no reason to lose a connection, nor do t
   assertEquals(events, []);
 });
 
-Deno.test("ten thousand connections that say nothing are closed but for the last ones, and keep no client out", async () => {
+Deno.test("a server evicts the oldest of 10,000 silent connections and still admits a client", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   const address = office.server.address;
@@ -131,8 +131,8 @@ Deno.test("ten thousand connections that say nothing are closed but for the last
   for (const connection of flood) connection.close();
 });
 
-for (const [how, sendBytesMax] of [["", 16_777_216], [", also while it is not read", 50_000]] as const) {
-  Deno.test(`a client that goes on to speak but takes no replies is given up${how}`, () => givenUp(sendBytesMax));
+for (const [how, sendBytesMax] of [["", 16_777_216], [", even while reading is paused", 50_000]] as const) {
+  Deno.test(`a client that keeps sending but reads no replies is disconnected${how}`, () => givenUp(sendBytesMax));
 }
 
 async function givenUp(sendBytesMax: number): Promise<void> {
@@ -161,7 +161,7 @@ async function givenUp(sendBytesMax: number): Promise<void> {
   peer.close();
 }
 
-posixTest("a server that is stopped fails asks in time and delays nobody else", "SIGSTOP", async () => {
+posixTest("asks to a suspended server process fail on time and do not delay other connections", "SIGSTOP", async () => {
   await using office = await Office.open();
   await using child = await DeskProcess.start();
   // Its time passes only when the other process is stopped: until then a busy machine may take as long as it likes.
@@ -181,7 +181,7 @@ posixTest("a server that is stopped fails asks in time and delays nobody else", 
   child.signal("SIGCONT");
 });
 
-Deno.test("a server that is killed fails what was on its way at once, as unknown", async () => {
+Deno.test("killing the server fails in-flight asks immediately with an unknown outcome", async () => {
   await using office = await Office.open();
   await using child = await DeskProcess.start();
   const client = await office.connect({ port: child.port });
@@ -223,7 +223,7 @@ class DeskProcess implements AsyncDisposable {
   }
 }
 
-Deno.test("a client calls more actors of a server than a stranger may name, and its connection lasts", async () => {
+Deno.test("a client can call more routed actors than the limit on unknown names without reconnecting", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const desk = office.addDesk("first");
   for (let n = 0; n < 5_000; n++) {
@@ -241,7 +241,7 @@ Deno.test("a client calls more actors of a server than a stranger may name, and 
   assertEquals([await held, events], ["later", []]);
 });
 
-Deno.test("a server that does not read for long, because its actors are behind, is waited for, and nothing is lost", async () => {
+Deno.test("a client waits out long backpressure from a server without disconnecting or losing messages", async () => {
   const clock = new ManualClock();
   const transport = new MemoryNetwork({ clock });
   await using office = await Office.open({ transport, clock, receiveBytesMax: 100_000 });

@@ -16,7 +16,7 @@ Deno.test("a server that listens on 127.0.0.1 is reached there, and at no other 
   await assertRejects(() => RemoteClient.connect({ hostname, port: office.port }), ConnectError);
 });
 
-Deno.test("eight echoes of 8 MiB at a time all come back on one connection: neither side waits for the other", async () => {
+Deno.test("eight concurrent 8 MiB echoes on one connection complete without deadlock", async () => {
   await using office = await Office.open({ sendBytesMax: 134_217_728 });
   const desk = await office.desk();
   const text = "x".repeat(8_388_608);

@@ -19,7 +19,7 @@ const authority = await Authority.create("authority");
 const pair = await authority.issue("node");
 const local = { hostname: "127.0.0.1", port: 0 };
 
-Deno.test("a host with blanks around it and a port as text are the address that is meant", () => {
+Deno.test("cleanAddress() trims the host and parses a port given as a string", () => {
   const typed: [string, unknown][] = [["127.0.0.1\n", 7002], [" 127.0.0.1", "7002"], ["\ufeff127.0.0.1 ", " 7002\r\n"]];
   for (const [hostname, port] of typed) {
     assertEquals(cleanAddress({ hostname, port: port as number }, 0), { hostname: "127.0.0.1", port: 7002 });
@@ -31,7 +31,7 @@ Deno.test("a host with blanks around it and a port as text are the address that 
   }
 });
 
-Deno.test("a host or port that cannot be meant is refused with its text, by whoever listens or connects", async () => {
+Deno.test("bind() and connect() reject an invalid host or port and quote it", async () => {
   const wrong: [unknown, unknown, string][] = [
     ["http://127.0.0.1", 1, 'invalid host "http://127.0.0.1": omit "http://"'],
     ["127.0.0.1:7002", 1, 'invalid host "127.0.0.1:7002": omit ":7002"'],
@@ -58,7 +58,7 @@ Deno.test("a host or port that cannot be meant is refused with its text, by whoe
   await assertRejects(() => RemoteClient.connect(local), ConnectError, "invalid port 0");
 });
 
-Deno.test("a number that was given as text is shown as text where it is refused", () => {
+Deno.test("checkOptions() quotes a numeric string in its error", () => {
   const options = JSON.parse('{ "askTimeout": "5000" }');
   assertThrows(() => checkOptions("connect", options), RangeError, 'askTimeout "5000": it must be a number');
 });
@@ -82,7 +82,7 @@ for (const [what, save] of Object.entries(SAVED)) {
   });
 }
 
-Deno.test("a key that belongs to another certificate is refused where it is given, and so is a file that cannot be read", async () => {
+Deno.test("bind() and connect() reject a mismatched TLS key or a corrupt PEM file", async () => {
   const other = await authority.issue("other");
   const broken = (text: string) => text.replace(/\n[A-Za-z0-9+/]{40}/, "\n");
   const wrong: [Certificate, string][] = [
@@ -98,7 +98,7 @@ Deno.test("a key that belongs to another certificate is refused where it is give
   }
 });
 
-Deno.test("a server with TLS tells of whom it has turned away", async () => {
+Deno.test("a TLS server emits a refused event for a client without a certificate", async () => {
   const tls = { ...pair, ca: authority.cert };
   await using server = await RemoteServer.bind({ ...local, tls }, new MessageRouter());
   const events = server.events.getReader();
@@ -108,7 +108,7 @@ Deno.test("a server with TLS tells of whom it has turned away", async () => {
   await events.cancel();
 });
 
-Deno.test("TLS without `ca` listens only where no other machine reaches it, unless a key or `insecure` is said", async () => {
+Deno.test("TLS without `ca` listens only on loopback, unless a key or `insecure` is given", async () => {
   const open = { hostname: "0.0.0.0", port: 0 };
   const bind = async (options: object) => {
     await using server = await RemoteServer.bind({ ...open, ...options }, new MessageRouter());

@@ -45,8 +45,8 @@ const ATTEMPTS: Record<string, Uint8Array> = {
     ...{ messageType: "desk.Note", targetActor: "desk", payload: note },
     ...{ correlationId: 1, senderNode: "rust" },
   }),
-  "a request of HTTP": new TextEncoder().encode("GET / HTTP/1.1\r\nHost: desk\r\n\r\n"),
-  "a hello of TLS": new Uint8Array([22, 3, 1, 0, 5, 1, 0, 0, 1, 3]),
+  "an HTTP request": new TextEncoder().encode("GET / HTTP/1.1\r\nHost: desk\r\n\r\n"),
+  "a TLS ClientHello": new Uint8Array([22, 3, 1, 0, 5, 1, 0, 0, 1, 3]),
 };
 
 for (const [what, bytes] of Object.entries(ATTEMPTS)) {
@@ -65,7 +65,7 @@ for (const [what, bytes] of Object.entries(ATTEMPTS)) {
   });
 }
 
-Deno.test("a client with a key talks to no server without one, however that answers, and its messages stay with it", async () => {
+Deno.test("a client with a key never sends messages to a server without one", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   await assertRejects(() => office.connect({ key }), ConnectError);
@@ -99,7 +99,7 @@ Deno.test("a client with TLS talks to no server without it, and the other way ro
   await assertRejects(() => RemoteClient.connect(address), ConnectError);
 });
 
-Deno.test("the mode for Cinema-rs peers is never on by itself, and never beside a key", async () => {
+Deno.test("Cinema-rs mode is refused with a key or on a public interface by default", async () => {
   const at = { hostname: "127.0.0.1", port: 0, compat: "cinema-rs-0.1" } as const;
   await assertRejects(() => RemoteServer.bind({ ...at, key }, new MessageRouter()), TypeError);
   await assertRejects(() => RemoteClient.connect({ ...at, port: 1, key }), TypeError);
@@ -109,7 +109,7 @@ Deno.test("the mode for Cinema-rs peers is never on by itself, and never beside 
   await assertRejects(() => node.startCompatServer(0, { hostname: "0.0.0.0", advertise: "127.0.0.1:1" }), BindError);
 });
 
-Deno.test("a connection that is for one start of a node is given to no other node, and to no other start of it", async () => {
+Deno.test("a dial for a specific node id and uid rejects if another node or process answers", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport, key });
   const keys = await KeyRing.import(key);

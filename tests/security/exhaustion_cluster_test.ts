@@ -56,7 +56,7 @@ function crowd(first: number, count: number, status: "up" | "down"): ReturnType<
   });
 }
 
-Deno.test("a peer that invents members fills the list of a node to its bound, keeps the others in it, and costs some MiB", async () => {
+Deno.test("a flood of fake members is bounded in count and memory, and evicts no known member", async () => {
   await using scene = await Scene.open({ tuning: { membersMax: 1_000, downMax: 100 } });
   const { node } = scene;
   using stranger = await Stranger.greet(scene.transport.network, HOME);
@@ -90,7 +90,7 @@ Deno.test("a peer that names thousands of addresses makes a node connect to no m
   assertLessOrEqual(scene.transport.most, GOSSIP_CONNECTIONS_MAX + 1);
 });
 
-Deno.test("a member that claims actors without end fills the directory to its bound, and takes nobody's name", async () => {
+Deno.test("a flood of actor names is bounded by the directory limit and steals no name", async () => {
   await using scene = await Scene.open({ maxEntries: 5_000 });
   const { node } = scene;
   node.registerActor("bank", "Bank");
@@ -128,7 +128,7 @@ async function request(stranger: Stranger): Promise<{ readonly since: number }> 
   }
 }
 
-Deno.test("a page of entries that nobody has asked for changes nothing", async () => {
+Deno.test("an unsolicited directory page is ignored", async () => {
   await using scene = await Scene.open();
   const { node } = scene;
   using stranger = await Stranger.greet(scene.transport.network, HOME);
@@ -140,7 +140,7 @@ Deno.test("a page of entries that nobody has asked for changes nothing", async (
   assertEquals(node.lookupActor("bank"), undefined);
 });
 
-Deno.test("a node whose events nobody reads keeps the newest of them and no more, whatever peers provoke", async () => {
+Deno.test("a node's unread event stream stays bounded under a flood of forged packets", async () => {
   await using scene = await Scene.open();
   const { node } = scene;
   using stranger = await Stranger.greet(scene.transport.network, HOME);
@@ -175,7 +175,7 @@ Deno.test("thousands of connections that never end their handshake keep no membe
   for (const connection of flood) connection.close();
 });
 
-Deno.test("a member whose pages bring nothing is not asked again at once, however often it answers", async () => {
+Deno.test("a member whose directory pages make no progress is not asked again immediately", async () => {
   await using scene = await Scene.open();
   using stranger = await Stranger.greet(scene.transport.network, HOME);
   const sender = recordOf({ id: "stranger", addr: "stranger:7000", version: 5 });

@@ -27,7 +27,7 @@ async function visit(network: MemoryNetwork, id: string): Promise<void> {
   connection.close();
 }
 
-Deno.test("strangers become peers up to a bound, which costs some MiB, and however many come after them cost nothing", async () => {
+Deno.test("a flood of Cinema-rs peers is bounded in count and memory", async () => {
   const network = new MemoryNetwork();
   // In real time: a clock that is moved by hand keeps what was cancelled until it gets there.
   const bridge = await CompatBridge.open({
@@ -46,7 +46,7 @@ Deno.test("strangers become peers up to a bound, which costs some MiB, and howev
   await bridge.close({ timeout: 0 });
 });
 
-Deno.test("gossip of thousands of members and a hundred thousand actors is cut, and costs some MiB however often it comes", async () => {
+Deno.test("oversized Cinema-rs gossip is truncated and uses bounded memory, however often it arrives", async () => {
   await using stage = await Stage.open();
   const connection = await stage.network.connect(HOME);
   const actors = Array.from({ length: 100_001 }, (_, i) => ({ actorId: `a${i}`, nodeId: "evil", actorType: "A" }));
@@ -71,7 +71,7 @@ Deno.test("gossip of thousands of members and a hundred thousand actors is cut, 
   connection.close();
 });
 
-Deno.test("a server for Cinema-rs peers takes so many connections, and the next one is closed", async () => {
+Deno.test("a server in Cinema-rs mode closes connections beyond its limit", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport, compat: "cinema-rs-0.1", maxConnections: 2 });
   const { address } = office.server;
@@ -82,7 +82,7 @@ Deno.test("a server for Cinema-rs peers takes so many connections, and the next 
   for (const connection of [...kept, third]) connection.close();
 });
 
-Deno.test("what a Cinema-rs peer has asked is not handled after it has gone, and an answer to nothing is dropped", async () => {
+Deno.test("a disconnected Cinema-rs peer's queued asks are skipped, and unsolicited replies are dropped", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport, compat: "cinema-rs-0.1" });
   const ends = recordAll(office.server.events);

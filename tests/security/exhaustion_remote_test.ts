@@ -25,7 +25,7 @@ async function callAround(stranger: Stranger, first: number, count: number): Pro
   }
 }
 
-Deno.test("a peer may use 4,096 names of actors, which cost a server little, and further ones cost nothing", async () => {
+Deno.test("a server tracks at most 4,096 unknown actor names per peer, in bounded memory", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   using stranger = await Stranger.greet(transport, office.server.address);
@@ -43,7 +43,7 @@ Deno.test("a peer may use 4,096 names of actors, which cost a server little, and
   assertEquals(controls, [[1, "none"], [0, "goodbye"]]);
 });
 
-Deno.test("names are counted for each connection: those of a peer that has gone cost nothing", async () => {
+Deno.test("a server frees the actor names that a peer used when it disconnects", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   const grown = await growth(async () => {
@@ -55,7 +55,7 @@ Deno.test("names are counted for each connection: those of a peer that has gone 
   assertLess(grown, LITTLE);
 });
 
-Deno.test("a server whose events nobody reads keeps the newest of them and no more, whatever peers provoke", async () => {
+Deno.test("a server's unread event stream stays bounded under a flood of bad messages", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   const events = office.server.events;
@@ -75,7 +75,7 @@ Deno.test("a server whose events nobody reads keeps the newest of them and no mo
   assertEquals(kept.filter(({ kind }) => kind === "connected").length, 3);
 });
 
-Deno.test("a client whose server answers what nobody has asked keeps the newest events of that and no more", async () => {
+Deno.test("a client's unread event stream stays bounded under a flood of stray replies", async () => {
   const transport = new MemoryNetwork();
   const listener = await transport.listen({ hostname: "server", port: 7000 });
   const connecting = RemoteClient.connect({ hostname: "server", port: 7000, transport });
@@ -100,7 +100,7 @@ Deno.test("a client whose server answers what nobody has asked keeps the newest 
   listener.close();
 });
 
-Deno.test("what a thousand peers have asked goes with them: nothing of it is kept", async () => {
+Deno.test("a server frees the pending asks of 1,000 peers when they disconnect", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   office.addDesk("held", { stopTimeout: 0 });

@@ -32,7 +32,7 @@ for (const field of ["messageType", "targetActor", "senderNode", "traceparent"] 
   });
 }
 
-Deno.test("a message of names that are as long as they may be is taken, and one byte more ends the connection", async () => {
+Deno.test("a target name at the length limit is accepted, and one byte more closes the connection", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   using stranger = await Stranger.greet(transport, office.server.address);
@@ -44,7 +44,7 @@ Deno.test("a message of names that are as long as they may be is taken, and one 
   await stranger.closed();
 });
 
-Deno.test("a name that no peer would take is refused where its protocol is declared, and one that is long enough is sent", async () => {
+Deno.test("protocol() throws for an overlong message name, and one at the limit is sent", async () => {
   const long = (length: number) => protocol<Note>({ note: { name: name(1, length), request: json() } });
   assertThrows(() => long(342), TypeError, "the limit is 341");
   const transport = new MemoryNetwork();
@@ -54,7 +54,7 @@ Deno.test("a name that no peer would take is refused where its protocol is decla
   assertEquals((await assertRejects(() => desk.send({ type: "note", n: 1 }), NoRouteError)).outcome, "not-delivered");
 });
 
-Deno.test("a Cinema-rs peer that describes its actors at length has none, and is not remembered for it", async () => {
+Deno.test("Cinema-rs actors with an overlong type are ignored and not retained", async () => {
   await using stage = await Stage.open();
   const connection = await stage.network.connect({ hostname: "deno", port: 7000 });
   const grown = await growth(async () => {
@@ -70,7 +70,7 @@ Deno.test("a Cinema-rs peer that describes its actors at length has none, and is
   connection.close();
 });
 
-Deno.test("states that go to addresses where nobody answers wait within one bound, whoever asks for them and how often", async () => {
+Deno.test("state packets queued for unreachable addresses share one memory limit", async () => {
   const transport = new LonelyNetwork();
   const node = new ClusterNode("one", "one:7000", { transport });
   await node.join([]);

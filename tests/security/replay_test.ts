@@ -43,7 +43,7 @@ async function ended(connection: Connection): Promise<void> {
   while (await connection.read().catch(lostIsEnded) !== undefined);
 }
 
-Deno.test("a whole session that is sent again handles nothing again, and ends at the proof of its key", async () => {
+Deno.test("a replayed session fails the key proof, and none of its messages is handled again", async () => {
   const transport = new Tapped();
   await using office = await Office.open({ transport, key });
   const events = office.server.events;
@@ -63,7 +63,7 @@ Deno.test("a whole session that is sent again handles nothing again, and ends at
   assertEquals(office.notes, [1, 2, 3]);
 });
 
-Deno.test("a message that is sent twice within its session ends that, and is handled once at most", async () => {
+Deno.test("a record replayed within a session closes it, and the message is handled at most once", async () => {
   const transport = new Tapped();
   await using office = await Office.open({ transport, key });
   const client = await office.connect();
@@ -85,7 +85,7 @@ Deno.test("a message that is sent twice within its session ends that, and is han
   assertEquals(office.notes, sent !== undefined && office.notes.length === 1 ? [1] : [1, 2]);
 });
 
-Deno.test("a message of an earlier session of the same client is no message of its next one", async () => {
+Deno.test("a record replayed from a client's earlier session is refused in its next one", async () => {
   const transport = new Tapped();
   await using office = await Office.open({ transport, key });
   const client = await office.connect();

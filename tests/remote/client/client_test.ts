@@ -44,7 +44,7 @@ Deno.test("connect() can be aborted", async () => {
   );
 });
 
-Deno.test("a client knows both nodes, and derives a name for its own", async () => {
+Deno.test("a client exposes the server's node name and generates a unique one for itself", async () => {
   await using office = await Office.open();
   const [one, other] = [await office.connect(), await office.connect()];
   assertEquals([one.node, one.isConnected], ["office", true]);
@@ -52,7 +52,7 @@ Deno.test("a client knows both nodes, and derives a name for its own", async () 
   assert(one.localNode !== other.localNode);
 });
 
-Deno.test("when the connection is lost, what was on its way fails as unknown, and nothing is sent twice", async () => {
+Deno.test("a lost connection fails in-flight messages with an unknown outcome and resends nothing", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const events = recordAll(client.events);
@@ -74,7 +74,7 @@ Deno.test("when the connection is lost, what was on its way fails as unknown, an
   assert(events.filter(({ kind }) => kind === "dead-letter").length <= 1);
 });
 
-Deno.test("while the connection is lost senders wait, and are sent in order when it is back", async () => {
+Deno.test("messages sent while disconnected wait and are delivered in order after the reconnect", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -90,7 +90,7 @@ Deno.test("while the connection is lost senders wait, and are sent in order when
   assertEquals(office.notes, Array.from({ length: 100 }, (_, n) => n));
 });
 
-Deno.test("an outage that lasts turns senders away, as not delivered, until the connection is back", async () => {
+Deno.test("after outageTimeout, sends fail as not delivered until the client reconnects", async () => {
   await using office = await Office.open();
   const client = await office.connect({ outageTimeout: 50 });
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -109,7 +109,7 @@ Deno.test("an outage that lasts turns senders away, as not delivered, until the 
   assertEquals(office.notes, []);
 });
 
-Deno.test("only so many senders wait: to further ones the actor is full", async () => {
+Deno.test("sends beyond maxWaiting fail as full while the client is disconnected", async () => {
   await using office = await Office.open();
   const client = await office.connect({ maxWaiting: 2 });
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -123,7 +123,7 @@ Deno.test("only so many senders wait: to further ones the actor is full", async 
   assertEquals(await Promise.all(waiting), ["sent", "2"]);
 });
 
-Deno.test("waiting messages keep within sendBytesMax; those to entities keep their order instead", async () => {
+Deno.test("queued messages are bounded by sendBytesMax, and those to entities keep their order", async () => {
   const toEntity = { about: { target: "/desk/a", messageType: "echo" } };
   for (const [options, expected] of [[{}, "sent full full sent"], [toEntity, "sent sent full full"]] as const) {
     await using office = await Office.open();
@@ -140,7 +140,7 @@ Deno.test("waiting messages keep within sendBytesMax; those to entities keep the
   }
 });
 
-Deno.test("a waiting doSend() ends with its time-out or its signal, and leaves the line", async () => {
+Deno.test("a blocked remote doSend() is withdrawn on its timeout or abort signal", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -157,7 +157,7 @@ Deno.test("a waiting doSend() ends with its time-out or its signal, and leaves t
   assertEquals(office.notes, [3]);
 });
 
-Deno.test("close() waits for what is on its way, and takes nothing new", async () => {
+Deno.test("RemoteClient.close() waits for in-flight messages and refuses new ones", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -176,7 +176,7 @@ Deno.test("close() waits for what is on its way, and takes nothing new", async (
   assertEquals(office.notes, Array.from({ length: 100 }, (_, n) => n));
 });
 
-Deno.test("close() ends with the last ask that is given up, and so does a server that waits for it", async () => {
+Deno.test("client close() and server shutdown() resolve once the last pending ask times out", async () => {
   await using office = await Office.open();
   for (const end of ["client", "server"] as const) {
     const client = await office.connect();
@@ -190,7 +190,7 @@ Deno.test("close() ends with the last ask that is given up, and so does a server
   office.gates.open("never");
 });
 
-Deno.test("close() cuts off what takes longer than its time-out", async () => {
+Deno.test("RemoteClient.close() fails pending asks at its timeout", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const asked = client.remoteAddr("desk", DeskProtocol).send({ type: "wait", gate: "never" });
@@ -217,7 +217,7 @@ Deno.test("a server that shuts down lets clients finish, and they connect to its
   assertEquals(await later, "later");
 });
 
-Deno.test("a client that connects anew ends its older session first", async () => {
+Deno.test("a second client with the same identity and epoch is refused, and the first stays connected", async () => {
   await using office = await Office.open();
   const random = { next: () => 0.5, bytes: (n: number) => new Uint8Array(n).fill(7) };
   const first = await office.connect({ random });
@@ -235,13 +235,13 @@ Deno.test("a server refuses to listen where others can reach it without key or T
   await office.bind({ hostname: "0.0.0.0", port: 0, insecure: true });
 });
 
-Deno.test("a server that cannot listen says why", async () => {
+Deno.test("RemoteServer.bind() rejects with BindError and its cause if the port is taken", async () => {
   await using office = await Office.open();
   const error = await assertRejects(() => office.bind(), BindError);
   assertInstanceOf(error.cause, Error);
 });
 
-Deno.test("a server that falls silent is given up", async () => {
+Deno.test("a client disconnects from a silent server after silenceTimeout", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   const connecting = RemoteClient.connect({ hostname: "127.0.0.1", port, silenceTimeout: 30 });
@@ -251,7 +251,7 @@ Deno.test("a server that falls silent is given up", async () => {
   assertStringIncludes(String(error), "stopped reading, for 30 ms");
 });
 
-Deno.test("a quiet connection is kept: each side answers when the other asks whether it is there", async () => {
+Deno.test("heartbeats keep an idle connection open", async () => {
   const clock = new ManualClock();
   await using office = await Office.open({ silenceTimeout: 60 });
   // The client's own time stands still: all it does is to answer.
@@ -261,7 +261,7 @@ Deno.test("a quiet connection is kept: each side answers when the other asks whe
   assertEquals([client.isConnected, events], [true, []]);
 });
 
-Deno.test("a client that is told to check its connection gives up one that does not answer, and keeps one that does", async () => {
+Deno.test("checkClient() drops an unresponsive connection and keeps a responsive one", async () => {
   const clock = new ManualClock();
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
@@ -285,7 +285,7 @@ Deno.test("a client that is told to check its connection gives up one that does 
   office.gates.open("never");
 });
 
-Deno.test("asks that fail while their handler awaits another one end no process, and are failures of the actor that asked", async () => {
+Deno.test("remote asks that fail before being awaited do not crash the process, and unawaited ones are reported", async () => {
   interface Run extends Message<string> {
     readonly type: "run";
   }
@@ -314,7 +314,7 @@ Deno.test("asks that fail while their handler awaits another one end no process,
   assertEquals(failures, ["/careless: Rejection: The desk is shut"]);
 });
 
-Deno.test("reconnectDelayMs() doubles up to a bound, and is a random part of that, from half up", () => {
+Deno.test("reconnectDelayMs() backs off exponentially up to a cap, with jitter of up to half", () => {
   const most = { next: () => 1, bytes: () => new Uint8Array(0) };
   const least = { next: () => 0, bytes: () => new Uint8Array(0) };
   assertEquals([0, 1, 2, 6, 7, 1_000].map((attempt) => reconnectDelayMs(attempt, most)), [
@@ -330,7 +330,7 @@ Deno.test("reconnectDelayMs() doubles up to a bound, and is a random part of tha
   assert(new Set(Array.from({ length: 20 }, () => reconnectDelayMs(3, random))).size > 15);
 });
 
-Deno.test("the error of a tell that is lost with its connection agrees with its outcome", async () => {
+Deno.test("the error text of a tell lost in a disconnect matches its outcome", async () => {
   const clock = new ManualClock();
   const network = new MemoryNetwork();
   const office = await Office.open({ transport: network, clock });

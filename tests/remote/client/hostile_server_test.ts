@@ -40,13 +40,17 @@ const WRONG: Record<string, Uint8Array | Partial<WireEnvelope>[]> = {
   "a header of 4 GiB": new Uint8Array([0xFF, 0xFF, 0xFF, 0xFF, 1, 2, 3]),
   "a frame that is larger than the limit by one": new Uint8Array([0x01, 0x00, 0x00, 0x01]),
   "an empty frame": new Uint8Array(4),
-  "bytes that are no protobuf": new Uint8Array([0, 0, 0, 3, 0xFF, 0xFF, 0xFF]),
-  "a known field of the wrong kind": new Uint8Array([0, 0, 0, 2, 0x08, 0x01]),
-  "a text that is no UTF-8": new Uint8Array([0, 0, 0, 3, 0x0A, 0x01, 0xFF]),
-  "a reply, where nothing was asked": [{ isResponse: true, correlationId: 1, payload: text("") }],
-  "a grant, which is the server's to give": [{ targetActor: "desk", credit: { accepted: 1, messages: 9, bytes: 9 } }],
+  "invalid protobuf": new Uint8Array([0, 0, 0, 3, 0xFF, 0xFF, 0xFF]),
+  "a field with the wrong wire type": new Uint8Array([0, 0, 0, 2, 0x08, 0x01]),
+  "invalid UTF-8": new Uint8Array([0, 0, 0, 3, 0x0A, 0x01, 0xFF]),
+  "an unsolicited reply": [{ isResponse: true, correlationId: 1, payload: text("") }],
+  "a credit grant": [{ targetActor: "desk", credit: { accepted: 1, messages: 9, bytes: 9 } }],
   "a second handshake": [{ handshake: new Uint8Array([0x0A, 0x00]) }],
-  "two open asks of one number": [{ ...echo(7, "held"), messageType: "desk.Wait", payload: text({ gate: "never" }) }, {
+  "two asks with one correlation id": [{
+    ...echo(7, "held"),
+    messageType: "desk.Wait",
+    payload: text({ gate: "never" }),
+  }, {
     ...echo(7, "held"),
   }],
   "more messages than it had credit for": Array.from({ length: 33 }, (_, n) => ({
@@ -57,7 +61,7 @@ const WRONG: Record<string, Uint8Array | Partial<WireEnvelope>[]> = {
 };
 
 for (const [what, wrong] of Object.entries(WRONG)) {
-  Deno.test(`a client that sends ${what} loses its connection, and nobody else does`, async () => {
+  Deno.test(`a client that sends ${what} loses its connection, and other clients are unaffected`, async () => {
     await using office = await Office.open();
     office.addDesk("held", { capacity: 1, stopTimeout: 0 });
     const refused = recordAll(office.server.events);
@@ -72,7 +76,7 @@ for (const [what, wrong] of Object.entries(WRONG)) {
   });
 }
 
-Deno.test("a header of 4 GiB and a flood behind it cost less than a MiB", async () => {
+Deno.test("a frame header that claims 4 GiB, followed by a flood, costs the server under 1 MiB", async () => {
   await using office = await Office.open();
   using peer = await RawPeer.greet(office.port);
   const before = Deno.memoryUsage();
@@ -89,7 +93,7 @@ Deno.test("a header of 4 GiB and a flood behind it cost less than a MiB", async 
   assert(grown < 1_048_576, `the process grew by ${grown} bytes`);
 });
 
-Deno.test("a message that cannot be decoded is refused with a fault, and the connection lives", async () => {
+Deno.test("a message that cannot be decoded is refused with a fault, and the connection stays open", async () => {
   await using office = await Office.open();
   using peer = await RawPeer.greet(office.port);
   const ask = { ...echo(1), payload: new Uint8Array([0x7B]) };
@@ -102,7 +106,7 @@ Deno.test("a message that cannot be decoded is refused with a fault, and the con
   assertEquals((await peer.receive())?.correlationId, 2);
 });
 
-Deno.test("an unknown actor and an unknown message are two faults, and nothing is handled", async () => {
+Deno.test("an unknown actor and an unknown message type get distinct fault codes", async () => {
   await using office = await Office.open();
   using peer = await RawPeer.greet(office.port);
   await peer.send(echo(1, "nobody"), { ...echo(2), messageType: "desk.Nonsense" }, {
@@ -113,7 +117,7 @@ Deno.test("an unknown actor and an unknown message are two faults, and nothing i
   assertEquals(codes, ["no-such-actor", "no-such-message", "no-such-message"]);
 });
 
-Deno.test("a connection that ends in the middle of a frame is closed, and what came whole was handled", async () => {
+Deno.test("a server handles the complete frames of a connection that ends mid-frame, and reports the error", async () => {
   await using office = await Office.open();
   const events = recordAll(office.server.events);
   const peer = await RawPeer.greet(office.port);
@@ -126,7 +130,7 @@ Deno.test("a connection that ends in the middle of a frame is closed, and what c
   assert(end?.kind === "disconnected" && /ended after \d+ bytes/.test(String(end.error)));
 });
 
-Deno.test("a client that connects anew has its older session ended first: nothing of that is delivered any more", async () => {
+Deno.test("a server closes a client's old session when that client reconnects", async () => {
   await using office = await Office.open();
   using older = await RawPeer.greet(office.port, 1);
   using newer = await RawPeer.greet(office.port, 2);
@@ -150,7 +154,7 @@ Deno.test("an ask whose client is gone before its handler starts is never handle
   assertEquals(office.notes, []);
 });
 
-Deno.test("frames whose end does not come may hold so much memory and no more, of all connections together", async () => {
+Deno.test("serverReceiveBytesMax bounds the memory of incomplete frames across all connections", async () => {
   await using office = await Office.open();
   await office.bind({ port: 0, serverReceiveBytesMax: 65_536 });
   const begin = new Uint8Array(40_004);
@@ -193,7 +197,7 @@ Deno.test("random bytes instead of a handshake end the connection, and never the
   await expectServing(office);
 });
 
-Deno.test("a client that trickles bytes of a frame is given up after a while", async () => {
+Deno.test("a client that trickles bytes of a frame is eventually disconnected", async () => {
   await using office = await Office.open({ silenceTimeout: 60 });
   using peer = await RawPeer.greet(office.port);
   const closed = peer.closed();
@@ -207,7 +211,7 @@ Deno.test("a client that trickles bytes of a frame is given up after a while", a
   assert(isClosed, "it may trickle for ever");
 });
 
-Deno.test("a client that says nothing is given up after the handshake time-out", async () => {
+Deno.test("a silent client is disconnected after handshakeTimeout", async () => {
   await using office = await Office.open();
   const server = await office.bind({ port: 0, handshakeTimeout: 30 });
   const events = server.events.getReader();
@@ -218,7 +222,7 @@ Deno.test("a client that says nothing is given up after the handshake time-out",
   assertEquals(event.error.message, "The handshake did not finish within 30 ms");
 });
 
-Deno.test("a flood of connections that say nothing keeps no client out", async () => {
+Deno.test("a flood of silent connections does not lock out a real client", async () => {
   await using office = await Office.open();
   const flood: RawPeer[] = [];
   try {
@@ -231,7 +235,7 @@ Deno.test("a flood of connections that say nothing keeps no client out", async (
   }
 });
 
-Deno.test("no more connections are taken than allowed, and the next one is told", async () => {
+Deno.test("a connection beyond maxConnections is refused with the reason", async () => {
   await using office = await Office.open();
   await office.bind({ port: 0, maxConnections: 2 });
   await office.connect();
@@ -241,7 +245,7 @@ Deno.test("no more connections are taken than allowed, and the next one is told"
   assert(String(refusal).includes("maxConnections is 2"), `${refusal}`);
 });
 
-Deno.test("a client that does not read its replies is not read either, and its server stays small", async () => {
+Deno.test("a server stops reading from a client that does not read its replies, and still serves others", async () => {
   await using office = await Office.open();
   await office.bind({ port: 0, sendBytesMax: 65_536 });
   using peer = await RawPeer.greet(office.port);

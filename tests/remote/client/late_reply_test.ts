@@ -93,7 +93,7 @@ async function open() {
   };
 }
 
-Deno.test("a remote ask is answered from a later turn, as a local one is: with a reply, a rejection or an error", async () => {
+Deno.test("a LateReply settles a remote ask with a reply, a Rejection or an error", async () => {
   await using shop = await open();
   const { remote } = shop;
   const asked = [1, 2, 3].map(() => remote.send({ type: "take" }));
@@ -107,7 +107,7 @@ Deno.test("a remote ask is answered from a later turn, as a local one is: with a
   assertEquals(shop.addr.isAlive, true);
 });
 
-Deno.test("a remote asker that has given up wants its late reply no more", async () => {
+Deno.test("LateReply.signal aborts when a remote ask times out or is aborted", async () => {
   await using shop = await open();
   const { remote } = shop;
   const stop = new AbortController();
@@ -121,7 +121,7 @@ Deno.test("a remote asker that has given up wants its late reply no more", async
   assertEquals(shop.shelf.signals.map(({ aborted }) => aborted), [true, true]);
 });
 
-Deno.test("a remote asker hears that its handler gave up, or left it open, when the actor ends", async () => {
+Deno.test("a remote ask rejects with HandlerAbandonedError when the actor stops before replying", async () => {
   await using shop = await open();
   const { remote, system, addr, shelf } = shop;
   const left = assertRejects(() => remote.send({ type: "take" }), HandlerAbandonedError, "settling its LateReply");

@@ -12,7 +12,7 @@ class Mute extends MethodActor {
 }
 const MuteProtocol = protocol(Mute, ["report"]);
 
-Deno.test("a remote ask with a field named timeout shows where options go", async () => {
+Deno.test("a remote ask's timeout error shows where options go if the message has a `timeout` field", async () => {
   await using system = new ActorSystem();
   await using server = await RemoteServer.bind("127.0.0.1:0");
   server.register("mute", system.spawn(() => new Mute()), MuteProtocol);

@@ -6,7 +6,7 @@ import { needs } from "../../support/permissions.ts";
 
 needs("net");
 
-Deno.test("a pool gives everybody the same client, also while it connects", async () => {
+Deno.test("ConnectionPool shares one client between concurrent connect() calls", async () => {
   await using office = await Office.open();
   await using pool = new ConnectionPool();
   const address = office.server.address;
@@ -16,7 +16,7 @@ Deno.test("a pool gives everybody the same client, also while it connects", asyn
   assertEquals(await one.remoteAddr("desk", DeskProtocol).send({ type: "echo", text: "hi" }), "hi");
 });
 
-Deno.test("a client that is closed leaves the pool, and the next who asks gets a new one", async () => {
+Deno.test("ConnectionPool replaces a closed client on the next connect()", async () => {
   await using office = await Office.open();
   await using pool = new ConnectionPool();
   const first = await pool.connect(office.server.address);
@@ -26,7 +26,7 @@ Deno.test("a client that is closed leaves the pool, and the next who asks gets a
   assertNotStrictEquals(first, second);
 });
 
-Deno.test("an attempt that failed is forgotten", async () => {
+Deno.test("ConnectionPool does not cache a failed connection attempt", async () => {
   await using office = await Office.open();
   await using pool = new ConnectionPool();
   const { address } = office.server;
@@ -37,7 +37,7 @@ Deno.test("an attempt that failed is forgotten", async () => {
   await pool.connect(address);
 });
 
-Deno.test("a full pool and a closed pool say so", async () => {
+Deno.test("ConnectionPool.connect() rejects when the pool is full or closed", async () => {
   await using office = await Office.open();
   const pool = new ConnectionPool({ maxConnections: 1 });
   const client = await pool.connect(office.server.address);
@@ -47,7 +47,7 @@ Deno.test("a full pool and a closed pool say so", async () => {
   await assertRejects(() => pool.connect(office.server.address), ConnectError, "closed");
 });
 
-Deno.test("a pool refuses to close within a time that is none, and stays open", async () => {
+Deno.test("ConnectionPool.close() rejects an invalid timeout and leaves the pool open", async () => {
   await using office = await Office.open();
   await using pool = new ConnectionPool();
   const client = await pool.connect(office.server.address);
@@ -56,7 +56,7 @@ Deno.test("a pool refuses to close within a time that is none, and stays open", 
   assertEquals(await client.remoteAddr("desk", DeskProtocol).send({ type: "echo", text: "hi" }), "hi");
 });
 
-Deno.test("a pool that closes gives up connecting: a server that says nothing does not hold it up", async () => {
+Deno.test("ConnectionPool.close() aborts a pending connect to a silent server", async () => {
   using silent = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const clock = new ManualClock(); // its time stands still, so that no time-out can help
   const pool = new ConnectionPool({ clock });

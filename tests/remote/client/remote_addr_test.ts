@@ -42,7 +42,7 @@ Deno.test("doSend() and trySend() deliver, in the order sent together with send(
   assertEquals(office.notes, Array.from({ length: 30 }, (_, n) => n));
 });
 
-Deno.test("doSend() waits while the mailbox over there is full, and nothing is lost", async () => {
+Deno.test("doSend() waits while the remote mailbox is full, and nothing is lost", async () => {
   await using office = await Office.open();
   office.addDesk("busy", { capacity: 1 });
   const client = await office.connect();
@@ -61,7 +61,7 @@ Deno.test("doSend() waits while the mailbox over there is full, and nothing is l
   assertEquals(office.notes, Array.from({ length: total }, (_, n) => n));
 });
 
-Deno.test("a signal is let go of when its send has ended, whichever way", async () => {
+Deno.test("remote sends share one abort listener and remove it however they end", async () => {
   await using office = await Office.open();
   const desk = await office.desk({ maxAsks: 1 });
   const counting = new CountingSignal();
@@ -77,7 +77,7 @@ Deno.test("a signal is let go of when its send has ended, whichever way", async 
   assertEquals(await counting.listenersLeft(), 0);
 });
 
-Deno.test("a signal that is null is none, also where a send has to wait", async () => {
+Deno.test("a blocked remote send accepts a null signal", async () => {
   await using office = await Office.open();
   const desk = await office.desk({ maxAsks: 1 });
   const options = { signal: null } as never;
@@ -89,7 +89,7 @@ Deno.test("a signal that is null is none, also where a send has to wait", async 
   assertEquals(office.notes, [1]);
 });
 
-Deno.test("a tell does not overtake an ask that waits because too many are open", async () => {
+Deno.test("a tell does not overtake an ask that is blocked by maxAsks", async () => {
   await using office = await Office.open();
   const desk = await office.desk({ maxAsks: 1 });
   const first = desk.send({ type: "wait", gate: "go" });
@@ -114,7 +114,7 @@ Deno.test("a slow actor delays no other on the same connection", async () => {
   assertEquals(await Promise.all(waiting), Array.from({ length: 50 }, (_, n) => `${n}`));
 });
 
-Deno.test("a handler that throws fails its asker, with what was thrown as the cause", async () => {
+Deno.test("a remote ask rejects with ActorFailedError whose cause describes what the handler threw", async () => {
   await using office = await Office.open();
   const desk = await office.desk();
   const error = await assertRejects(() => desk.send({ type: "fail", how: "throw" }), ActorFailedError);
@@ -126,7 +126,7 @@ Deno.test("a handler that throws fails its asker, with what was thrown as the ca
   assertEquals(after.outcome, "not-delivered");
 });
 
-Deno.test("a Rejection travels with its detail, and the actor lives on", async () => {
+Deno.test("a remote Rejection keeps its detail, and the actor keeps running", async () => {
   await using office = await Office.open();
   const desk = await office.desk();
   const error = await assertRejects(() => desk.send({ type: "fail", how: "reject" }), Rejection<unknown>);
@@ -134,7 +134,7 @@ Deno.test("a Rejection travels with its detail, and the actor lives on", async (
   assertEquals(await desk.send({ type: "echo", text: "on" }), "on");
 });
 
-Deno.test("a reply that cannot be encoded is an error that says the message was handled", async () => {
+Deno.test("a reply that cannot be encoded rejects the ask with ReplyLostError and outcome `handled`", async () => {
   await using office = await Office.open();
   const events = recordAll(office.server.events);
   const desk = await office.desk();
@@ -143,7 +143,7 @@ Deno.test("a reply that cannot be encoded is an error that says the message was 
   assertEquals(events.filter(({ kind }) => kind === "dead-letter").length, 1);
 });
 
-Deno.test("an actor that is not routed cannot be reached, and the asker is told", async () => {
+Deno.test("an ask to an actor without a route rejects with NoRouteError", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const nobody = client.remoteAddr("nobody", DeskProtocol);
@@ -186,7 +186,7 @@ Deno.test("a message larger than the peer's limit is refused before it is sent",
   assertEquals(await desk.send({ type: "echo", text: "small" }), "small");
 });
 
-Deno.test("an ask without an answer in time fails, and its late answer is dropped", async () => {
+Deno.test("a remote ask times out, and its late reply is dropped", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   const events = recordAll(client.events);
@@ -198,7 +198,7 @@ Deno.test("an ask without an answer in time fails, and its late answer is droppe
   assertEquals(events.some(({ kind }) => kind === "dead-letter"), false);
 });
 
-Deno.test("a deadline travels: an ask whose time is over there, too, before its handler starts is never handled", async () => {
+Deno.test("the server skips an ask whose deadline passes before its handler starts", async () => {
   await using office = await Office.open();
   const desk = await office.desk();
   const first = desk.send({ type: "wait", gate: "go" });
@@ -211,7 +211,7 @@ Deno.test("a deadline travels: an ask whose time is over there, too, before its 
   assertEquals(office.notes, [2]);
 });
 
-Deno.test("an aborted ask is taken back over there: a handler that has not started never does", async () => {
+Deno.test("aborting a remote ask cancels it on the server if its handler has not started", async () => {
   await using office = await Office.open();
   const desk = await office.desk();
   const first = desk.send({ type: "wait", gate: "go" });

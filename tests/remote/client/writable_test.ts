@@ -28,7 +28,7 @@ function stage(...results: (SendResult | Promise<SendResult>)[]) {
   return { told, signals, writer };
 }
 
-Deno.test("each chunk is one tell, and the next waits until it was sent", async () => {
+Deno.test("a remote writable() sends each chunk as a tell, one at a time", async () => {
   const first = Promise.withResolvers<SendResult>();
   const { told, writer } = stage(first.promise);
   const writes = [1, 2].map((n) => writer.write({ type: `${n}` }));
@@ -57,7 +57,7 @@ Deno.test("the first chunk that cannot be sent errors the stream with the reason
   }
 });
 
-Deno.test("abort() takes a tell back that waits, with the reason", async () => {
+Deno.test("aborting a remote writable() cancels its blocked tell with the abort reason", async () => {
   const waiting = Promise.withResolvers<SendResult>();
   const { signals, writer } = stage(waiting.promise);
   const write = writer.write({ type: "note" });
@@ -72,7 +72,7 @@ Deno.test("abort() takes a tell back that waits, with the reason", async () => {
 const notes = (count: number) => Array.from({ length: count }, (_, n): Note => ({ type: "note", n }));
 const pipe = (to: ActorRef<DeskMessage>, count = 50) => ReadableStream.from(notes(count)).pipeTo(to.writable());
 
-Deno.test("a pipe into an actor that has ended fails alike, here and in another process", async () => {
+Deno.test("piping into an ended actor rejects with MailboxClosedError, whether it is local or remote", async () => {
   await using office = await Office.open();
   const ended = office.addDesk("ended");
   await office.system.stop(ended);
@@ -82,7 +82,7 @@ Deno.test("a pipe into an actor that has ended fails alike, here and in another 
   for (const addr of [ended, there]) await assertRejects(() => pipe(addr, 1), MailboxClosedError);
 });
 
-Deno.test("a pipe into a name that nobody routes, or of what the other side refuses, fails with the reason", async () => {
+Deno.test("piping into a remote actor rejects with the reason if there is no route or a message is refused", async () => {
   await using office = await Office.open();
   const client = await office.connect();
   for (const count of [1, 50]) {
@@ -97,7 +97,7 @@ Deno.test("a pipe into a name that nobody routes, or of what the other side refu
   assertEquals(office.notes.length, 50);
 });
 
-Deno.test("close() of a stream into another process resolves when the mailbox there has taken everything", async () => {
+Deno.test("closing a remote writable() resolves once the remote mailbox has accepted every chunk", async () => {
   await using office = await Office.open();
   const busy = office.addDesk("busy", { capacity: 1 });
   const client = await office.connect();
@@ -113,7 +113,7 @@ Deno.test("close() of a stream into another process resolves when the mailbox th
   assertEquals(office.notes, [0, 1, 2, 3, 4]);
 });
 
-Deno.test("a stream whose chunks were lost with their connection fails, and one that waits to close can be aborted", async () => {
+Deno.test("a remote writable() fails if a disconnect loses its chunks, and a pending close can be aborted", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   const busy = office.addDesk("busy", { capacity: 1, stopTimeout: 0 });

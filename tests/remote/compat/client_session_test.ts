@@ -5,7 +5,7 @@ const permissions = "none";
 const text = (word: string): Uint8Array => new TextEncoder().encode(word);
 
 Deno.test({
-  name: "CinemaRsClientSession writes fields 1 to 6 and remembers no tell that has left",
+  name: "CinemaRsClientSession writes only envelope fields 1 to 6 and does not track written tells",
   permissions,
   fn() {
     const stage = new ClientStage({ windowMessages: Infinity, windowBytes: Infinity }, true);
@@ -23,7 +23,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "CinemaRsClientSession takes the answer to a tell for none that came astray",
+  name: "CinemaRsClientSession does not report a response to a tell as a stray reply",
   permissions,
   fn() {
     const stage = new ClientStage({ windowMessages: Infinity, windowBytes: Infinity }, true);

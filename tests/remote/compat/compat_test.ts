@@ -93,13 +93,13 @@ class Pair implements AsyncDisposable {
   }
 }
 
-Deno.test("a Cinema-rs client gets byte for byte the answer that the original gives", async () => {
+Deno.test("a Cinema-rs client gets the same reply bytes as from a Cinema-rs server", async () => {
   await using pair = await Pair.open();
   await pair.peer.write(fromHex(REQUEST));
   assertEquals((await pair.peer.bytes(RESPONSE.length / 2)).toHex(), RESPONSE);
 });
 
-Deno.test("a Cinema-rs client may number its asks up to 2^64 - 1, and name no actor or any", async () => {
+Deno.test("a Cinema-rs client can use correlation ids up to 2^64 - 1, with any target name or none", async () => {
   await using pair = await Pair.open();
   const payload = new Uint8Array([0x08, 0x01]);
   const largest = 2n ** 64n - 1n;
@@ -111,7 +111,7 @@ Deno.test("a Cinema-rs client may number its asks up to 2^64 - 1, and name no ac
   assertEquals((await pair.peer.receive())?.correlationId, 2);
 });
 
-Deno.test("what fails for a Cinema-rs client is silence there and an event here, and the connection lives", async () => {
+Deno.test("a failed message from a Cinema-rs client gets no reply, emits an event, and keeps the connection", async () => {
   await using pair = await Pair.open();
   const events = recordAll(pair.server.events);
   await pair.peer.send(
@@ -126,7 +126,7 @@ Deno.test("what fails for a Cinema-rs client is silence there and an event here,
   assertEquals(events.filter(({ kind }) => kind === "dead-letter").length, 3);
 });
 
-Deno.test("an ask of a Cinema-rs client that fails is silence there and an event here, whatever has become of the actor", async () => {
+Deno.test("a Cinema-rs ask to a rejecting, failing or ended actor gets no reply and emits a dead letter", async () => {
   await using pair = await Pair.open();
   const events = pair.server.events.values();
   const failure = async (): Promise<string> => {
@@ -147,7 +147,7 @@ Deno.test("an ask of a Cinema-rs client that fails is silence there and an event
   await events.return?.();
 });
 
-Deno.test("a client of ours asks a Cinema-rs server byte for byte as the original does", async () => {
+Deno.test("RemoteClient in compat mode sends the same request bytes as a Cinema-rs client", async () => {
   using listener = Deno.listen(local);
   const node = new LocalNode("calc-client");
   await using client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat, node });
@@ -161,7 +161,7 @@ Deno.test("a client of ours asks a Cinema-rs server byte for byte as the origina
   assertEquals(root.lookupType("AddResult").decode(payload).toJSON(), { value: 105 });
 });
 
-Deno.test("a Cinema-rs server that does not answer costs the asker its time-out and no more", async () => {
+Deno.test("an ask that a Cinema-rs server ignores times out, and the connection stays usable", async () => {
   using listener = Deno.listen(local);
   await using client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat });
   using peer = new RawPeer(await listener.accept());
@@ -178,7 +178,7 @@ Deno.test("a Cinema-rs server that does not answer costs the asker its time-out 
   assertEquals((await asked).value, 99);
 });
 
-Deno.test("a tell to a Cinema-rs server has left when the client has closed", async () => {
+Deno.test("close() flushes a pending tell to a Cinema-rs server", async () => {
   using listener = Deno.listen(local);
   const client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat });
   using peer = new RawPeer(await listener.accept());
@@ -187,7 +187,7 @@ Deno.test("a tell to a Cinema-rs server has left when the client has closed", as
   assertEquals((await peer.receive())?.messageType, "calc.Clear");
 });
 
-Deno.test("the two modes do not understand each other, and neither is talked down to the other", async () => {
+Deno.test("native and Cinema-rs modes refuse each other without downgrading", async () => {
   await using pair = await Pair.open();
   const { port } = pair.server.address;
   await assertRejects(() => RemoteClient.connect({ ...local, port, connectTimeout: 50 }));
@@ -199,13 +199,13 @@ Deno.test("the two modes do not understand each other, and neither is talked dow
   assert(events.some(({ kind }) => kind === "refused"));
 });
 
-Deno.test("a key and the mode for Cinema-rs peers cannot go together", async () => {
+Deno.test("bind() and connect() reject a key in Cinema-rs mode", async () => {
   const key = "x".repeat(32);
   await assertRejects(() => RemoteServer.bind({ ...local, compat, key }, new MessageRouter()), TypeError, "key");
   await assertRejects(() => RemoteClient.connect({ ...local, compat, key }), TypeError, "key");
 });
 
-Deno.test("of several actors that take its message a Cinema-rs client reaches the one that it names, and no other", async () => {
+Deno.test("a Cinema-rs client reaches only the named actor when several accept its message type", async () => {
   await using system = new ActorSystem();
   const node = new LocalNode("calc-server");
   const spawn = () => system.spawn(() => new Calculator());
@@ -232,7 +232,7 @@ Deno.test("of several actors that take its message a Cinema-rs client reaches th
   assertEquals(errors.map((error) => error instanceof NoRouteError && error.target), ["", "somebody else"]);
 });
 
-Deno.test("a server for Cinema-rs peers closes when what is in hand was answered", async () => {
+Deno.test("a server in Cinema-rs mode shuts down cleanly once in-flight asks are answered", async () => {
   await using pair = await Pair.open();
   const events = recordAll(pair.server.events);
   await pair.peer.write(fromHex(REQUEST));
@@ -243,7 +243,7 @@ Deno.test("a server for Cinema-rs peers closes when what is in hand was answered
   assertEquals(ends.map((event) => "error" in event), [false]);
 });
 
-Deno.test("an ask of a Cinema-rs client that has gone, and that no handler has begun, is taken back", async () => {
+Deno.test("a queued ask is cancelled when its Cinema-rs client disconnects", async () => {
   await using system = new ActorSystem();
   const [begun, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let handled = 0;
@@ -275,7 +275,7 @@ Deno.test("an ask of a Cinema-rs client that has gone, and that no handler has b
   assertEquals(handled, 1);
 });
 
-Deno.test("a default route that returns nothing sends a Cinema-rs client nothing, which it would take for its next answer", async () => {
+Deno.test("a default route that returns undefined sends no reply to a Cinema-rs client", async () => {
   const router = new MessageRouter().defaultRoute(({ messageType }) => {
     if (messageType === "news") return undefined;
     return new TextEncoder().encode(messageType === "empty" ? "" : "answer");
@@ -291,7 +291,7 @@ Deno.test("a default route that returns nothing sends a Cinema-rs client nothing
 });
 
 Deno.test({
-  name: "an actor that ends of what a Cinema-rs client has asked is reported here, for nobody there is told",
+  name: "a failure caused by a Cinema-rs ask is reported as unobserved, since the client gets no error",
   async fn() {
     const reported = Promise.withResolvers<string>();
     await using system = new ActorSystem({ onUnobservedFailure: ({ error }) => reported.resolve(String(error)) });
@@ -319,7 +319,7 @@ for (const [how, what] of [["reject", "is rejected"], ["unencodable", "has a rep
     return { clock, office, desk };
   };
 
-  Deno.test(`a server at maxAsks reads on when the ask of a Cinema-rs client ${what}`, async () => {
+  Deno.test(`a server at maxAsks resumes reading when the ask of a Cinema-rs client ${what}`, async () => {
     const { clock, office, desk } = await stage(1);
     const next = watch(desk.send({ type: "echo", text: "next" }));
     office.gates.open("go");

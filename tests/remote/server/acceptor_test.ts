@@ -17,7 +17,7 @@ Deno.test("an older session of a client has ended before the newer one is welcom
   await older.closed();
 });
 
-Deno.test("of too many handshakes the oldest is ended at once, not when its time is over", async () => {
+Deno.test("the oldest pending handshake is evicted immediately when there are too many", async () => {
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport, maxHandshakes: 10, handshakeTimeout: 3_600_000 });
   const silent = await Promise.all(Array.from({ length: 100 }, () => transport.connect(office.server.address)));
@@ -29,7 +29,7 @@ Deno.test("of too many handshakes the oldest is ended at once, not when its time
   for (const connection of silent) connection.close();
 });
 
-Deno.test("a client that does not connect anew when it is asked to hears of all that was taken before it is disconnected", async () => {
+Deno.test("a client that ignores a reconnect request gets its acknowledgements before it is disconnected", async () => {
   const clock = new ManualClock();
   const transport = new MemoryNetwork({ clock });
   await using office = await Office.open({ transport, clock, silenceTimeout: 60_000 });

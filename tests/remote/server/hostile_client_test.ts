@@ -58,7 +58,7 @@ const reply = (correlationId: number, payload: unknown): Partial<WireEnvelope> =
   payload: text(payload),
 });
 
-Deno.test("replies in any order find their askers", async () => {
+Deno.test("out-of-order replies are matched to their asks", async () => {
   await using scene = await Scene.open();
   const asks = ["a", "b", "c"].map((word) => scene.desk.send({ type: "echo", text: word }));
   for (let n = 0; n < 3; n++) await scene.server.receive();
@@ -66,7 +66,7 @@ Deno.test("replies in any order find their askers", async () => {
   assertEquals(await Promise.all(asks), ["A", "B", "C"]);
 });
 
-Deno.test("a second reply, a reply to nobody and a late reply are dropped, and each is an event", async () => {
+Deno.test("duplicate, unknown and late replies are dropped with a stray-reply event", async () => {
   await using scene = await Scene.open();
   const first = scene.desk.send({ type: "echo", text: "1" });
   await assertRejects(() => scene.desk.send({ type: "echo", text: "2" }, { timeout: 10 }));
@@ -79,14 +79,14 @@ Deno.test("a second reply, a reply to nobody and a late reply are dropped, and e
   assertEquals(strays, [1, 99, 2]);
 });
 
-Deno.test("a reply that cannot be decoded is an error that says the message was handled", async () => {
+Deno.test("a reply that cannot be decoded rejects the ask with ReplyLostError and outcome `handled`", async () => {
   await using scene = await Scene.open();
   const asked = scene.desk.send({ type: "echo", text: "" });
   await scene.server.send({ isResponse: true, correlationId: 1, payload: new Uint8Array([0x7B]) });
   assertEquals((await assertRejects(() => asked, ReplyLostError)).outcome, "handled");
 });
 
-Deno.test("a fault of an unknown kind fails its asker", async () => {
+Deno.test("an unknown fault code rejects the ask with ActorFailedError", async () => {
   await using scene = await Scene.open();
   const asked = scene.desk.send({ type: "echo", text: "" });
   const fault = { code: "unspecified", message: "odd", name: "Odd", detail: "", sequence: 0 } as const;
@@ -97,20 +97,20 @@ Deno.test("a fault of an unknown kind fails its asker", async () => {
 const WRONG: Record<string, Uint8Array | Partial<WireEnvelope>> = {
   "a header of 4 GiB": new Uint8Array([0xFF, 0xFF, 0xFF, 0xFF]),
   "an empty frame": new Uint8Array(4),
-  "bytes that are no protobuf": new Uint8Array([0, 0, 0, 1, 0xFF]),
-  "a message, which only clients send": { messageType: "desk.Echo", targetActor: "desk", correlationId: 1 },
-  "a grant that confirms what was never sent": {
+  "invalid protobuf": new Uint8Array([0, 0, 0, 1, 0xFF]),
+  "a client-only frame": { messageType: "desk.Echo", targetActor: "desk", correlationId: 1 },
+  "an acknowledgement of unsent messages": {
     targetActor: "desk",
     credit: { accepted: 9, messages: 99, bytes: 99 },
   },
-  "a grant for an actor that nothing was sent to": {
+  "credit for an unknown target": {
     targetActor: "who",
     credit: { accepted: 0, messages: 9, bytes: 9 },
   },
 };
 
 for (const [what, wrong] of Object.entries(WRONG)) {
-  Deno.test(`a server that sends ${what} loses its connection, and what was on its way fails as unknown`, async () => {
+  Deno.test(`a server that sends ${what} loses its connection, and in-flight asks fail with an unknown outcome`, async () => {
     await using scene = await Scene.open();
     const asked = scene.desk.send({ type: "echo", text: "" });
     await scene.server.receive();
@@ -120,7 +120,7 @@ for (const [what, wrong] of Object.entries(WRONG)) {
   });
 }
 
-Deno.test("a server that does not read holds senders up within the bounds, and fails them as unknown when it is gone", async () => {
+Deno.test("a server that does not read blocks senders, and its disconnect makes sent tells dead letters", async () => {
   await using scene = await Scene.open({ sendBytesMax: 65_536, maxWaiting: 10 });
   const padding = "x".repeat(10_000);
   const results = Array.from({ length: 50 }, (_, n) => scene.desk.doSend({ type: "note", n, padding }));
@@ -133,7 +133,7 @@ Deno.test("a server that does not read holds senders up within the bounds, and f
   assertEquals(letters().length > 0, true);
 });
 
-Deno.test("a server that says nothing to a handshake is given up after the time-out", async () => {
+Deno.test("connect() rejects after connectTimeout if the server never answers the handshake", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   await assertRejects(
@@ -144,7 +144,7 @@ Deno.test("a server that says nothing to a handshake is given up after the time-
   (await listener.accept()).close();
 });
 
-Deno.test("a server of another protocol is told from one of ours", async () => {
+Deno.test("connect() rejects if the server speaks another protocol", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const connecting = RemoteClient.connect({ hostname: "127.0.0.1", port: listener.addr.port });
   const failed = assertRejects(() => connecting, ConnectError);

@@ -54,7 +54,7 @@ Deno.test("the listed methods of a registered actor can be asked and told, and n
   assertThrows(() => protocol(Counter as never), TypeError, "list the names of the methods");
 });
 
-Deno.test("a client without the class reaches a listed method with a table", async () => {
+Deno.test("a client can call a registered method through a codec table, without the actor's class", async () => {
   await using scene = await stage();
   const table: typeof Counting = protocol({
     add: { name: "add", request: json(), reply: json() },
@@ -64,7 +64,7 @@ Deno.test("a client without the class reaches a listed method with a table", asy
   assertEquals([await counter.clear(), await counter.add({ n: 1n })], [undefined, 1n]);
 });
 
-Deno.test("a name belongs to its actor until that stops, and then to a successor or to nobody", async () => {
+Deno.test("a name registered on a server is freed for a successor when its actor stops", async () => {
   await using scene = await stage();
   const { system, server, local, remote } = scene;
   const successor = system.spawn(() => new Counter());
@@ -80,7 +80,7 @@ Deno.test("a name belongs to its actor until that stops, and then to a successor
   await assertRejects(() => ask(remote).clear(), NoRouteError);
 });
 
-Deno.test("closed resolves when the server has shut down, which then registers nothing", async () => {
+Deno.test("RemoteServer.closed resolves at shutdown, after which register() throws", async () => {
   await using scene = await stage();
   const { server, local, remote } = scene;
   const closed = watch(server.closed);
@@ -90,7 +90,7 @@ Deno.test("closed resolves when the server has shut down, which then registers n
   assertThrows(() => server.register("late", local, Counting), CinemaError, "shut down");
 });
 
-Deno.test("a server has the actors of its router beside the registered ones, and leaves the router as it was", async () => {
+Deno.test("a server serves both routed and registered actors without modifying its router", async () => {
   await using system = new ActorSystem();
   const spawn = () => system.spawn(() => new Counter());
   const router = new MessageRouter().route(Counting, new LocalNode("a").handler(spawn(), { name: "routed" }));
@@ -105,7 +105,7 @@ Deno.test("a server has the actors of its router beside the registered ones, and
   }
 });
 
-Deno.test("an address as text takes the same options, and a wrong one is explained", async () => {
+Deno.test("bind() and connect() accept a host:port string with options, and explain a malformed one", async () => {
   const key = crypto.getRandomValues(new Uint8Array(32));
   await using server = await RemoteServer.bind("127.0.0.1:0", { key });
   const address = `127.0.0.1:${server.address.port}`;

@@ -28,7 +28,7 @@ Deno.test("MessageRouter finds an actor by its name and the name of the message"
   assertEquals(routes.node, "n");
 });
 
-Deno.test("what a Cinema-rs peer sends is for the actor that it names, else for the only one that takes it, else for nobody", () => {
+Deno.test("a Cinema-rs message is routed to the named actor, or else to the only actor that accepts it", () => {
   const routes = new Routes();
   const desk = [...CodecTable.of(DeskProtocol).values()];
   const echo = desk.filter(({ name }) => name === "desk.Echo");
@@ -49,7 +49,7 @@ Deno.test("what a Cinema-rs peer sends is for the actor that it names, else for 
   assertEquals([sends("one", "desk.Echo"), sends("two", "desk.Wait")], ["two", "no-such-message"]);
 });
 
-Deno.test("MessageRouter routes all messages of a protocol or none", async () => {
+Deno.test("MessageRouter.route() adds all messages of a protocol or throws and adds none", async () => {
   await using system = new ActorSystem();
   const desk = system.spawn(() => new Desk([], new Gates()));
   const router = new MessageRouter().route(DeskProtocol, new LocalNode("n").handler(desk, { name: "desk" }));
@@ -64,7 +64,7 @@ Deno.test("MessageRouter routes all messages of a protocol or none", async () =>
   assertThrows(noHandler, TypeError, "LocalNode.handler()");
 });
 
-Deno.test("LocalNode refuses names with half a character: in UTF-8 they would all be one", () => {
+Deno.test("LocalNode throws for a name with an unpaired surrogate", () => {
   for (const name of ["\ud83d", "a\udc00b"]) {
     assertThrows(() => new LocalNode(name), TypeError, "well-formed string");
     assertThrows(() => new LocalNode("n").handler(untyped({}), { name }), TypeError, "well-formed string");
@@ -72,7 +72,7 @@ Deno.test("LocalNode refuses names with half a character: in UTF-8 they would al
   assertEquals(new LocalNode("\ud83d\ude00").id, "\u{1f600}");
 });
 
-Deno.test("the routes of twenty thousand actors that take the same messages are removed about as quickly as they were added", () => {
+Deno.test("removing 20,000 routes that share a protocol takes about as long as adding them", () => {
   const routes = new Routes();
   const table = [...CodecTable.of(DeskProtocol).values()];
   const names = Array.from({ length: 20_000 }, (_, n) => `desk-${n}`);
@@ -89,7 +89,7 @@ Deno.test("the routes of twenty thousand actors that take the same messages are 
   assertEquals(routes.onlyTakerOf("desk.Echo"), undefined);
 });
 
-Deno.test("LocalNode refuses names that are empty or endless", () => {
+Deno.test("LocalNode refuses names that are empty or too long", () => {
   for (const name of ["", "x".repeat(256)]) {
     assertThrows(() => new LocalNode(name), TypeError, "Cannot name a node");
     assertThrows(() => new LocalNode("n").handler(untyped({}), { name }), TypeError, "Cannot name an actor");
@@ -97,7 +97,7 @@ Deno.test("LocalNode refuses names that are empty or endless", () => {
   assertEquals(new LocalNode("n".repeat(255)).id.length, 255);
 });
 
-Deno.test("defaultRoute() takes what no route takes, as bytes, and what it throws the asker is told", async () => {
+Deno.test("defaultRoute() receives unrouted messages as bytes, and its errors reach the caller", async () => {
   await using office = await Office.open();
   const seen: string[] = [];
   office.router.defaultRoute(({ target, messageType, payload, isAsk, node }) => {

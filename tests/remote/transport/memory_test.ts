@@ -43,7 +43,7 @@ Deno.test("memory: the same seed gives the same faults, and another seed others"
   assert(await trace(1, faults) !== await trace(2, faults));
 });
 
-Deno.test("memory: a write that is cut off leaves a part of itself, and both ends fail", async () => {
+Deno.test("memory: a reset during a write delivers part of it and fails both ends", async () => {
   const network = new MemoryNetwork({ random: new SeededRandom(3), faults: { reset: 1 } });
   const { client, server } = await connected(network);
   await client.write(new Uint8Array(1_000)).catch(() => "it may be told at once");
@@ -60,7 +60,7 @@ Deno.test("memory: a write that is cut off leaves a part of itself, and both end
   await assertRejects(() => client.write(new Uint8Array(1)), Error, "reset");
 });
 
-Deno.test("memory: connects are refused as often as was asked for", async () => {
+Deno.test("memory: connections are refused at the configured rate", async () => {
   const network = new MemoryNetwork({ random: new SeededRandom(1), faults: { refuse: 0.5 } });
   const listener = await network.listen({ hostname: "here", port: 1 });
   let refused = 0;

@@ -13,7 +13,7 @@ const ON_DENO = { ignore: !("Deno" in globalThis) };
 
 testTransport("tcp", () => ({ transport: tcpTransport(), hostname: "127.0.0.1" }));
 
-Deno.test("tcp: the error for a closed port is known as one, which is how a dead node is found at once", async () => {
+Deno.test("tcp: isPortClosed() recognizes the error of a refused connection", async () => {
   const listener = await tcpTransport().listen({ hostname: "127.0.0.1", port: 0 });
   listener.close();
   assert(isPortClosed(await assertRejects(() => tcpTransport().connect(listener.address))));
@@ -32,7 +32,7 @@ Deno.test("tcp: an abort just as the connection is made leaves nothing open", ON
   }
 });
 
-Deno.test("tcp: a true reset of the peer rejects the read that waits", async () => {
+Deno.test("tcp: a reset by the peer rejects a pending read", async () => {
   const server = createServer((socket) => {
     socket.once("data", () => socket.resetAndDestroy());
   });
@@ -45,7 +45,7 @@ Deno.test("tcp: a true reset of the peer rejects the read that waits", async () 
   await new Promise((resolve) => server.close(resolve));
 });
 
-Deno.test("tcp: reads grow with what comes, so that an idle connection stays small", ON_DENO, async () => {
+Deno.test("tcp: the read buffer starts small and grows with traffic", ON_DENO, async () => {
   const transport = tcpTransport();
   const listener = await transport.listen({ hostname: "127.0.0.1", port: 0 });
   const [client, server] = await Promise.all([transport.connect(listener.address), listener.accept()]);

@@ -55,7 +55,7 @@ Deno.test("tls: a client without a certificate, or with one of another authority
   assertEquals(old.accepted, false);
 });
 
-Deno.test("tls: a client refuses a server of another authority, for another name, or whose time is over", async () => {
+Deno.test("tls: a client refuses a certificate from another CA, for another name, or expired", async () => {
   const client = tlsTransport({ ca: authority.cert });
   const servers = {
     authority: await stranger.issue("node"),
@@ -79,7 +79,7 @@ Deno.test("tls: a server reports why it has refused a client's certificate", asy
   assert(/certificate/.test(why), why);
 });
 
-Deno.test("tls: a certificate may be for another name than the host, when the client says which", async () => {
+Deno.test("tls: serverName lets a certificate's name differ from the host", async () => {
   const certificate = await authority.issue("node", { names: ["node.example"] });
   const listener = await tlsTransport(certificate).listen(local);
   const client = tlsTransport({ ca: authority.cert, serverName: "node.example" });
@@ -89,11 +89,11 @@ Deno.test("tls: a certificate may be for another name than the host, when the cl
   for (const end of [connection, accepted!, listener]) end.close();
 });
 
-Deno.test("tls: a server needs a certificate and its key, and says so", async () => {
+Deno.test("tls: listen() rejects without a certificate and key", async () => {
   await assertRejects(() => tlsTransport({ ca: authority.cert }).listen(local), TypeError);
 });
 
-Deno.test("tls: plain bytes, and connections that say nothing, keep no client out", async () => {
+Deno.test("tls: plaintext and silent connections do not lock out a real client", async () => {
   const transport = tlsTransport(mutual);
   const listener = await transport.listen(local);
   const plain = tcpTransport();
@@ -105,7 +105,7 @@ Deno.test("tls: plain bytes, and connections that say nothing, keep no client ou
   for (const end of [...silent, client, server!, listener] satisfies (Connection | Listener)[]) end.close();
 });
 
-Deno.test("tls: actors are reached through it, with a certificate only", async () => {
+Deno.test("tls: with mutual TLS, only a client with a certificate reaches actors", async () => {
   await using office = await Office.open({ tls: mutual });
   assertEquals(await (await office.desk()).send({ type: "echo", text: "safe" }), "safe");
   const client = office.clients[0]!;
@@ -130,7 +130,7 @@ Deno.test("a connect that is aborted just as the connection arrives closes it, a
   assertEquals(calls, ["close"]);
 });
 
-Deno.test("tls: an idle reader takes in little, also with the small stream buffers of Windows", async () => {
+Deno.test("tls: an idle reader applies backpressure, even with the small stream buffers of Windows", async () => {
   using stack = new DisposableStack();
   stack.adopt(getDefaultHighWaterMark(false), (bytes) => setDefaultHighWaterMark(false, bytes));
   setDefaultHighWaterMark(false, 16_384);

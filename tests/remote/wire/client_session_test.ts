@@ -8,7 +8,7 @@ const text = (word: string): Uint8Array => new TextEncoder().encode(word);
 const fault = (code: "closed" | "full", sequence = 0) => ({ code, message: "", name: "", detail: "", sequence });
 
 Deno.test({
-  name: "ClientSession gives every answer to its ask, in whatever order they come",
+  name: "ClientSession matches replies to asks in any order",
   permissions,
   fn() {
     const stage = new ClientStage();
@@ -24,7 +24,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession drops an answer that nobody waits for: doubled, late, made up, or with a number beyond 2^53",
+  name: "ClientSession drops duplicate, late and unknown replies, including ids beyond 2^53",
   permissions,
   fn() {
     const stage = new ClientStage();
@@ -37,7 +37,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession gives a refused tell back, once",
+  name: "ClientSession reports a refused tell once",
   permissions,
   fn() {
     const stage = new ClientStage();
@@ -53,7 +53,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession: after a loss, what had not left was not delivered, and of the rest nobody knows",
+  name: "on disconnect, ClientSession marks unwritten messages not-delivered and written ones unknown",
   permissions,
   fn() {
     const stage = new ClientStage();
@@ -78,7 +78,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession.abandon() gives an ask up, and takes it back over there only when it was cancelled",
+  name: "ClientSession.abandon() drops an ask, and sends a cancel frame only if it was cancelled",
   permissions,
   fn() {
     const stage = new ClientStage();
@@ -95,7 +95,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession sends no more asks than may be open, and says when there is room",
+  name: "ClientSession enforces the limit on pending asks and signals when a slot frees up",
   permissions,
   fn() {
     const stage = new ClientStage({ asksMax: 2 });
@@ -111,7 +111,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession waits while too many bytes wait to be written, and says when there is room",
+  name: "ClientSession blocks sends while its write buffer is full and signals when it drains",
   permissions,
   fn() {
     const stage = new ClientStage({ sendBytesMax: 100 });
@@ -125,7 +125,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession sends nothing new after a goodbye, and still takes its answers",
+  name: "ClientSession sends nothing new after a goodbye, and still accepts replies",
   permissions,
   fn() {
     const stage = new ClientStage();
@@ -138,7 +138,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientSession refuses frames that only clients send, and grants and faults for what it never sent to",
+  name: "ClientSession throws for client-only frames, and for credit or faults of unknown targets",
   permissions,
   fn() {
     const wrong = [
@@ -152,7 +152,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SendWindow lets as many messages go as it was given, and a grant renews it",
+  name: "SendWindow allows as many messages as it has credit for, and a grant adds more",
   permissions,
   fn() {
     const window = new SendWindow<string>("a", 2, 1_000);
@@ -167,7 +167,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SendWindow counts bytes too: one message of any size may pass, and then no other",
+  name: "SendWindow lets one message exceed its byte credit and then blocks",
   permissions,
   fn() {
     const window = new SendWindow<string>("a", 10, 100);
@@ -181,7 +181,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SendWindow: a grant that is smaller, late or doubled takes nothing back",
+  name: "SendWindow ignores a smaller, late or duplicate credit grant",
   permissions,
   fn() {
     const window = new SendWindow<string>("a", 2, 1_000);
@@ -197,7 +197,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SendWindow does not believe a grant that confirms what was never sent",
+  name: "SendWindow throws for a grant that acknowledges unsent messages",
   permissions,
   fn() {
     const window = new SendWindow<string>("a", 2, 1_000);
@@ -207,7 +207,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SendWindow remembers tells until they are acknowledged or refused, and knows which had left",
+  name: "SendWindow remembers tells until they are acknowledged or refused, and tracks which were written",
   permissions,
   fn() {
     const window = new SendWindow<string>("a", 10, 1_000);

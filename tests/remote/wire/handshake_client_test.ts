@@ -47,7 +47,7 @@ function failure(effects: readonly Effect[]): string {
 }
 
 Deno.test({
-  name: "ClientHandshake without a key says hello, and is done with the welcome",
+  name: "ClientHandshake without a key sends a hello and completes on the welcome",
   permissions: "none",
   fn() {
     const client = machine([]);
@@ -107,7 +107,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientHandshake refuses a challenge for which it has no key",
+  name: "ClientHandshake refuses a challenge for an unknown key",
   permissions: "none",
   fn() {
     assertEquals(failure(receive(begun(), CHALLENGE)), "key");
@@ -127,7 +127,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientHandshake passes on why it was refused",
+  name: "ClientHandshake reports why it was refused",
   permissions: "none",
   fn() {
     const codes: [RefusalCode, string][] = [
@@ -152,7 +152,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientHandshake throws at what is no step, and has failed",
+  name: "ClientHandshake throws for a malformed message and stays failed",
   permissions: "none",
   fn() {
     const client = begun();
@@ -187,7 +187,7 @@ const STATES: [readonly string[], readonly string[]][] = [
 ];
 
 Deno.test({
-  name: "ClientHandshake fails at every input out of turn, and stays failed",
+  name: "ClientHandshake fails on any out-of-order input, and stays failed",
   permissions: "none",
   fn() {
     for (const [path, allowed] of STATES) {

@@ -21,7 +21,7 @@ const STEPS: readonly HandshakeMessage[] = [
 ];
 
 Deno.test({
-  name: "every step of the handshake comes back as it was sent, in bytes of its own",
+  name: "every handshake message round-trips without sharing the input buffer",
   permissions,
   fn() {
     for (const step of STEPS) {
@@ -34,7 +34,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a refusal of a later version reads as unspecified, and its text is cut to fit",
+  name: "an unknown refusal code decodes as unspecified, and a long refusal text is truncated",
   permissions,
   fn() {
     const later = cinema.Handshake.encode({ refusal: { code: 99 as number, message: "" } }).finish();
@@ -45,7 +45,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what is no step, or out of bounds in it, is refused",
+  name: "decodeHandshake() throws for malformed bytes and out-of-range fields",
   permissions,
   fn() {
     const wrong: cinema.IHandshake[] = [

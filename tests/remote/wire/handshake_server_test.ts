@@ -28,7 +28,7 @@ function failure(effects: readonly Effect[]): [string | undefined, string] {
 }
 
 Deno.test({
-  name: "ServerHandshake without a key decides at once, and welcomes",
+  name: "ServerHandshake without a key goes straight from hello to admission and welcome",
   permissions: "none",
   fn() {
     const server = machine();
@@ -41,7 +41,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerHandshake with a key proves it, checks the proof of the client, encrypts, and only then decides",
+  name: "ServerHandshake with a key exchanges proofs and starts encrypting before it checks admission",
   permissions: "none",
   fn() {
     const server = machine(NEW, OLD);
@@ -79,7 +79,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerHandshake refuses who has no key, another key, or a key where it has none, before anything else",
+  name: "ServerHandshake refuses a missing, wrong or unexpected key before checking the version",
   permissions: "none",
   fn() {
     for (const version of [1, 9]) {
@@ -138,7 +138,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerHandshake throws at what is no step, and has failed",
+  name: "ServerHandshake throws for a malformed message and stays failed",
   permissions: "none",
   fn() {
     const server = machine();
@@ -165,7 +165,7 @@ const INPUTS: Record<string, (server: ServerHandshake) => readonly Effect[]> = {
 const PATH = ["hello", "signature", "proof", "verdict", "decision"];
 
 Deno.test({
-  name: "ServerHandshake fails at every input out of turn, and stays failed",
+  name: "ServerHandshake fails on any out-of-order input, and stays failed",
   permissions: "none",
   fn() {
     for (let length = 0; length <= PATH.length; length++) {

@@ -41,7 +41,7 @@ function pick<K extends Effect["kind"]>(kind: K, effects: readonly Effect[]): Ex
 }
 
 Deno.test({
-  name: "What a side signs changes with its role and with everything that was said, the proof apart",
+  name: "the signed handshake transcript covers the role and every field except the proof",
   permissions: "none",
   fn() {
     const original = signed("client", HELLO, CHALLENGE);
@@ -70,7 +70,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "What a side signs is the same from one release to the next",
+  name: "the format of the signed handshake transcript is stable across releases",
   permissions: "none",
   fn() {
     const hello = encodeHandshake(HELLO);
@@ -93,7 +93,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A client of a later version, which says more in its hello than the server knows, signs the same as the server",
+  name: "client and server sign the same transcript when a newer client's hello has unknown fields",
   permissions: "none",
   fn() {
     // The hello lies behind its tag and its length, and field 99 of it is a number.
@@ -109,7 +109,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClientHandshake and ServerHandshake sign what the other checks, and end with the same to make keys from",
+  name: "ClientHandshake and ServerHandshake agree on the signed data and the key material",
   permissions: "none",
   fn() {
     const client = new ClientHandshake(CLIENT, { keyIds: HELLO.keyIds, nonce: NONCE });
@@ -131,7 +131,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A refusal of any code has a meaning for its reader",
+  name: "failureOf() maps every refusal code to a handshake failure code",
   permissions: "none",
   fn() {
     assertEquals(["unspecified", "no-key", "key", "epoch"].map((code) => failureOf(code as "key")), [

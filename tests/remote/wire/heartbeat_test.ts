@@ -4,7 +4,7 @@ import { Heartbeat } from "../../../remote/wire/heartbeat.ts";
 const reading = { isListening: true, isStuck: false };
 
 Deno.test({
-  name: "Heartbeat asks a silent peer, and gives it up after so many silent beats in a row",
+  name: "Heartbeat pings a silent peer and declares it lost after the limit of silent intervals",
   permissions: "none",
   fn() {
     const heartbeat = new Heartbeat(3);
@@ -16,7 +16,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Heartbeat counts no silence while nothing is read on purpose, and speaks up by itself",
+  name: "Heartbeat ignores silence and sends pongs while reading is paused",
   permissions: "none",
   fn() {
     const heartbeat = new Heartbeat(2);
@@ -27,7 +27,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Heartbeat gives up a peer that speaks but takes nothing, and not one that takes a little now and then",
+  name: "Heartbeat drops a peer that sends but never reads, and keeps a slow reader",
   permissions: "none",
   fn() {
     const heartbeat = new Heartbeat(3);

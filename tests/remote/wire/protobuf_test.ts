@@ -13,7 +13,7 @@ const permissions = "none";
 const encode = (fields: cinema.IEnvelope) => cinema.Envelope.encode(fields, new ProtobufWriter()).finish();
 const decode = (bytes: Uint8Array) => new ProtobufReader(bytes).read(cinema.Envelope);
 
-Deno.test("64-bit integers are exact, whether or not the program has switched Long off", { permissions }, () => {
+Deno.test("64-bit integers are exact, even if the program disables protobufjs's Long", { permissions }, () => {
   const { Long } = protobuf.util;
   const use = (long: unknown) => {
     protobuf.util.Long = long as typeof Long;
@@ -29,7 +29,9 @@ Deno.test("64-bit integers are exact, whether or not the program has switched Lo
   assertThrows(() => decode(fromHex("18 ffffffffffffffffff02")), WireError, "more than 64 bits");
 });
 
-Deno.test("unknown fields are dropped, even if the program keeps those of its own messages", { permissions }, () => {
+Deno.test("unknown envelope fields are dropped even if the program disables protobufjs's discardUnknown", {
+  permissions,
+}, () => {
   using _ = { [Symbol.dispose]: () => void (protobuf.Reader.discardUnknown = true) };
   protobuf.Reader.discardUnknown = false;
   assertEquals(Reflect.ownKeys(decode(fromHex("7801"))), []);
@@ -41,7 +43,7 @@ Deno.test("half a surrogate pair arrives as the replacement character", { permis
   }
 });
 
-Deno.test("a writer has its buffer to itself, also after it has grown, and returns a copy", { permissions }, () => {
+Deno.test("ProtobufWriter never uses a pooled buffer, and finish() returns a copy", { permissions }, () => {
   const writer = new ProtobufWriter();
   for (const size of [1, 1_000, 100_000]) {
     const { buf } = writer.bytes(new Uint8Array(size));
@@ -64,7 +66,7 @@ Deno.test("an error of protobufjs is the cause of a WireError", { permissions },
   assertInstanceOf(error.cause, RangeError);
 });
 
-Deno.test("the schemas share no root with each other or with the program", { permissions }, () => {
+Deno.test("the protobuf schemas share no root with each other or with the program", { permissions }, () => {
   assertNotStrictEquals<unknown>(cinema, cluster);
   assertEquals(protobuf.roots["cinema"], undefined);
 });

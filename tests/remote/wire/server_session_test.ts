@@ -15,7 +15,7 @@ const ask = (correlationId: number, target = "a"): Partial<WireEnvelope> => ({
 const tell = (target = "a"): Partial<WireEnvelope> => ({ messageType: "Tell", targetActor: target });
 
 Deno.test({
-  name: "ServerSession numbers messages for each target, and answers tells that fail by their number",
+  name: "ServerSession numbers messages per target and reports a failed tell by its sequence number",
   permissions,
   fn() {
     const stage = new ServerStage();
@@ -33,7 +33,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerSession answers an ask once: a reply, a fault, or nothing when it was taken back",
+  name: "ServerSession answers an ask once: a reply, a fault, or nothing when it was cancelled",
   permissions,
   fn() {
     const stage = new ServerStage();
@@ -57,7 +57,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerSession takes asks back when the connection is lost",
+  name: "ServerSession cancels pending asks when the connection is lost",
   permissions,
   fn() {
     const stage = new ServerStage();
@@ -72,7 +72,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerSession tells an ask too many that it is busy, and settles it",
+  name: "ServerSession answers an ask beyond asksMax with a busy fault",
   permissions,
   fn() {
     const stage = new ServerStage({ asksMax: 2 });
@@ -87,7 +87,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerSession grants at once when half is used up, and otherwise when it is told to",
+  name: "ServerSession grants credit when half a window is used, or on grantAll()",
   permissions,
   fn() {
     const stage = new ServerStage({ messages: 4 });
@@ -105,7 +105,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerSession refuses what makes no sense: open numbers again, answers, nothing at all",
+  name: "ServerSession throws for a reused correlation id, a reply or an empty envelope",
   permissions,
   fn() {
     const wrong: Partial<WireEnvelope>[][] = [
@@ -121,7 +121,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ServerSession cuts the text of a fault, and leaves out a detail that would not fit",
+  name: "ServerSession truncates the text of a fault, and leaves out a detail that would not fit",
   permissions,
   fn() {
     const stage = new ServerStage({ frameBytesMax: 8_000 });
@@ -133,7 +133,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "two sessions, however slow the actors: nothing is lost, doubled or out of order, and no credit is overdrawn",
+  name: "client and server sessions deliver each message once, in order and within credit, with slow actors",
   permissions,
   async fn() {
     await forSeeds(100, (random) => {
@@ -179,7 +179,7 @@ function handleOne(server: ServerStage, handled: Record<string, string[]>, at: n
 }
 
 Deno.test({
-  name: "ServerSession counts the names that nothing is offered under, and of those that are takes any number",
+  name: "ServerSession limits the number of unknown target names but not of routed ones",
   permissions,
   fn() {
     const stage = new ServerStage({ isOffered: (target) => target.startsWith("desk") });
@@ -200,7 +200,7 @@ Deno.test({
 const limits = { messages: 4, messagesMax: 16, bytes: 1_000 };
 
 Deno.test({
-  name: "ReceiveWindow refuses what had no credit, in messages or in bytes",
+  name: "ReceiveWindow throws when a sender exceeds its message or byte credit",
   permissions,
   fn() {
     const window = new ReceiveWindow("a", limits, new Budget(1e6));
@@ -214,7 +214,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ReceiveWindow is due when half of what was granted is used up, and dirty before",
+  name: "ReceiveWindow is due to grant credit once half the window is used",
   permissions,
   fn() {
     const window = new ReceiveWindow("a", limits, new Budget(1e6));
@@ -257,7 +257,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ReceiveWindow confirms nothing that waits behind a gap: what was refused ahead counts when its turn comes",
+  name: "ReceiveWindow acknowledges only contiguous sequence numbers",
   permissions,
   fn() {
     const window = new ReceiveWindow("a", limits, new Budget(1e6));
@@ -273,7 +273,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ReceiveWindow grants less near the end of the budget, and never nothing",
+  name: "ReceiveWindow grants less as the memory budget runs out, but never zero",
   permissions,
   fn() {
     const budget = new Budget(1_000);
@@ -291,7 +291,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Budget counts in the budget above, and gives everything back at once",
+  name: "Budget charges its parent budget, and clear() releases everything",
   permissions,
   fn() {
     const all = new Budget(100);

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { StringCache } from "../../../remote/wire/string_cache.ts";
 
-Deno.test("names that differ are never taken for each other, however many there are", { permissions: "none" }, () => {
+Deno.test("StringCache never confuses two strings, however many it decodes", { permissions: "none" }, () => {
   const strings = new StringCache();
   const encoder = new TextEncoder();
   for (let round = 0; round < 2; round++) {
