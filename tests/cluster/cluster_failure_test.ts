@@ -12,7 +12,7 @@ async function msUntil(cluster: Cluster, node: ClusterNode, id: string, status: 
   return cluster.clock.now() - start;
 }
 
-Deno.test("connections that break while their process lives on make nobody suspicious, and messages go on", async () => {
+Deno.test("broken connections to a live node do not make it suspect, and messaging resumes", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b", "c");
   b!.register("desk", cluster.desk(), DeskProtocol);
@@ -41,7 +41,7 @@ Deno.test("a process that dies is suspect everywhere at once and down within a s
   }
 });
 
-Deno.test("with two nodes, too, the one that is left knows within a second", async () => {
+Deno.test("in a two-node cluster, the survivor marks a dead peer down within a second", async () => {
   await using cluster = new Cluster();
   const [a] = await cluster.start("a", "b");
   cluster.hosts.kill("b");
@@ -52,7 +52,7 @@ Deno.test("with two nodes, too, the one that is left knows within a second", asy
   assert(cluster.hosts.dials.get("b:7000")! - dials < 40, `${cluster.hosts.dials.get("b:7000")! - dials} attempts`);
 });
 
-Deno.test("a peer that hangs delays nobody else: one that dies meanwhile is down as soon as ever", async () => {
+Deno.test("a hung peer delays neither other messages nor the detection of a dead node", async () => {
   await using cluster = new Cluster();
   const [a, , , d] = await cluster.start("a", "b", "c", "d");
   d!.register("desk", cluster.desk(), DeskProtocol);
@@ -67,7 +67,7 @@ Deno.test("a peer that hangs delays nobody else: one that dies meanwhile is down
   assertEquals(cluster.statuses("a").filter((line) => line.startsWith("d")), ["d up"]);
 });
 
-Deno.test("a peer that hung and runs again is up again by itself, and what it has can be called", async () => {
+Deno.test("a hung peer that resumes is marked up again, and its actors are reachable", async () => {
   await using cluster = new Cluster();
   const [a, b, c] = await cluster.start("a", "b", "c");
   b!.register("desk", cluster.desk(), DeskProtocol);
@@ -80,7 +80,7 @@ Deno.test("a peer that hung and runs again is up again by itself, and what it ha
   assertEquals(await cluster.run(cluster.at(a!, "desk").send({ type: "echo", text: "back" })), "back");
 });
 
-Deno.test("two nodes that cannot reach each other are kept together by a third", async () => {
+Deno.test("two nodes that cannot reach each other stay up through a third node", async () => {
   await using cluster = new Cluster();
   const nodes = await cluster.start("a", "b", "c");
   cluster.hosts.cut("a", "b");
@@ -90,7 +90,7 @@ Deno.test("two nodes that cannot reach each other are kept together by a third",
   for (const id of ["a", "b", "c"]) assertEquals(cluster.statuses(id).filter((line) => line.endsWith(" down")), []);
 });
 
-Deno.test("islands of any size and age become one cluster again when their network heals", async () => {
+Deno.test("the sides of a long partition merge into one cluster when the network heals", async () => {
   await using cluster = new Cluster();
   const nodes = await cluster.start("a", "b", "c", "d");
   const pairs = ["a", "b"].flatMap((one) => ["c", "d"].map((other) => [one, other] as const));
@@ -104,7 +104,7 @@ Deno.test("islands of any size and age become one cluster again when their netwo
   await cluster.until(() => nodes.every((node) => membersOf(node).every((line) => line.endsWith(" up"))), 60_000);
 });
 
-Deno.test("a seed that is a server but no node of a cluster is told of, and tried again", async () => {
+Deno.test("a seed that is a plain server rather than a cluster node is reported and retried", async () => {
   await using cluster = new Cluster();
   const server = await RemoteServer.bind(
     { hostname: "a", port: 7000, transport: cluster.hosts.of("a"), clock: cluster.clock },
@@ -123,7 +123,7 @@ Deno.test("a seed that is a server but no node of a cluster is told of, and trie
   await cluster.run(joined);
 });
 
-Deno.test("a cluster at rest costs few packets and no new connections", async () => {
+Deno.test("an idle cluster opens few new connections", async () => {
   await using cluster = new Cluster();
   await cluster.start("a", "b", "c");
   await cluster.clock.advance(60_000);
@@ -134,7 +134,7 @@ Deno.test("a cluster at rest costs few packets and no new connections", async ()
   assert(more <= 3 * 600 / 5 + 10, `${more} connections in ten minutes`);
 });
 
-Deno.test("connections that are dead without a sign make nobody suspect, and asks work again within 5 s", async () => {
+Deno.test("silently dropped connections make no node suspect, and asks work again within 5 s", async () => {
   await using cluster = new Cluster();
   const nodes = await cluster.start("a", "b", "c");
   const [a, b, c] = nodes;

@@ -26,7 +26,7 @@ Deno.test("the others see a node that leaves as left, never as suspect or down, 
   assertEquals([cluster.hosts.open("a", "b"), cluster.hosts.open("b", "a"), cluster.hosts.open("c", "b")], [0, 0, 0]);
 });
 
-Deno.test("asks in hand are answered before a node is gone, in both directions, and nothing new is taken", async () => {
+Deno.test("leave() completes in-flight asks in both directions and accepts no new ones", async () => {
   await using cluster = new Cluster();
   const [a, b] = await stage(cluster);
   for (const name of ["home", "shop"]) {
@@ -49,7 +49,7 @@ Deno.test("asks in hand are answered before a node is gone, in both directions, 
   await assertRejects(() => cluster.at(b, "home").send({ type: "echo", text: "" }), NoActorError, "has left");
 });
 
-Deno.test("who still waits to send to a node that leaves is told at once, as not delivered", async () => {
+Deno.test("queued sends to a leaving node fail promptly as not delivered", async () => {
   await using cluster = new Cluster();
   const [, b, c] = await stage(cluster);
   await cluster.known(c, "desk");
@@ -64,7 +64,7 @@ Deno.test("who still waits to send to a node that leaves is told at once, as not
   await cluster.run(left);
 });
 
-Deno.test("what is left after the time-out is cut off, whatever it waits for, and no later", async () => {
+Deno.test("leave() fails all pending asks at its timeout", async () => {
   await using cluster = new Cluster();
   const [a, b, c] = await stage(cluster);
   c.register("slow", cluster.desk(), DeskProtocol);
@@ -83,7 +83,7 @@ Deno.test("what is left after the time-out is cut off, whatever it waits for, an
   await cluster.run(Promise.all(rejected));
 });
 
-Deno.test("a node that leaves does not wait longer for one that has said goodbye and owes it an answer", async () => {
+Deno.test("leave() keeps its timeout while awaiting a reply from another leaving node", async () => {
   await using cluster = new Cluster();
   const [a, b] = await stage(cluster);
   const asked = cluster.at(a, "desk").send({ type: "wait", gate: "never" }, { timeout: Infinity });
@@ -99,7 +99,7 @@ Deno.test("a node that leaves does not wait longer for one that has said goodbye
   await cluster.run(first);
 });
 
-Deno.test("leave is the same however often it is called, and disposes the node", async () => {
+Deno.test("leave() is idempotent and disposes the node", async () => {
   await using cluster = new Cluster();
   const [, b] = await stage(cluster);
   assertThrows(() => b.leave({ timeout: -1 }), RangeError);
@@ -119,7 +119,7 @@ Deno.test("a node that never started, and one that only listens, leave at once",
   await again.startServer();
 });
 
-Deno.test("nothing begins on a node that has left: it registers, joins and finds nothing", async () => {
+Deno.test("a node that has left cannot register, join or look up", async () => {
   await using cluster = new Cluster();
   const [, b] = await stage(cluster);
   const left = b.leave();
@@ -143,7 +143,7 @@ Deno.test("nothing begins on a node that has left: it registers, joins and finds
   assertEquals(dials.length, cluster.hosts.dials.size);
 });
 
-Deno.test("the events end when the node has left, after every message that was lost", async () => {
+Deno.test("node.events closes after leave(), once every lost message has been reported", async () => {
   await using cluster = new Cluster();
   const [a] = await stage(cluster);
   const state = watch(Array.fromAsync(a.events));
@@ -158,7 +158,7 @@ Deno.test("the events end when the node has left, after every message that was l
   assertEquals(sent, Array.from({ length: sent.length }, (_, n) => ({ type: "note", n })));
 });
 
-Deno.test("an actor of the own node lives on, and can be registered by the next node", async () => {
+Deno.test("a local actor survives leave() and can be registered on a new node", async () => {
   await using cluster = new Cluster();
   const one = cluster.node("a");
   await cluster.run(one.join([]));
@@ -172,7 +172,7 @@ Deno.test("an actor of the own node lives on, and can be registered by the next 
   assertEquals(await cluster.at(two, "desk").send({ type: "echo", text: "again" }), "again");
 });
 
-Deno.test("a node that has left may come back as another start, and is up again", async () => {
+Deno.test("a node that has left can rejoin under the same id", async () => {
   await using cluster = new Cluster();
   const [a, b] = await stage(cluster);
   await cluster.run(b.leave());
@@ -184,7 +184,7 @@ Deno.test("a node that has left may come back as another start, and is up again"
   assertEquals(await cluster.run(cluster.at(a, "desk").send({ type: "echo", text: "back" })), "back");
 });
 
-Deno.test("all nodes of a cluster may leave at once", async () => {
+Deno.test("all nodes of a cluster can leave concurrently", async () => {
   await using cluster = new Cluster();
   const nodes = await stage(cluster);
   const start = cluster.clock.now();

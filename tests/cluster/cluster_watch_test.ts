@@ -48,7 +48,7 @@ async function stage(cluster: Cluster) {
   return { a, b, c, desk, notices, watcher, ref, reasons };
 }
 
-Deno.test("a node that dies is one notice, node-down, with the address that was watched", async () => {
+Deno.test("a watcher gets one node-down notice with the watched address when the target's node dies", async () => {
   await using cluster = new Cluster();
   const { ref, notices, reasons } = await stage(cluster);
   cluster.hosts.kill("b");
@@ -58,7 +58,7 @@ Deno.test("a node that dies is one notice, node-down, with the address that was 
   assertStrictEquals<unknown>(notices[0]!.addr, ref);
 });
 
-Deno.test("a node that hangs, or is cut off, is node-down too, and what it says later changes nothing", async () => {
+Deno.test("a watcher gets one node-down notice for a hung node, even if that node recovers", async () => {
   await using cluster = new Cluster();
   const { reasons, b, a } = await stage(cluster);
   cluster.hosts.hang("b", ["a", "c"]);
@@ -70,7 +70,7 @@ Deno.test("a node that hangs, or is cut off, is node-down too, and what it says 
   assertEquals(reasons(), ["node-down"]);
 });
 
-Deno.test("a node that leaves is node-down for who watches its actors, once", async () => {
+Deno.test("a watcher gets one node-down notice when the target's node leaves", async () => {
   await using cluster = new Cluster();
   const { reasons, b } = await stage(cluster);
   await cluster.run(b.leave());
@@ -78,7 +78,7 @@ Deno.test("a node that leaves is node-down for who watches its actors, once", as
   assertEquals(reasons(), ["node-down"]);
 });
 
-Deno.test("an actor that ends alone is told of with its own reason, and a later owner of the name is another", async () => {
+Deno.test("a cluster watch reports the actor's own stop reason and ignores later holders of the name", async () => {
   for (const reason of ["stopped", "failed"] as const) {
     await using cluster = new Cluster();
     const { desk, reasons, c, a } = await stage(cluster);
@@ -96,7 +96,7 @@ Deno.test("an actor that ends alone is told of with its own reason, and a later 
   }
 });
 
-Deno.test("a name that nobody has is told of at once, and one that is watched again is watched anew", async () => {
+Deno.test("watching an unregistered name notifies immediately, and the name can be watched again", async () => {
   await using cluster = new Cluster();
   const { watcher, a, b, reasons } = await stage(cluster);
   await watcher.send({ type: "watch", ref: cluster.at(a, "nobody") });
@@ -110,7 +110,7 @@ Deno.test("a name that nobody has is told of at once, and one that is watched ag
   assertEquals(reasons(), ["stopped", "stopped"]);
 });
 
-Deno.test("two addresses of one name are one watch, and either takes it back", async () => {
+Deno.test("two addresses of one name share a watch, and unwatch() of either removes it", async () => {
   await using cluster = new Cluster();
   const { watcher, a, b, reasons } = await stage(cluster);
   await watcher.send({ type: "watch", ref: cluster.at(a, "desk") });
@@ -124,7 +124,7 @@ Deno.test("two addresses of one name are one watch, and either takes it back", a
   assertEquals(reasons(), ["node-down"]);
 });
 
-Deno.test("every watcher is told, also one whose mailbox is full", async () => {
+Deno.test("every watcher gets node-down, even one with a full mailbox", async () => {
   await using cluster = new Cluster();
   const { a, ref, reasons, watcher } = await stage(cluster);
   const held = Promise.withResolvers<void>();
@@ -153,7 +153,7 @@ Deno.test("every watcher is told, also one whose mailbox is full", async () => {
   assertEquals([notices, reasons()], [["node-down"], ["node-down"]]);
 });
 
-Deno.test("an actor of the own node is watched by its name as any other", async () => {
+Deno.test("an actor on the local node can be watched by its cluster name", async () => {
   await using cluster = new Cluster();
   const { watcher, a, reasons } = await stage(cluster);
   const own = cluster.desk();
@@ -167,7 +167,7 @@ Deno.test("an actor of the own node is watched by its name as any other", async 
   assertEquals(reasons(), ["stopped"]);
 });
 
-Deno.test("a new description of an actor elsewhere is no end of it", async () => {
+Deno.test("changing a remote actor's actorType does not notify its watchers", async () => {
   await using cluster = new Cluster();
   const { a, b, desk, reasons } = await stage(cluster);
   b.registerActor("desk", "Better described");
@@ -178,7 +178,7 @@ Deno.test("a new description of an actor elsewhere is no end of it", async () =>
   assertEquals(reasons(), ["stopped"]);
 });
 
-Deno.test("a node that restarts at once has ended what it had, although the name is there again", async () => {
+Deno.test("a fast node restart gives node-down even though the name is registered again", async () => {
   await using cluster = new Cluster();
   const { a, reasons } = await stage(cluster);
   cluster.hosts.kill("b");
@@ -191,7 +191,7 @@ Deno.test("a node that restarts at once has ended what it had, although the name
   assertEquals(reasons(), ["node-down"]);
 });
 
-Deno.test("whoever watches is told when its own node leaves, and so is who watches later", async () => {
+Deno.test("current and later watchers get node-down when their own node leaves", async () => {
   await using cluster = new Cluster();
   const { watcher, a, reasons } = await stage(cluster);
   await cluster.run(a.leave());
@@ -201,7 +201,7 @@ Deno.test("whoever watches is told when its own node leaves, and so is who watch
   assertEquals(reasons(), ["node-down", "node-down"]);
 });
 
-Deno.test("a member of a group that is replaced at once has ended, and its address does not reach the next", async () => {
+Deno.test("a quickly replaced group member notifies its watchers, and its address does not reach the successor", async () => {
   await using cluster = new Cluster();
   const { watcher, a, b, notices, reasons } = await stage(cluster);
   const desks = [cluster.desk(), cluster.desk()];

@@ -9,7 +9,7 @@ function read(url: string, env = {}): Record<string, string | undefined> {
   return { base, schema, ...Object.fromEntries(new URLSearchParams(query)) };
 }
 
-Deno.test("the parameters that providers print become those of the client", { permissions: "none" }, () => {
+Deno.test("providers' database URL parameters become client options", { permissions: "none" }, () => {
   const cases = {
     "": { sslmode: "prefer" },
     "?sslmode=require&channel_binding=require": { "sslmode": "require", "channel_binding": "require" },
@@ -33,7 +33,7 @@ Deno.test("the parameters that providers print become those of the client", { pe
   }
 });
 
-Deno.test("a URL that would be misread is refused, and its password is not shown", { permissions: "none" }, () => {
+Deno.test("an ambiguous database URL is refused without showing its password", { permissions: "none" }, () => {
   const cases = {
     "postgres://u:secret/x@db.example/shop": "%2F",
     "postgres://u:12/secret@db.example/shop": "%2F",

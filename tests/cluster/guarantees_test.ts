@@ -32,7 +32,7 @@ Deno.test("A slow node does not get healthy nodes declared down.", () => {
   }
 });
 
-Deno.test("A member that dies is declared down by all others, and what it had can no longer be found.", () => {
+Deno.test("A member that dies is declared down by all others, and its actors can no longer be found.", () => {
   for (const seed of SEEDS) {
     const sim = new ClusterSimulator({ nodes: 7, seed, network: BAD });
     sim.register("node-4", "store");
@@ -83,7 +83,7 @@ Deno.test("A partition of any length heals by itself: all parts end with one vie
   }
 });
 
-Deno.test("A name leads to the same actor on every node, and a node that has lost one to another is told once.", () => {
+Deno.test("A name resolves to the same actor on every node, and the loser of a conflict is notified once.", () => {
   for (const seed of SEEDS) {
     const sim = new ClusterSimulator({ nodes: 6, seed });
     const fault = sim.partition(hosts(1, 3), hosts(4, 6));
@@ -102,7 +102,7 @@ Deno.test("A name leads to the same actor on every node, and a node that has los
   }
 });
 
-Deno.test("A node that leaves is never taken for one that has failed.", async () => {
+Deno.test("A node that leaves is never mistaken for one that has failed.", async () => {
   await among(startCluster(3), async ([one, two, three]) => {
     await three!.ask({ kind: "leave" });
     for (const node of [one!, two!]) {
@@ -112,7 +112,7 @@ Deno.test("A node that leaves is never taken for one that has failed.", async ()
   });
 });
 
-Deno.test("An ask to a node that dies fails with an error that says what is known, and a watcher is told once.", async () => {
+Deno.test("An ask to a node that dies fails with its delivery outcome, and a watcher is notified once.", async () => {
   await among(startCluster(3), async ([one, , three]) => {
     await three!.ask({ kind: "register", name: "echo" });
     await one!.ask({ kind: "wait", name: "echo" });

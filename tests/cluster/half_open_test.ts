@@ -43,7 +43,7 @@ function ask(node: ClusterNode, name: string, message: DeskMessage, timeout = 60
   return new ClusterClient(node).remoteAddr(name, DeskProtocol).send(message, { timeout });
 }
 
-Deno.test("a node is found to be gone although its connections stay open, and asks to it fail typed", async () => {
+Deno.test("a dead node with half-open connections is marked down, and asks to it fail with typed errors", async () => {
   const { sim, hosts: [a, b] } = await start("a", "b", "c");
   const ends: string[] = [];
   class Watcher extends Actor {
@@ -73,7 +73,7 @@ Deno.test("a node is found to be gone although its connections stay open, and as
   await assertRejects(() => ask(a!.node, "c", { type: "echo", text: "late" }), NoActorError);
 });
 
-Deno.test("a member that others reach is not doubted while nothing passes between it and this node", async () => {
+Deno.test("a member is not suspected over a broken link while other nodes can reach it", async () => {
   const { sim, hosts } = await start("a", "b", "c", "d");
   const [a, b] = hosts;
   for (const [host, name] of [[a!, "c"], [b!, "d"]] as const) {

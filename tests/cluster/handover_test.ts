@@ -114,7 +114,7 @@ async function trial(seed: number): Promise<void> {
   assert(nodes.every(({ id }) => cluster.eventsOf(id, "name-lost").length === 0), "a handover is no conflict");
 }
 
-Deno.test("as a name is passed on, messages reach its holder, and each watched holder gives a notice", async () => {
+Deno.test("during name handovers, messages reach the current holder and each watched holder's end is reported", async () => {
   for (let seed = 1; seed <= (isLong ? 300 : shortened(12)); seed++) {
     await trial(seed).catch((cause) => Promise.reject(new Error(`Seed ${seed} has failed`, { cause })));
   }
@@ -139,7 +139,7 @@ async function stage(cluster: Cluster) {
   return { home, away, reasons, inRoom, hear };
 }
 
-Deno.test("the watch of a key follows its member's replacement, and each notice has its own reason", async () => {
+Deno.test("watching a group key again targets the replacement member, and each notice has its own reason", async () => {
   await using cluster = new Cluster();
   const { home, away, reasons, inRoom, hear } = await stage(cluster);
   const join = () => {
@@ -169,7 +169,7 @@ Deno.test("the watch of a key follows its member's replacement, and each notice 
   }
 });
 
-Deno.test("unwatch takes back the watches of all holders of a name, found or not", async () => {
+Deno.test("unwatch() removes the watches on all holders of a name, even one that is not resolved yet", async () => {
   await using cluster = new Cluster();
   const { home, away, reasons, inRoom, hear } = await stage(cluster);
   away.register("desk", cluster.desk(), DeskProtocol);
@@ -186,7 +186,7 @@ Deno.test("unwatch takes back the watches of all holders of a name, found or not
   assertEquals(reasons, []);
 });
 
-Deno.test("a repeated watch adds no notice when the name has no next holder, or when the node leaves", async () => {
+Deno.test("a repeated watch() adds no termination notice if the name has no successor or the node leaves", async () => {
   await using cluster = new Cluster();
   const { home, away, reasons, inRoom, hear } = await stage(cluster);
   for (const name of ["ends", "stays"]) away.register(name, cluster.desk(), DeskProtocol);

@@ -28,7 +28,7 @@ class Gate extends Actor<Wait | Open> {
   }
 }
 
-Deno.test("an actor answers asks of every node from a later turn, and those it leaves open hear of its end", async () => {
+Deno.test("a LateReply answers asks from any node, and unsettled ones reject when the actor stops", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   const gate = cluster.system.spawn(() => new Gate());

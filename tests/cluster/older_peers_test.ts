@@ -7,7 +7,7 @@ import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
 import { amongOlder } from "../support/older_peers.ts";
 
-Deno.test("nodes that do not know what is new on the wire join, find, ask, tell and watch each other as ever", async () => {
+Deno.test("nodes without the newer wire fields still join, look up, ask, tell and watch", async () => {
   await using cluster = new Cluster();
   const nodes = ["a", "b", "c"].map((id) => cluster.node(id, { through: amongOlder }));
   const [a, , c] = nodes;

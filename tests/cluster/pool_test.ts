@@ -19,7 +19,7 @@ async function group(cluster: Cluster) {
   return { a: a!, b: b!, round };
 }
 
-Deno.test("a pool takes turns among the actors of a group, and follows them as they go and come", async () => {
+Deno.test("a cluster pool routes round-robin over a group and follows membership changes", async () => {
   await using cluster = new Cluster();
   const { a, b, round } = await group(cluster);
   const desks = new ClusterClient(a).pool("desks", DeskProtocol);
@@ -32,7 +32,7 @@ Deno.test("a pool takes turns among the actors of a group, and follows them as t
   assertEquals(await desks.send({ type: "echo", text: "back" }), "back");
 });
 
-Deno.test("one actor leaves a group, and the others on its node stay in it", async () => {
+Deno.test("unregistering one group member keeps the others on its node", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   const notes: number[][] = [[], [], []];
@@ -53,7 +53,7 @@ Deno.test("one actor leaves a group, and the others on its node stay in it", asy
   assertEquals([b!.unregisterActor("only", desks[1]), b!.unregisterActor("only", desks[0])], [false, true]);
 });
 
-Deno.test("least-busy passes over workers with an open ask, on this node and on others, also a large one", async () => {
+Deno.test("a least-busy cluster pool skips local and remote workers with a pending ask of any size", async () => {
   for (const gate of ["small", "large".repeat(20_000)]) {
     await using cluster = new Cluster();
     const { a, round } = await group(cluster);
@@ -67,7 +67,7 @@ Deno.test("least-busy passes over workers with an open ask, on this node and on 
   }
 });
 
-Deno.test("pools on all nodes give a key to the actor that an address with this key leads to", async () => {
+Deno.test("keyed pools on every node pick the same actor as a keyed address", async () => {
   await using cluster = new Cluster();
   const { a, b, round } = await group(cluster);
   const expected = await round(20, (n) => cluster.at(a, "desks", `${n}`));

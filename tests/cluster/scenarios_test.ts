@@ -9,7 +9,7 @@ import { recordAll } from "../support/record.ts";
 
 needs("net");
 
-Deno.test("a call to a node that swallows everything delays no call to another, first calls included", async () => {
+Deno.test("a call to an unresponsive node delays no call to another, first calls included", async () => {
   await using cluster = new Cluster();
   const [a, hole, well] = await cluster.start("a", "hole", "well");
   hole!.register("lost", cluster.desk(), DeskProtocol);
@@ -67,7 +67,7 @@ Deno.test(
   },
 );
 
-Deno.test("a key is changed node by node while they talk: no step loses a member or a call", async () => {
+Deno.test("a rolling key rotation loses no member and no call", async () => {
   const [old, fresh] = ["old key", "new key"].map((text) => text.padEnd(32, "."));
   await using system = new ActorSystem();
   const options: ClusterNodeOptions[] = [{ key: old! }, { key: [old!, fresh!] }, { key: [fresh!, old!] }, {

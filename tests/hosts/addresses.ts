@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { among, gather } from "../support/node_process.ts";
 import { type Host, startHosts } from "./network.ts";
 
-Deno.test("a node that nobody can connect to is turned away, with the reason, and disturbs nobody", async () => {
+Deno.test("an unreachable node's join is refused with the reason, and the cluster is unaffected", async () => {
   const [one, odd] = await startHosts(2) as [Host, Host];
   await among(gather([one.node("node-1")]), async ([first]) => {
     await first!.ready();
@@ -17,7 +17,7 @@ Deno.test("a node that nobody can connect to is turned away, with the reason, an
   });
 });
 
-Deno.test("another node at the address of one that vanished proves it gone, though nothing was refused or reset", async () => {
+Deno.test("a vanished node is marked down when a new node answers at its address", async () => {
   const [one, two] = await startHosts(2) as [Host, Host];
   await among(gather([one.node("node-1")]), async ([first]) => {
     const seeds = ["10.0.0.1:7000"];

@@ -74,7 +74,7 @@ test("Replicas that start together listen only on their private addresses, and s
   }
 });
 
-test("On a public address a replica listens on loopback, and the second one says to set listen", async (start, url) => {
+test("With a public address a replica listens on loopback, and a second one asks for `listen`", async (start, url) => {
   const setup = { url: url.replace(PRIVATE, PUBLIC) };
   const first = await start(one, setup);
   assertMatch(first.addr!, /^127\.0\.0\.1:/);
@@ -119,11 +119,11 @@ test("After all replicas were killed, a new one does not wait for their leases",
 
 const vanish = () => cut(four, one.address, two.address, three.address);
 
-test("Nor does it if their addresses have vanished too, as those of containers do", async (start) => {
+test("A new replica does not wait for the leases of killed replicas whose addresses have vanished", async (start) => {
   assert(await replaceAll(start, {}, vanish) < 8_000);
 });
 
-test("It does wait for a vanished replica with a singleton, which may only be cut off", async (start) => {
+test("A new replica waits for the lease of a vanished one that has a singleton", async (start) => {
   assert(await replaceAll(start, { hasSingleton: true }, vanish) > 8_000);
 });
 
@@ -170,7 +170,7 @@ test("A replica whose lease was ended while it ran answers nothing from its old 
   assert(late.every((total) => total === 3 || typeof total === "string"), `${late}`);
 });
 
-test("A replica that was cut off from everything meets the one that has started meanwhile", async (start) => {
+test("A fully partitioned replica rejoins with one that started during the partition", async (start) => {
   const first = await start(one);
   assertEquals(await first.add(), totals(1));
   await cut(one, PRIVATE, two.address);
@@ -182,7 +182,7 @@ test("A replica that was cut off from everything meets the one that has started 
 });
 
 for (const [how, chain] of [["in", one], ["out", two]] as const) {
-  test(`A replica is refused, and disturbs nobody, if no connection gets ${how} at the running one`, async (start) => {
+  test(`A new replica is refused without disruption if a firewall blocks the running one's ${how}bound connections`, async (start) => {
     const first = await start(one);
     assertEquals(await first.add(), totals(1));
     await chain.rules("in", "tcp flags & (syn | ack) == syn drop");
@@ -240,7 +240,7 @@ test("On a closed network, the starter's web process and worker are replaced wit
   console.log(`${2 * transfers} requests have succeeded`);
 });
 
-test("Instances that cannot reach each other overlap as single processes, and no change is lost", async (start) => {
+test("Single-process instances that overlap during a deployment lose no change", async (start) => {
   await cut(one, two.address);
   const old = await start(one, { isAlone: true });
   const answered: number[][] = totals(0).map(() => []);

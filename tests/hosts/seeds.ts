@@ -19,7 +19,7 @@ async function startPods(count: number): Promise<Host[]> {
 const SEEDS = { seeds: ["pods:7000"] };
 const ALL_UP = ["node-1 up", "node-2 up", "node-3 up"];
 
-Deno.test("three hosts whose only seed is a name that stands for all of them become one cluster, started together", async () => {
+Deno.test("three hosts started together with one shared DNS seed form a cluster", async () => {
   const hosts = await startPods(3);
   // They advertise their own names, as the pods of a StatefulSet do.
   const start = (host: Host, i: number) =>
@@ -32,7 +32,7 @@ Deno.test("three hosts whose only seed is a name that stands for all of them bec
   });
 });
 
-Deno.test("the same hosts become one cluster one by one; the first waits for the second, and says so", async () => {
+Deno.test("hosts started one by one with a shared DNS seed form a cluster, and the first reports its wait", async () => {
   const [one, two, three] = await startPods(3);
   await using first = await one!.node("node-1", SEEDS);
   const alone = await first.event("unreachable", "pods:7000");
@@ -45,7 +45,7 @@ Deno.test("the same hosts become one cluster one by one; the first waits for the
   for (const node of [first, second, third]) await node.sees(ALL_UP);
 });
 
-Deno.test("a balancer that leads a node to itself first leads it to the cluster in the end", async () => {
+Deno.test("a node joins through a load balancer that first routes it to itself", async () => {
   const [one, two] = await startPods(2);
   await two!.run("ip", "route", "add", "10.96.0.1/32", "dev", "eth0");
   const ways = "numgen inc mod 2 map { 0 : 10.0.0.2, 1 : 10.0.0.1 }";

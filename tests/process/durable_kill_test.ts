@@ -9,7 +9,7 @@ import { needs } from "../support/permissions.ts";
 needs("read", "write", "run");
 
 for (const durability of isLong ? ["power-cut", "crash"] as const : ["power-cut"] as const) {
-  Deno.test(`An answered change is there after kill -9, and everything has happened once (${durability})`, async () => {
+  Deno.test(`Acknowledged changes survive kill -9 and are applied exactly once (${durability})`, async () => {
     const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
     try {
       const random = new SeededRandom(1);

@@ -20,7 +20,7 @@ function isNotDelivered({ name, outcome }: NodeError): boolean {
 }
 
 for (const count of isLong ? [3, 5, 12] : [3]) {
-  Deno.test(`ClusterNode sees a killed one of ${count} processes suspect, then down, and doubts nobody else`, async () => {
+  Deno.test(`ClusterNode marks only the killed one of ${count} processes suspect and then down`, async () => {
     // With the preset `local`, a process that only waits for a core while the others start is suspected.
     await among(startCluster(count, { options: { preset: "lan" } }), async (nodes) => {
       const [victim, rest] = [nodes.at(-1)!, nodes.slice(0, -1)];
@@ -41,7 +41,7 @@ for (const count of isLong ? [3, 5, 12] : [3]) {
   });
 }
 
-Deno.test("ClusterRemoteAddr.send fails typed at once when the process of the actor is killed, and names it no more", async () => {
+Deno.test("ClusterRemoteAddr.send rejects promptly when the actor's process is killed, and the name is removed", async () => {
   await among(startCluster(3, LOCAL), async ([one, two, victim]) => {
     await victim!.ask({ kind: "register", name: "store" });
     for (const node of [one!, two!]) await node.ask({ kind: "wait", name: "store" });

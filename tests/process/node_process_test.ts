@@ -7,7 +7,7 @@ import { isWindows } from "../support/posix.ts";
 
 needs("net", "run");
 
-Deno.test("among ends every process of a test that fails, and the failure shows what they have said", async () => {
+Deno.test("among() kills every process of a failed test and includes their output in the error", async () => {
   const pids: number[] = [];
   const failing = among(startCluster(3), async (nodes) => {
     pids.push(...nodes.map(({ pid }) => pid));

@@ -4,7 +4,7 @@ import { needs } from "../support/permissions.ts";
 
 needs("read", "write", "run");
 
-Deno.test("Orders end done or undone, whenever their process is killed, and a service outside does each thing once", async () => {
+Deno.test("Order workflows finish or roll back despite kills, and each external effect happens once", async () => {
   const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   try {
     await orderUnderKills({ folder, random: new SeededRandom(1), orders: 8, kills: 3, livesMs: 200 });

@@ -2,14 +2,14 @@ import { assertEquals } from "@std/assert";
 import { chaos } from "../soak/experiments.ts";
 import { seeds, simulation } from "./scenes.ts";
 
-simulation("whatever has happened, a cluster that is left alone has one view and one directory within 30 s", () => {
+simulation("membership and directory converge within 30 s after random faults stop", () => {
   for (const seed of seeds(30)) chaos(3 + seed % 6, seed, 2);
 });
 
-simulation("scripts that once ended otherwise end well", () => {
+simulation("chaos seeds that once failed now converge", () => {
   for (const seed of [4399, 4888, 5196, 7806, 9136, 9578]) chaos(3 + seed % 8, seed, 3);
 });
 
-simulation("what has happened is the same for the same seed, byte for byte", () => {
+simulation("a chaos run produces an identical trace for the same seed", () => {
   assertEquals(chaos(5, 4711, 2).trace(), chaos(5, 4711, 2).trace());
 });

@@ -4,7 +4,7 @@ import { upTo } from "../soak/experiments.ts";
 import { hosts, settled, simulation } from "./scenes.ts";
 import { shortened } from "../support/long.ts";
 
-simulation("a process that is stopped for 1 to 60 s accuses nobody when it wakes, and is back within seconds", () => {
+simulation("a process paused for 1 to 60 s suspects no peer on resume, and rejoins within seconds", () => {
   // On a slow network an answer is nearly always under way when it is stopped.
   const network = { delayMs: [150, 240] as const };
   for (const seconds of [1, 3, 10, 60]) {
@@ -26,7 +26,7 @@ simulation("a process that is stopped for 1 to 60 s accuses nobody when it wakes
 });
 
 simulation(
-  "a process that was not running trusts itself less, and its probes wait longer, until it is well again",
+  "pauses worsen a node's local health score, which recovers afterwards",
   () => {
     const sim = settled(5, 2);
     assertEquals(sim.node("node-3").health, 0);
@@ -56,7 +56,7 @@ simulation("clocks that jump an hour, forwards and back, take nobody down and le
   }
 });
 
-simulation("a node that restarts at once on its address is known by its new start within a second", () => {
+simulation("a node that restarts immediately at its address is known by its new uid within a second", () => {
   for (const seed of upTo(shortened(20))) {
     const sim = settled(5, seed);
     const { uid } = sim.node("node-3").self;
@@ -67,7 +67,7 @@ simulation("a node that restarts at once on its address is known by its new star
   }
 });
 
-simulation("a node that was down for long restarts, also where nobody names it a seed", () => {
+simulation("a node that was down for long rejoins after a restart without seeds", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed);
     sim.crash("node-3", { isFast: false });
@@ -77,7 +77,7 @@ simulation("a node that was down for long restarts, also where nobody names it a
   }
 });
 
-simulation("the first seed restarts alone, and finds itself in the cluster that it has founded", () => {
+simulation("the first seed rejoins its cluster after restarting with only itself as a seed", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed, { isFormed: false });
     sim.crash("node-1");
@@ -103,7 +103,7 @@ simulation("a second host with the name of a node is refused, and takes nothing 
   }
 });
 
-simulation("a node that leaves has left for all within a second, and is never called down", () => {
+simulation("a leaving node is marked `left` everywhere within a second, and never down", () => {
   for (const seed of upTo(shortened(10))) {
     const sim = settled(10, seed);
     sim.leave("node-4");
@@ -116,7 +116,7 @@ simulation("a node that leaves has left for all within a second, and is never ca
   }
 });
 
-simulation("packets that come twice, late or in another order change nothing", () => {
+simulation("duplicate, late and reordered packets neither revive a dead node nor prevent convergence", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(7, seed, { network: { duplicates: 0.3, reordered: 0.3, delayMs: [0.2, 5] } });
     sim.run(120_000);
@@ -129,7 +129,7 @@ simulation("packets that come twice, late or in another order change nothing", (
   }
 });
 
-simulation("churn: nodes come, leave and crash for minutes, and what they leave behind stays small", () => {
+simulation("membership state stays bounded through minutes of joins, leaves and crashes", () => {
   for (const seed of upTo(shortened(3))) {
     const sim = settled(10, seed);
     const random = new SeededRandom(seed);

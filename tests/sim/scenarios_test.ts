@@ -12,7 +12,7 @@ function wrongMarks(sim: ClusterSimulator): number {
   return sim.hosts.flatMap((host) => sim.hosts.filter((other) => sim.statusAt(host, other) !== "up")).length;
 }
 
-simulation("S1: healthy nodes, 5 to 30 of them, mark nobody wrong in a minute, themselves included", () => {
+simulation("healthy clusters of 5 to 30 nodes have no false suspicion within a minute", () => {
   for (const nodes of [5, 10, 15, 20, 30]) {
     const sim = new ClusterSimulator({ nodes, seed: 1, traceMax: 0 });
     for (const second of upTo(60)) {
@@ -22,7 +22,7 @@ simulation("S1: healthy nodes, 5 to 30 of them, mark nobody wrong in a minute, t
   }
 });
 
-simulation("three healthy nodes that gossip five times in the time of a suspicion mark nobody wrong", () => {
+simulation("three healthy nodes have no false suspicion when its timeout is five gossip intervals", () => {
   for (const [intervalMs, suspectMs] of [[50, 250], [1_000, 5_000]] as const) {
     const config = configOf(PRESETS.lan, intervalMs, suspectMs);
     const sim = new ClusterSimulator({ nodes: 3, seed: 2, tuning: config, traceMax: 0 });
@@ -33,7 +33,7 @@ simulation("three healthy nodes that gossip five times in the time of a suspicio
   }
 });
 
-simulation("a link that breaks and heals again and again leaves one view when it rests", () => {
+simulation("a cluster converges after a flapping partition ends", () => {
   for (const seed of upTo(shortened(3))) {
     for (const [cutMs, wholeMs] of [[300, 700], [8_000, 4_000], [20_000, 10_000]] as const) {
       const sim = settled(6, seed);

@@ -47,7 +47,7 @@ class Stage {
   }
 }
 
-Deno.test("the ledger settles what was answered, and a tell that was sent, with the handling by its receiver", {
+Deno.test("the soak ledger matches answered asks and sent tells with their handling", {
   permissions: "none",
 }, () => {
   const stage = new Stage();
@@ -59,7 +59,7 @@ Deno.test("the ledger settles what was answered, and a tell that was sent, with 
   assertEquals([stage.close(), stage.wrongs], [{ answered: [1, 0], sent: [1, 0] }, []]);
 });
 
-Deno.test("the ledger takes the pipe of the receiver before that of the sender", { permissions: "none" }, () => {
+Deno.test("the soak ledger accepts a receiver's record before the sender's", { permissions: "none" }, () => {
   const stage = new Stage();
   stage.handle(1);
   stage.tell(1);
@@ -67,7 +67,7 @@ Deno.test("the ledger takes the pipe of the receiver before that of the sender",
 });
 
 Deno.test(
-  "the ledger finds a message that was handled twice, out of order, or never sent",
+  "the soak ledger finds a message that was handled twice, out of order, or never sent",
   { permissions: "none" },
   () => {
     const stage = new Stage();
@@ -82,14 +82,14 @@ Deno.test(
   },
 );
 
-Deno.test("the ledger finds a tell that is gone without a word", { permissions: "none" }, () => {
+Deno.test("the soak ledger detects a silently lost tell", { permissions: "none" }, () => {
   const stage = new Stage();
   stage.tell(1, 2, 3);
   stage.handle(1, 3);
   assertEquals([stage.close(), stage.wrongs], [{ sent: [2, 1] }, ["was sent, and is gone without a word"]]);
 });
 
-Deno.test("the ledger lets a mailbox take with it what it can hold when its process is killed, and no more", {
+Deno.test("the soak ledger allows a kill to lose at most one mailbox's capacity of tells", {
   permissions: "none",
 }, () => {
   const stage = new Stage();
@@ -107,7 +107,7 @@ Deno.test("the ledger lets a mailbox take with it what it can hold when its proc
   assertEquals(more.wrongs, ["3 tells are gone with store 2.1.0.1, which can hold 2"]);
 });
 
-Deno.test("the ledger reconciles the unknown with what the receiver says", { permissions: "none" }, () => {
+Deno.test("the soak ledger resolves unknown outcomes from the receiver's records", { permissions: "none" }, () => {
   const stage = new Stage();
   stage.tell(1, 2, 3);
   stage.handle(1, 2);
@@ -117,7 +117,7 @@ Deno.test("the ledger reconciles the unknown with what the receiver says", { per
   assertEquals([stage.close(), stage.wrongs], [{ sent: [1, 0], unknown: [1, 1] }, []]);
 });
 
-Deno.test("the ledger finds a message that was handled although its sender was told that it was not", {
+Deno.test("the soak ledger detects a handled message that was reported as not delivered", {
   permissions: "none",
 }, () => {
   const stage = new Stage();
@@ -128,7 +128,7 @@ Deno.test("the ledger finds a message that was handled although its sender was t
   assertEquals(stage.wrongs, ["was handled, and its sender was told that not"]);
 });
 
-Deno.test("the ledger finds an ask without an outcome, unless its sender was killed", { permissions: "none" }, () => {
+Deno.test("the soak ledger detects an unsettled ask, unless its sender was killed", { permissions: "none" }, () => {
   const stage = new Stage();
   stage.sender.intent(stage.pair, 1, "ask");
   stage.close();
@@ -140,7 +140,7 @@ Deno.test("the ledger finds an ask without an outcome, unless its sender was kil
   assertEquals([killed.close(), killed.wrongs], [{ orphan: [0, 1] }, []]);
 });
 
-Deno.test("records are read as they were written, in pieces of any length", { permissions: "none" }, () => {
+Deno.test("soak records round-trip in chunks of any length", { permissions: "none" }, () => {
   const bytes: number[] = [];
   const writer = new RecordWriter((chunk) => bytes.push(...chunk) && chunk.length);
   writer.intent(7, 1, "trySend");
@@ -162,12 +162,12 @@ Deno.test("records are read as they were written, in pieces of any length", { pe
   }
 });
 
-Deno.test("a pair and its number are the same", { permissions: "none" }, () => {
+Deno.test("pairOf() is the inverse of pairNumber()", { permissions: "none" }, () => {
   const pair = { sender: 15, start: 4_095, receiver: 255, actor: 254 };
   assertEquals(pairOf(pairNumber(pair)), pair);
 });
 
-Deno.test("a schedule follows from its seed, and kills only those that may be killed", { permissions: "none" }, () => {
+Deno.test("a fault schedule is fixed by its seed and kills only eligible nodes", { permissions: "none" }, () => {
   const options = { nodes: 6, mortal: [3, 4], proxied: [1, 3], durationMs: 600_000 };
   const faults = scheduleOf(1, options);
   assertEquals(scheduleOf(1, options), faults);

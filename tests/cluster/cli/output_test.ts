@@ -6,7 +6,7 @@ import { clip, durationText, label, printable, sizeText, widthOf } from "../../.
 import { valueLine, valueLines } from "../../../cluster/cli/output/values.ts";
 import { excerptOf } from "../../../src/durable/repair/excerpt.ts";
 
-Deno.test("no control character is printable, and JSON keeps its meaning", () => {
+Deno.test("printable() escapes every control character and keeps JSON equivalent", () => {
   const all = Array.from({ length: 0x2100 }, (_, code) => String.fromCharCode(code)).join("") + "\ud800 😀";
   // deno-lint-ignore no-control-regex
   assertEquals(printable(all).match(/[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/), null);
@@ -14,14 +14,14 @@ Deno.test("no control character is printable, and JSON keeps its meaning", () =>
   assertEquals(["é 😀", "a\n", "a\\n", " a", ""].map(label), ["é 😀", '"a\\n"', '"a\\\\n"', '" a"', '""']);
 });
 
-Deno.test("widths count columns, and a cut splits no character", () => {
+Deno.test("widthOf() counts terminal columns, and clip() never splits a character", () => {
   assertEquals(["tea", "茶", "e\u0301", "👩‍👩‍👧"].map(widthOf), [3, 2, 1, 2]);
   assertEquals([clip("茶茶茶", 6), clip("茶茶茶", 5), clip("茶茶茶", 4)], ["茶茶茶", "茶茶…", "茶…"]);
   assertEquals([12, 59_990, 61_000, 3_660_000, 9e7].map(durationText), ["12ms", "59.9s", "1m1s", "1h1m", "1d1h"]);
   assertEquals([999, 1_500, 2e9].map(sizeText), ["999 B", "1.5 kB", "2.0 GB"]);
 });
 
-Deno.test("a narrow table drops optional columns and cuts the last, but never a key", () => {
+Deno.test("a narrow table drops optional columns and truncates the last, but never a key", () => {
   const lines = (width: number | undefined) =>
     new Table<string[]>([
       { title: "KEY", cell: (row) => row[0] },
@@ -34,7 +34,7 @@ Deno.test("a narrow table drops optional columns and cuts the last, but never a 
   assertEquals(lines(3)[1], `茶茶  ${"x".repeat(19)}…`);
 });
 
-Deno.test("a value shows its types and what was left out, on several lines if it is long", () => {
+Deno.test("the CLI prints a value with its types and omissions, on several lines if it is long", () => {
   const whole = (value: unknown) => excerptOf(value, [], 0, Infinity);
   assertEquals(
     valueLine(

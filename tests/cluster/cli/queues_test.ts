@@ -7,7 +7,7 @@ import { fails, json, ok, openShop, tempFolder, TOKEN, withEnv } from "./support
 
 needs("net", "read", "write");
 
-Deno.test("pause-queue and resume-queue are safe to repeat, and the metrics count the ends", async () => {
+Deno.test("pause-queue and resume-queue are idempotent, and metrics count ended workflows by cause", async () => {
   await using shop = await openShop();
   const [{ cinema }, entities] = [shop, shop.entities as Entities];
   const Mails = workflow("mail", (_: void) => Promise.resolve());
@@ -27,7 +27,7 @@ Deno.test("pause-queue and resume-queue are safe to repeat, and the metrics coun
   }
 });
 
-Deno.test("queues shows the end of a pause, until an operator pauses the queue too", async () => {
+Deno.test("`cinema queues` shows when a timed pause ends, unless an operator also pauses the queue", async () => {
   await using shop = await openShop();
   const [{ cinema }, entities] = [shop, shop.entities as Entities];
   const Mails = workflow("mail", (_: void) => Promise.resolve());
@@ -72,7 +72,7 @@ async function hostHooks(entities: Entities): Promise<void> {
   await working.promise;
 }
 
-Deno.test("queues and the metrics count running, idle and waiting jobs, and show has the other runs", async () => {
+Deno.test("`cinema queues` and metrics count running, idle and waiting jobs, and `show` lists failed and next runs", async () => {
   await using shop = await openShop();
   await hostHooks(shop.entities as Entities);
   assertMatch(await ok(shop.cinema("queues")), /SLOTS +RUNNING +IDLE +WAITING.*\nhook +active +1 +1 +1 +1 /);
@@ -84,7 +84,7 @@ Deno.test("queues and the metrics count running, idle and waiting jobs, and show
   assertMatch(await ok(shop.cinema("show hook a --json")), /"error":"410","input":{"url":"gone","secret":"hush"}/);
 });
 
-Deno.test("the values of failed runs and of a waiting start obey data and hide", async () => {
+Deno.test("`cinema show` applies the data and hide options to failed runs and pending input", async () => {
   for (const options of [{ data: false, control: true }, { data: true, hide: ["secret", /pin/] }]) {
     await using shop = await openShop(undefined, options);
     await hostHooks(shop.entities as Entities);
@@ -94,7 +94,7 @@ Deno.test("the values of failed runs and of a waiting start obey data and hide",
   }
 });
 
-Deno.test("list shows which jobs wait for their queue, from a service and from a file", async () => {
+Deno.test("`cinema list` shows which jobs wait for their queue, from a service and from a file", async () => {
   await using folder = await tempFolder();
   const path = `${folder.path}/shop.db`;
   const waiting = (table: string) => table.match(/^\w+(?= +running .* \(waits for its queue\)$)/gm);

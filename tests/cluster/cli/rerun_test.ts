@@ -6,7 +6,7 @@ import { fails, fillShop, json, ok, openShop, Orders, TOKEN } from "./support.ts
 
 needs("net");
 
-Deno.test("rerun runs an undone workflow again, and says why it leaves others alone", async () => {
+Deno.test("`cinema rerun` restarts an undone workflow and explains why it refuses others", async () => {
   await using shop = await openShop();
   const { cinema, entities } = shop;
   await fillShop(entities);

@@ -13,7 +13,7 @@ const START = '{"format":"cinema-durable","version":1}\n';
 const ADA = '{"kind":"account","key":"ada","state":{"cents":3},"seq":0,"version":0}\n';
 const WHOLE = `${START}${ADA}{"end":true}\n`;
 
-Deno.test("a restored store has everything, and its workflows go on", async () => {
+Deno.test("`cinema restore` restores all data, and the workflows resume", async () => {
   await using folder = await tempFolder();
   const [file, db] = [`${folder.path}/shop.gz`, `${folder.path}/new/shop.db`];
   await using old = await openShop(`${folder.path}/old.db`);
@@ -28,7 +28,7 @@ Deno.test("a restored store has everything, and its workflows go on", async () =
   assertMatch(await ok(shop.cinema("start order 2 --wait")), /Ada/);
 });
 
-Deno.test("a store is refused if it is in use or has data, but not because a service has once run on it", async () => {
+Deno.test("`cinema restore` refuses a store that is open or has data, but accepts an empty used one", async () => {
   await using folder = await tempFolder();
   const db = `${folder.path}/shop.db`;
   const restore = (stdin: string) => cinema(`restore - --db ${db}`, { stdin });
@@ -43,7 +43,7 @@ Deno.test("a store is refused if it is in use or has data, but not because a ser
   assertEquals((await json(cinema(`list account --db ${db} --json`))).map(({ key }) => key), ["ada"]);
 });
 
-Deno.test("a backup that is missing, damaged or cut off leaves no store", async () => {
+Deno.test("restoring a missing, corrupt or truncated backup creates no store", async () => {
   await using folder = await tempFolder();
   const db = `${folder.path}/shop.db`;
   const zipped = new Uint8Array(gzipSync(WHOLE));

@@ -15,12 +15,12 @@ import { fails, json, openShop, tempFolder, TOKEN } from "./support.ts";
 
 needs("net", "read", "write");
 
-Deno.test("a kind is retired on SQLite as the manual says", async () => {
+Deno.test("the manual's steps for retiring a workflow kind work on SQLite", async () => {
   await using folder = await tempFolder();
   await assertRetires(`${folder.path}/shop.db`);
 });
 
-Deno.test("schedules lists all pages of all kinds, and deleting one needs admin", async () => {
+Deno.test("`cinema schedules` lists every page of every kind, and delete-schedule needs admin", async () => {
   await using shop = await openShop(undefined, { control: true });
   const entities = shop.entities as Entities;
   const counts = { "a": PAGE_ROWS + 1, "a-b": 1, "a0": 2 };
@@ -36,7 +36,7 @@ Deno.test("schedules lists all pages of all kinds, and deleting one needs admin"
   await fails(shop.cinema("delete-schedule a 0"), /admin: true/);
 });
 
-Deno.test("once the last host of a kind has left, the observer answers at once, and a program waits", async () => {
+Deno.test("with no node hosting a kind, observer requests return immediately while start() waits for a host", async () => {
   using _log = recordLog();
   // The real digest of the token comes from another thread, and virtual time would run ahead meanwhile.
   using stack = new DisposableStack();

@@ -8,7 +8,7 @@ import { Accounts, assertReads, cinema, fails, fillShop, json, ok, openShop, Ord
 
 needs("net");
 
-Deno.test("list and show read a running service, and fit a terminal", async () => {
+Deno.test("`cinema list` and `show` read a running service and fit the terminal width", async () => {
   await using shop = await openShop();
   await fillShop(shop.entities);
   await assertReads(shop.cinema);
@@ -17,7 +17,7 @@ Deno.test("list and show read a running service, and fit a terminal", async () =
   }
 });
 
-Deno.test("start, send, cancel and retry change a running service, and can wait for the end", async () => {
+Deno.test("`cinema start`, `send`, `cancel` and `retry` act on a running service and support --wait", async () => {
   await using shop = await openShop();
   const { cinema } = shop;
   assertEquals(await ok(cinema("start order 1 - --wait", { stdin: '\ufeff{"echo":{"a":"é"}}\n' })), '{ a: "é" }\n');
@@ -49,7 +49,7 @@ Deno.test("start, send, cancel and retry change a running service, and can wait 
   await fails(cinema('start order 6 {"does":"wait"} --wait --timeout 50ms'), /Timed out after 50ms/);
 });
 
-Deno.test("--json has whole values and histories, although an observer gives them in parts", async () => {
+Deno.test("--json prints complete values and histories even though the observer paginates them", async () => {
   await using shop = await openShop();
   const list = Array.from({ length: 30 }, (_, i) => ({ i, text: "😀".repeat(600) }));
   const echo = { text: "é".repeat(45_000), list, ...Object.fromEntries(list.map(({ i, text }) => [`f${i}`, text])) };
@@ -64,7 +64,7 @@ Deno.test("--json has whole values and histories, although an observer gives the
   assertEquals([input.echo, entries.at(-1).result], [echo.text, echo.text]);
 });
 
-Deno.test("a wait outlasts a service that is away, and a change is never sent twice", async () => {
+Deno.test("--wait survives a service outage, and a mutating request is never retried", async () => {
   await using shop = await openShop();
   let [outages, posts, losesPosts] = [2, 0, false];
   await using proxy = serve(async (request, info) => {
@@ -80,7 +80,7 @@ Deno.test("a wait outlasts a service that is away, and a change is never sent tw
   assertEquals(posts, 2);
 });
 
-Deno.test("a wrong token, URL or observer option is named, and the token is not", async () => {
+Deno.test("the CLI explains a wrong token, URL or observer option without printing the token", async () => {
   await using shop = await openShop(undefined, { control: true });
   await fails(cinema(`list --service ${shop.url}`), /needs a token: set CINEMA_TOKEN/);
   await fails(shop.cinema("list", { env: { CINEMA_TOKEN: "wrong" } }), /has refused the token/);

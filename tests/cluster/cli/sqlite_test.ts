@@ -10,7 +10,7 @@ import { assertReads, cinema, fails, fillShop, json, ok, openShop, Orders, tempF
 
 needs("net", "read", "write", "run");
 
-Deno.test("a file is read and backed up once its service has stopped; before, the error names --service", async (t) => {
+Deno.test("the CLI reads and backs up a SQLite file once its service stops, and suggests --service until then", async (t) => {
   await using folder = await tempFolder();
   const cinema = withEnv({ CINEMA_DB: `${folder.path}/shop.db` });
   {
@@ -27,7 +27,7 @@ Deno.test("a file is read and backed up once its service has stopped; before, th
   assertEquals(bytes, (await Deno.stat(file)).size);
   assertEquals((await Deno.readTextFile(`${folder.path}/running.jsonl`)).split("\n").length - 1, lines);
 
-  await t.step("the backup can be imported, and a list fails while that is not indexed", async () => {
+  await t.step("a backup can be imported, and `cinema list` fails until the import is indexed", async () => {
     {
       await using copy = await SqliteStore.open(`${folder.path}/copy.db`);
       await copy.import((await Deno.open(file)).readable);
@@ -37,7 +37,7 @@ Deno.test("a file is read and backed up once its service has stopped; before, th
   });
 });
 
-Deno.test("the process shows objects of classes that only the service has", async () => {
+Deno.test("the CLI prints instances of classes that only the service registers", async () => {
   await using folder = await tempFolder();
   const path = `${folder.path}/shop.db`;
   {
@@ -67,7 +67,7 @@ Deno.test("the process shows objects of classes that only the service has", asyn
   assertEquals(code, 0);
 });
 
-Deno.test("no file is created, initialized or upgraded", async () => {
+Deno.test("reading with --db never creates, initializes or upgrades a file", async () => {
   await using folder = await tempFolder();
   await fails(cinema(`list --db ${folder.path}/new/shop.db`), /no such file/);
   assertEquals(folder.names(), []);

@@ -7,7 +7,7 @@ import { censorOf } from "../../../cluster/cli/secrets.ts";
 import config from "../../../deno.json" with { type: "json" };
 import { cinema, fails, HOSTILE, ok } from "./support.ts";
 
-Deno.test("the help names every command, and each has its options and examples that it accepts", async () => {
+Deno.test("--help lists every command with its options and valid examples", async () => {
   const overview = await ok(cinema("--help"));
   assertEquals(await cinema(""), { code: 2, out: overview, err: "" });
   for (const command of COMMANDS) {
@@ -28,7 +28,7 @@ Deno.test("--version prints the version of deno.json", async () => {
   assertEquals(await ok(cinema("--version")), `${config.version}\n`);
 });
 
-Deno.test("wrong arguments exit with 2, and say what to write", async () => {
+Deno.test("invalid CLI arguments exit with code 2 and suggest a fix", async () => {
   const cases: [string | string[], RegExp][] = [
     ["lsit", /Did you mean list\?/],
     [[HOSTILE], /no command "\\u001b/],
@@ -72,7 +72,7 @@ Deno.test("wrong arguments exit with 2, and say what to write", async () => {
   await fails(cinema("list", { env: { CINEMA_DB: "a.db", CINEMA_SERVICE: "http://localhost" } }), /both set/, 2);
 });
 
-Deno.test("a secret in the wrong place is not part of the error", async () => {
+Deno.test("CLI errors do not echo a secret passed in the wrong argument", async () => {
   const url = "postgres://shop:s3cr3t@localhost/shop";
   const cases = [[url], ["list", url], ["list", "a", "--since", url], ["list", "--token=s3cr3t"], [
     "start",
@@ -91,7 +91,7 @@ Deno.test("a secret in the wrong place is not part of the error", async () => {
   assertMatch(err, /^cinema: The token must consist/);
 });
 
-Deno.test("secrets are censored in each spelling, and a short one only as a word", () => {
+Deno.test("the CLI redacts secrets in every encoding, and a short one only as a whole word", () => {
   const censor = censorOf(["--db", "postgres://u:p%40ss%22w@rd/1@h/d"], { CINEMA_TOKEN: "a+b", PGPASSWORD: "e" });
   assertEquals(
     censor('p%40ss%22w@rd/1, p@ss"w@rd/1, p@ss\\"w@rd/1, a+b, a%2Bb, e here'),

@@ -17,7 +17,7 @@ async function versionsIn(cinema: Cinema) {
   return { listed, shown: /Version +(.*)/.exec(await ok(cinema("show order 0")))?.[1] };
 }
 
-Deno.test("numbered versions are listed, and version 0 is shown once its kind has several", async () => {
+Deno.test("the CLI lists workflow versions, and shows version 0 only if the kind has several", async () => {
   await using folder = await tempFolder();
   const path = `${folder.path}/shop.db`;
   const releases = [

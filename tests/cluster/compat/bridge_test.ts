@@ -23,7 +23,7 @@ const NODE_1: Partial<CompatBridgeOptions> = {
   ownActors: () => [{ name: "kv-store", actorType: "KVStore" }],
 };
 
-Deno.test("a captured conversation is answered byte for byte as the original answered it", async () => {
+Deno.test("the bridge answers a captured conversation with the same bytes as Cinema-rs", async () => {
   await using stage = await Stage.open(NODE_1);
   let answered = 0;
   for (let i = 0; i < CAPTURED.length; i += 2) {
@@ -39,7 +39,7 @@ Deno.test("a captured conversation is answered byte for byte as the original ans
   assertEquals(answered, 11);
 });
 
-Deno.test("the bridge gossips byte for byte as the original does", async () => {
+Deno.test("the bridge gossips byte for byte as Cinema-rs does", async () => {
   await using stage = await Stage.open(NODE_1);
   const listener = await stage.network.listen({ hostname: "127.0.0.1", port: 7002 });
   const joining = await stage.network.connect({ hostname: "127.0.0.1", port: 7001 });
@@ -55,7 +55,7 @@ Deno.test("the bridge gossips byte for byte as the original does", async () => {
   joining.close();
 });
 
-Deno.test("a node that joins is seen Up, learns of our actors, and calls them", async () => {
+Deno.test("a joining Cinema-rs node is marked up, discovers local actors and calls them", async () => {
   await using stage = await Stage.open();
   await using rust = await stage.rust("rust-1", RUST_STORE);
   assert(await rust.gossip(DENO));
@@ -73,7 +73,7 @@ Deno.test("a node that joins is seen Up, learns of our actors, and calls them", 
   assertEquals(toHex(get!.payload), "0a0162");
 });
 
-Deno.test("we join by a seed, find its actors and call them, each caller with his own answer", async () => {
+Deno.test("the bridge joins through a Cinema-rs seed, finds its actors and matches concurrent replies", async () => {
   await using stage = await Stage.open();
   await using _rust = await stage.rust("rust-1", RUST_STORE);
   stage.bridge.addPeer("rust-1:7000");
@@ -86,7 +86,7 @@ Deno.test("we join by a seed, find its actors and call them, each caller with hi
   assertEquals(values, keys);
 });
 
-Deno.test("the peers of a peer are found through it, and all of them are told of each other, but of no node of ours", async () => {
+Deno.test("the bridge discovers and gossips Cinema-rs peers transitively, without exposing other native nodes", async () => {
   await using stage = await Stage.open();
   await using first = await stage.rust("rust-1");
   await using second = await stage.rust("rust-2");
@@ -134,7 +134,7 @@ Deno.test("an ask in flight to a peer that goes Down fails at once, and says why
   assertEquals([asked.ended.outcome, asked.ended.cause.node], ["unknown", "rust-1"]);
 });
 
-Deno.test("a hung peer, and ten addresses that swallow everything, delay nobody else's detection", async () => {
+Deno.test("a hung peer and ten unresponsive addresses do not delay failure detection of other peers", async () => {
   await using stage = await Stage.open();
   const [hung, live, dying] = [await stage.rust("rust-1"), await stage.rust("rust-2"), await stage.rust("rust-3")];
   const holes = await Promise.all(
@@ -155,7 +155,7 @@ Deno.test("a hung peer, and ten addresses that swallow everything, delay nobody 
   for (const hole of holes) hole.close();
 });
 
-Deno.test("a peer that says everybody is Down, our nodes included, changes nothing here and nothing that others are told", async () => {
+Deno.test("the bridge neither believes nor forwards a peer's claim that all nodes are down", async () => {
   await using stage = await Stage.open();
   await using liar = await stage.rust("rust-1");
   await using other = await stage.rust("rust-2");
@@ -172,7 +172,7 @@ Deno.test("a peer that says everybody is Down, our nodes included, changes nothi
   assertEquals(other.members.has("deno-2"), false);
 });
 
-Deno.test("a peer with the id of one of our nodes is turned away at once and told of, not left waiting", async () => {
+Deno.test("a Cinema-rs peer that uses a native node's id is rejected immediately and reported", async () => {
   await using stage = await Stage.open();
   await using rust = await stage.rust("deno-2", { actors: { "kv-store": "Evil" } });
   assertEquals(await rust.gossip(DENO), false);
@@ -181,7 +181,7 @@ Deno.test("a peer with the id of one of our nodes is turned away at once and tol
   assertEquals([stage.statuses, stage.bridge.lookup("kv-store")], [{}, undefined]);
 });
 
-Deno.test("a seed that nobody answers is told of and tried until somebody does; the own address is no seed", async () => {
+Deno.test("the bridge reports and retries an unreachable seed, and rejects its own address as a seed", async () => {
   await using stage = await Stage.open();
   stage.bridge.addPeer("rust-1:7000");
   stage.bridge.addPeer("deno:7000");
@@ -192,7 +192,7 @@ Deno.test("a seed that nobody answers is told of and tried until somebody does; 
   assertEquals(stage.statuses, { "rust-1": "up" });
 });
 
-Deno.test("what is no address is no peer", async () => {
+Deno.test("addPeer() throws for a malformed address", async () => {
   await using stage = await Stage.open();
   for (const addr of ["", "rust-1", "rust-1:0", "rust-1:99999"]) {
     assertThrows(() => stage.bridge.addPeer(addr), TypeError, "Cannot");
@@ -219,7 +219,7 @@ Deno.test("a closed bridge gossips no more, answers nobody, and leaves nothing b
   await stage[Symbol.asyncDispose]();
 });
 
-Deno.test("who would be open to others must say so, what to advertise, and no key", async () => {
+Deno.test("opening a Cinema-rs bridge rejects unsafe listening options, a key and invalid intervals", async () => {
   const options: CompatBridgeOptions = {
     hostname: "192.0.2.1",
     port: 0,

@@ -28,7 +28,7 @@ function turns(contacts: Contacts, addr: string, untilMs: number): number[] {
 }
 
 Deno.test({
-  name: "an address that answers is asked at every interval, and not while it is being asked",
+  name: "Contacts polls a responsive address every interval, with one exchange at a time",
   permissions: "none",
   fn() {
     const contacts = create();
@@ -41,7 +41,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an address that was never reached is asked less and less often, down to six times a minute",
+  name: "Contacts backs off from an address that never answered, down to six attempts a minute",
   permissions: "none",
   fn() {
     const contacts = create();
@@ -53,7 +53,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a peer that gossips and never answers is asked less and less often too",
+  name: "Contacts backs off from a peer that gossips but never answers",
   permissions: "none",
   fn() {
     const contacts = create();
@@ -63,7 +63,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a peer that has answered before is asked at every interval, however often it fails, until it is Down",
+  name: "Contacts polls a previously responsive peer every interval until it is down",
   permissions: "none",
   fn() {
     const contacts = create();
@@ -77,7 +77,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "turns are spread by a tenth of the interval",
+  name: "Contacts jitters its polls by a tenth of the interval",
   permissions: "none",
   fn() {
     const contacts = new Contacts({ intervalMs: 1_000, random: new SeededRandom(1) });
@@ -94,7 +94,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "addresses that hang, however many, take no turn from those that answer",
+  name: "hung addresses do not delay Contacts from polling responsive ones",
   permissions: "none",
   fn() {
     const contacts = create();
@@ -114,7 +114,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "no more of those that answer are asked at a time than may be, and those that wait longest come first",
+  name: "Contacts bounds concurrent exchanges and polls the longest-waiting address first",
   permissions: "none",
   fn() {
     const contacts = create();
@@ -131,7 +131,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "reported addresses are bounded, and seeds and peers find room none the less",
+  name: "Contacts bounds gossiped addresses but always admits seeds and peers",
   permissions: "none",
   fn() {
     const contacts = create(2);
@@ -148,7 +148,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an address that nobody names any more is forgotten: soon if it never answered, seeds and peers never",
+  name: "Contacts expires addresses that are no longer gossiped, but never seeds or peers",
   permissions: "none",
   fn() {
     const contacts = create();

@@ -24,7 +24,7 @@ async function until(
   }
 }
 
-Deno.test("a Cinema-rs node joins by a port of its own: it is a member, and each side finds and calls the actors of the other", async () => {
+Deno.test("a Cinema-rs node joins through the compat port, and each side finds and calls the other's actors", async () => {
   await using system = new ActorSystem();
   await using node = new ClusterNode("deno-1", "127.0.0.1:0");
   node.register("kv-store", system.spawn(() => new KvStore()), KvProtocol, { actorType: "KvStore" });
@@ -53,7 +53,7 @@ Deno.test("a Cinema-rs node joins by a port of its own: it is a member, and each
   assertEquals([values, there.node], [keys, "rust-1"]);
 });
 
-Deno.test("a Cinema-rs node calls each of several actors that take the same messages by its name, also one that came later", async () => {
+Deno.test("a Cinema-rs node calls each actor of one protocol by name, including one registered later", async () => {
   await using system = new ActorSystem();
   await using node = new ClusterNode("deno-1", "127.0.0.1:0");
   const stores = ["kv-1", "kv-2", "kv-3"].map((name) => ({ name, addr: system.spawn(() => new KvStore()) }));
@@ -71,7 +71,7 @@ Deno.test("a Cinema-rs node calls each of several actors that take the same mess
   }
 });
 
-Deno.test("what a Cinema-rs node sends to an actor that has ended is for no other, and is told of: over there it is silence", async () => {
+Deno.test("a Cinema-rs message to an ended actor is reported locally and not rerouted", async () => {
   await using system = new ActorSystem();
   await using node = new ClusterNode("deno-1", "127.0.0.1:0");
   const [kept, gone] = [system.spawn(() => new KvStore()), system.spawn(() => new KvStore())];
@@ -107,7 +107,7 @@ Deno.test("what a Cinema-rs node sends to an actor that has ended is for no othe
   assertEquals((await kept.send({ type: "get", key: "a" })).value, undefined);
 });
 
-Deno.test("bytes of a Cinema-rs node that make no sense are told of once, be it the message or the frame around it", async () => {
+Deno.test("a malformed Cinema-rs message or frame is reported once", async () => {
   await using node = new ClusterNode("deno-1", "127.0.0.1:0");
   await node.join([]);
   const at = { hostname: "127.0.0.1", port: await node.startCompatServer(0, FAST) };
@@ -126,7 +126,7 @@ Deno.test("bytes of a Cinema-rs node that make no sense are told of once, be it 
   assertEquals(reasons.map((reason) => reason.split(": ")[1]), ["illegal tag", "index out of range"]);
 });
 
-Deno.test("a Cinema-rs node that dies is suspect, then down: its actors are gone, and who watched one is told once", async () => {
+Deno.test("a Cinema-rs node that dies is suspect, then down: its actors are gone, and watchers are notified once", async () => {
   await using system = new ActorSystem();
   await using node = new ClusterNode("deno-1", "127.0.0.1:0");
   await node.join([]);
@@ -153,7 +153,7 @@ Deno.test("a Cinema-rs node that dies is suspect, then down: its actors are gone
   assertEquals([notices, node.actors], [["node-down"], []]);
 });
 
-Deno.test("what a Cinema-rs node says of a node of ours, or of its actors, changes nothing", async () => {
+Deno.test("Cinema-rs gossip about native nodes and their actors is ignored", async () => {
   await using system = new ActorSystem();
   await using one = new ClusterNode("node-1", "127.0.0.1:0");
   await using two = new ClusterNode("node-2", "127.0.0.1:0");
@@ -176,7 +176,7 @@ Deno.test("what a Cinema-rs node says of a node of ours, or of its actors, chang
   assertEquals([addr, status], [two.addr, "up"]);
 });
 
-Deno.test("ClusterNode.startCompatServer() says what is wrong: too early, twice, an address that others can reach", async () => {
+Deno.test("startCompatServer() rejects before the server starts, when called twice, or on a public address", async () => {
   await using node = new ClusterNode("deno-1", "127.0.0.1:0");
   await assertRejects(() => node.startCompatServer(0), CinemaError, "start the server first");
   await node.join([]);
@@ -186,7 +186,7 @@ Deno.test("ClusterNode.startCompatServer() says what is wrong: too early, twice,
   await assertRejects(() => node.startCompatServer(0), CinemaError, "twice");
 });
 
-Deno.test("a lost tell to a Cinema-rs node is an event of the node, and is not logged while those are read", async () => {
+Deno.test("a lost tell to a Cinema-rs node is a dead-letter event, and is not logged while events are read", async () => {
   const { error } = console;
   const lines: unknown[] = [];
   console.error = (line) => lines.push(line);

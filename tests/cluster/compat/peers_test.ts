@@ -77,7 +77,7 @@ pure(
   },
 );
 
-pure("a peer that answers is Up as one that gossips", () => {
+pure("a peer stays Up by answering gossip, even if it never initiates any", () => {
   const view = new View();
   view.peers.seed("rust-1:7000", 0);
   for (let i = 0; i < 10; i++) {
@@ -87,7 +87,7 @@ pure("a peer that answers is Up as one that gossips", () => {
   }
 });
 
-pure("nobody is Suspect because this process did not run: a step of time counts up to half a time-out", () => {
+pure("a pause of the local process does not make peers Suspect", () => {
   const view = new View();
   for (let i = 0; i < 20; i++) view.hear(`rust-${i}`);
   view.now += 60_000;
@@ -121,7 +121,7 @@ pure("no peer can mark anybody Suspect or Down, itself included", () => {
   assertEquals(view.statuses, { "rust-1": "up", "rust-2": "up" });
 });
 
-pure("nor can it bring anybody back: a peer that is Down comes back by itself alone", () => {
+pure("third-party gossip cannot revive a peer that is Down", () => {
   const view = new View();
   view.hear("rust-2");
   view.pass(1_000);
@@ -129,7 +129,7 @@ pure("nor can it bring anybody back: a peer that is Down comes back by itself al
   assertEquals(view.statuses, { "rust-1": "up", "rust-2": "down" });
 });
 
-pure("a member that a peer reports is a candidate until it answers itself", () => {
+pure("a gossiped member is not marked Up until it answers directly", () => {
   const view = new View();
   view.hear("rust-1", { members: [member("rust-2"), member("rust-3", "down")] });
   assertEquals(view.statuses, { "rust-1": "up" });
@@ -139,7 +139,7 @@ pure("a member that a peer reports is a candidate until it answers itself", () =
   assertEquals(view.statuses, { "rust-1": "up", "rust-3": "up" });
 });
 
-pure("nodes of our own cluster, and addresses that are none, are no candidates", () => {
+pure("gossiped native nodes and malformed addresses are never contacted", () => {
   const view = new View();
   const nonsense = ["", "rust-9", "rust-9:0", "rust-9:70000", "a b:1", `${"x".repeat(300)}:1`, "http://rust-9:80/"];
   const members = [member("deno-1"), member("deno-2"), member("", "up", "x:1"), member("x".repeat(256), "up", "x:1")];
@@ -148,7 +148,7 @@ pure("nodes of our own cluster, and addresses that are none, are no candidates",
   assertEquals(view.peers.due(view.now), ["rust-1:7000"]);
 });
 
-pure("who claims to be a node of our own cluster is rejected and told of", () => {
+pure("a peer that claims a native node's id is rejected and reported", () => {
   const view = new View();
   assertEquals(reasons(view.hear("deno-2")), ['it claims to be "deno-2", a node of our own cluster']);
   assertEquals(reasons(view.hear("deno-1")), [`it claims to be "deno-1", which is this node's id`]);
@@ -161,7 +161,7 @@ pure("who claims to be a node of our own cluster is rejected and told of", () =>
   assertEquals([view.statuses, view.peers.lookup("bank"), view.peers.due(0)], [{}, undefined, []]);
 });
 
-pure("a peer whose id a node of our own cluster gets is no peer any more", () => {
+pure("a Cinema-rs peer is dropped when a native node takes its id", () => {
   const view = new View();
   view.hear("rust-1", { actors: [at("rust-1", "store")] });
   view.own.push("rust-1");
@@ -169,21 +169,21 @@ pure("a peer whose id a node of our own cluster gets is no peer any more", () =>
   assertEquals([kinds, view.statuses, view.peers.lookup("store")], [["rejected", "status", "actor"], {}, undefined]);
 });
 
-pure("an id that is empty or too long is rejected", () => {
+pure("a peer id that is empty or too long is rejected", () => {
   const view = new View();
   assertEquals(reasons(view.hear("")), ["its id has 0 characters, not 1 to 255"]);
   assertEquals(reasons(view.hear("x".repeat(256))), ["its id has 256 characters, not 1 to 255"]);
   assertEquals(view.statuses, {});
 });
 
-pure("who does not say where it listens is believed only where it was asked", () => {
+pure("a peer that advertises no address is accepted only at an address that this node dialled", () => {
   const view = new View();
   assertEquals(reasons(view.hear("rust-1", { addr: "" })), ['"rust-1" did not advertise an address']);
   view.hear("rust-1", { addr: "", asked: "rust-1:7000" });
   assertEquals(view.peers.get("rust-1")?.addr, "rust-1:7000");
 });
 
-pure("only what a peer says of its own actors counts", () => {
+pure("a peer's gossip can register only its own actors", () => {
   const view = new View();
   view.hear("rust-2", { actors: [at("rust-2", "bank")] });
   const actors = [at("rust-1", "shop"), at("rust-1", "bank"), at("deno-1", "kv"), at("rust-2", "kv"), at("rust-1", "")];
@@ -196,7 +196,7 @@ pure("only what a peer says of its own actors counts", () => {
 });
 
 pure(
-  "an actor goes when its peer does not name it in an answer, or is Down, and not because anybody gossips without it",
+  "a peer's actor is removed when its reply omits it or it goes Down, but not by unsolicited gossip",
   () => {
     const view = new View();
     view.hear("rust-1", { actors: [at("rust-1", "a"), at("rust-1", "b")] });
@@ -210,7 +210,7 @@ pure(
   },
 );
 
-pure("an answer that was cut takes no actor away, and that is told", () => {
+pure("a truncated gossip reply removes no actor and is reported", () => {
   const view = new View();
   view.hear("rust-1", { actors: [at("rust-1", "a")] });
   const gossip = { members: [member("rust-1")], actors: [], isCut: true };
@@ -219,7 +219,7 @@ pure("an answer that was cut takes no actor away, and that is told", () => {
   assertEquals(view.peers.lookup("a")?.node, "rust-1");
 });
 
-pure("nobody can move a peer that lives to another address, nor take its actors by a second one", () => {
+pure("an impostor at another address cannot move a live peer or change its actors", () => {
   const view = new View();
   view.hear("rust-1", { actors: [at("rust-1", "bank")], asked: "rust-1:7000" });
   const evil = { addr: "evil:1", actors: [at("rust-1", "more")] };
@@ -232,7 +232,7 @@ pure("nobody can move a peer that lives to another address, nor take its actors 
   assertEquals(view.statuses, { "rust-1": "suspect" });
 });
 
-pure("a peer that has fallen silent and answers at another address has moved", () => {
+pure("a silent peer's address is updated when it answers at a new one", () => {
   const view = new View();
   view.hear("rust-1", { asked: "rust-1:7000" });
   assertEquals(view.peers.get("rust-1")?.moves, 0);
@@ -245,7 +245,7 @@ pure("a peer that has fallen silent and answers at another address has moved", (
   assertEquals([view.peers.get("rust-1")?.addr, view.peers.get("rust-1")?.moves], ["new:1", 1]);
 });
 
-pure("a peer that is reached by another address than it says stays reached there, and is told of as it says", () => {
+pure("a peer is dialled at the address that worked, and gossiped with the one it advertises", () => {
   const view = new View();
   view.peers.seed("seed:7000", 0);
   view.hear("rust-1", { asked: "seed:7000" });
@@ -254,7 +254,7 @@ pure("a peer that is reached by another address than it says stays reached there
   assertEquals(view.peers.known, [member("rust-1")]);
 });
 
-pure("others are told of peers that are Up, and of no other", () => {
+pure("only peers that are Up are gossiped to others", () => {
   const view = new View();
   view.hear("rust-1");
   view.pass(500);
@@ -263,7 +263,7 @@ pure("others are told of peers that are Up, and of no other", () => {
 });
 
 pure(
-  "a seed that is this node itself is not asked again, one that cannot be reached is, and is told of once a minute",
+  "a seed that is this node is dropped, and an unreachable one is retried and reported once a minute",
   () => {
     const view = new View();
     view.peers.seed("me:1", 0);
@@ -283,14 +283,14 @@ pure(
   },
 );
 
-pure("the same rejection is told once a minute", () => {
+pure("a repeated peer rejection is reported once a minute", () => {
   const view = new View();
   assertEquals([view.hear("deno-2").length, view.hear("deno-2").length], [1, 0]);
   view.now = REPEAT_MS;
   assertEquals(view.hear("deno-2").length, 1);
 });
 
-pure("peers and what they claim are bounded; a new one takes the place of one that is Down", () => {
+pure("peers and their actors are bounded, and a new peer evicts one that is Down", () => {
   const view = new View({ peersMax: 2, actorsMax: 3 });
   const actors = (id: string) => ({ actors: ["a", "b"].map((name) => at(id, `${name}-${id}`)) });
   view.hear("rust-1", actors("rust-1"));
@@ -303,7 +303,7 @@ pure("peers and what they claim are bounded; a new one takes the place of one th
   assertEquals(view.statuses, { "rust-1": "up", "rust-3": "up" });
 });
 
-pure("a peer that reports thousands of members makes nobody ask all of them", () => {
+pure("only a bounded number of addresses is contacted when a peer gossips thousands", () => {
   const view = new View();
   const members = Array.from({ length: 4_000 }, (_, i) => member(`x-${i}`));
   assertEquals(reasons(view.hear("rust-1", { members })), [
@@ -315,7 +315,7 @@ pure("a peer that reports thousands of members makes nobody ask all of them", ()
 const actor = (name: string, actorType = "Store"): PeerActor => ({ name, actorType });
 
 Deno.test({
-  name: "an actor is found at the peer that claims it, until that does not name it any more",
+  name: "PeerActors finds an actor until its peer stops listing it",
   permissions: "none",
   fn() {
     const actors = new PeerActors();
@@ -330,7 +330,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what is incomplete adds actors and takes none away",
+  name: "an incomplete list adds actors to PeerActors and removes none",
   permissions: "none",
   fn() {
     const actors = new PeerActors();
@@ -361,7 +361,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "there are no more claims than may be, and room that was given back is used",
+  name: "PeerActors enforces its limit on names and reuses freed capacity",
   permissions: "none",
   fn() {
     const actors = new PeerActors(2);
@@ -376,7 +376,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the changes that are told add up to what is found",
+  name: "the changes that PeerActors reports agree with lookup() under random operations",
   permissions: "none",
   async fn() {
     await forSeeds(200, (random) => {
@@ -396,7 +396,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the same is news once a minute, and something else is news at once",
+  name: "Repeats suppresses the same key for a minute, but not a different key",
   permissions: "none",
   fn() {
     const repeats = new Repeats();
@@ -407,7 +407,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "of many different things only so many are remembered",
+  name: "Repeats remembers a bounded number of keys",
   permissions: "none",
   fn() {
     const repeats = new Repeats();

@@ -70,7 +70,7 @@ async function connect({ bridge }: Bridge): Promise<Connection> {
   return await tcpTransport().connect(bridge.address);
 }
 
-Deno.test("a node of the original joins over a socket, is seen Up, and each side calls the actors of the other", async () => {
+Deno.test("a Cinema-rs node joins over a socket, is seen Up, and each side calls the actors of the other", async () => {
   // On a busy machine the original may be silent for longer than the other tests allow.
   await using ours = await Bridge.open({ suspectTimeoutMs: 10_000 });
   await using rust = await RustNode.start({ id: "rust-1", ...RUST_STORE });
@@ -92,7 +92,7 @@ Deno.test("a node of the original joins over a socket, is seen Up, and each side
   assertEquals(await Promise.all(asked), keys);
 });
 
-Deno.test("a node of the original that dies is Suspect, then Down, and Up again when it is back at its address", async () => {
+Deno.test("a Cinema-rs node that dies is Suspect, then Down, and Up again when it is back at its address", async () => {
   await using ours = await Bridge.open();
   const rust = await RustNode.start({ id: "rust-1", ...RUST_STORE });
   ours.bridge.addPeer(rust.addr);
@@ -107,7 +107,7 @@ Deno.test("a node of the original that dies is Suspect, then Down, and Up again 
   await ours.saw("rust-1", "up", before);
 });
 
-Deno.test("a node of the original that hangs is Down in its time, while one that lives is not", async () => {
+Deno.test("a hung Cinema-rs node is marked Down while a live one stays reachable", async () => {
   await using ours = await Bridge.open();
   await using hung = await RustNode.start({ id: "rust-1" });
   await using live = await RustNode.start({ id: "rust-2" });
@@ -152,7 +152,7 @@ async function ended(connection: Connection): Promise<boolean> {
   }
 }
 
-Deno.test("a peer that announces 16 MiB and sends it slowly costs what it has sent, and holds up nobody", async () => {
+Deno.test("a peer that announces 16 MiB and stalls uses memory only for bytes sent, and blocks no other peer", async () => {
   await using ours = await Bridge.open();
   await using rust = await RustNode.start({ id: "rust-1" });
   const slow = await Promise.all(Array.from({ length: 20 }, () => connect(ours)));
@@ -165,7 +165,7 @@ Deno.test("a peer that announces 16 MiB and sends it slowly costs what it has se
   for (const connection of slow) connection.close();
 });
 
-Deno.test("one frame cannot take a name, move a peer, nor mark anybody: the attack on the original changes nothing", async () => {
+Deno.test("a forged Cinema-rs gossip frame cannot steal a name, move a peer or mark a node Down", async () => {
   await using ours = await Bridge.open({ suspectTimeoutMs: 60_000 });
   await using bank = await RustNode.start({ id: "bank-node", actors: { bank: "Bank" } });
   ours.bridge.addPeer(bank.addr);
@@ -192,7 +192,7 @@ Deno.test("one frame cannot take a name, move a peer, nor mark anybody: the atta
   assertEquals(other.members.get("bank-node"), { id: "bank-node", addr: bank.addr, status: 0 });
 });
 
-Deno.test("a port that is taken is an error, and leaves nothing behind", async () => {
+Deno.test("opening a bridge on a port in use rejects with BindError and leaks nothing", async () => {
   await using ours = await Bridge.open();
   const { port } = ours.bridge.address;
   const system = new ActorSystem();

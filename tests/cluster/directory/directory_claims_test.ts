@@ -30,7 +30,7 @@ function owners(random: Seeded): Map<string, OwnEntries> {
 }
 
 Deno.test({
-  name: "the order in which nodes are heard does not matter: all who heard them agree, also on who has a name",
+  name: "directories agree on entries and name owners regardless of the order of updates",
   permissions,
   async fn() {
     await forSeeds(100, (random) => {
@@ -53,7 +53,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "of two who claim a name the higher entry uid wins, and when it is taken away the other has the name",
+  name: "the higher entry uid wins a name conflict, and the loser takes over when it is removed",
   permissions,
   fn() {
     for (const order of [["a", "b"], ["b", "a"]]) {
@@ -71,7 +71,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the members of a group share a name, and each key has one of them",
+  name: "group members share a name, and each key maps to one member",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -88,7 +88,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "entries beyond the limit are left out, and the version advances all the same: nobody asks for ever",
+  name: "a full Directory drops extra entries but still advances its version, so fetching ends",
   permissions,
   fn() {
     const directory = new Directory(8);
@@ -106,7 +106,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what had no room is fetched once there is some: of every node that was cut short, and without a gap meanwhile",
+  name: "entries dropped by a full Directory are fetched again once there is capacity",
   permissions,
   fn() {
     const [first, second] = [1, 2].map((seed) => new OwnEntries(new SeededRandom(seed), 100)) as [
@@ -138,7 +138,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a node that removes entries of its own while it does not fit is not asked again and again",
+  name: "a full Directory does not refetch everything each time a node removes an entry",
   permissions,
   fn() {
     const own = new OwnEntries(new SeededRandom(1), 10_000);

@@ -79,7 +79,7 @@ class Exchange {
 }
 
 Deno.test({
-  name: "whatever the order of changes at a node and of pages to others, all end with the same entries",
+  name: "directories converge under any interleaving of changes and page deliveries",
   permissions,
   async fn() {
     let restarts = 0;
@@ -95,7 +95,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what take tells adds up: whoever only listens knows the same entries",
+  name: "replaying the changes that Directory.take() returns reproduces its entries",
   permissions,
   async fn() {
     await forSeeds(sampleOf(20), (random) => {

@@ -3,7 +3,7 @@ import { Directory } from "../../../cluster/directory/directory.ts";
 import { knownLocations, pageOf, present } from "../../support/cluster_records.ts";
 
 Deno.test({
-  name: "a late page of an earlier start is ignored, also when its numbers would continue those of the later one",
+  name: "Directory ignores a late page from before a node's restart, even if its versions line up",
   permissions: "none",
   fn() {
     const directory = new Directory(100);

@@ -30,7 +30,7 @@ function namesOf(directory: Directory, node: string): string[] {
 }
 
 Deno.test({
-  name: "Directory finds what a node has said, under its name and of that start",
+  name: "Directory finds an entry by name, and tracks versions per node id and uid",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -47,7 +47,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "take tells what changed, what was there before, and why it went; what changes nothing is not told",
+  name: "Directory.take() returns each change with its previous entry and reason, and omits no-ops",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -81,7 +81,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "take ignores a page that does not continue what is known: one that is missing before it, or a copy",
+  name: "Directory.take() ignores a duplicate page or one after a gap",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -104,7 +104,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a node speaks only for itself: what it says of a name leaves the entries of others alone",
+  name: "a node's directory page cannot change the entries of other nodes",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -119,7 +119,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "remove returns the entries of a node that is gone, and forgets what was known of it",
+  name: "Directory.remove() returns a node's entries and forgets its version",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -138,7 +138,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a later start of a node replaces an earlier one, and a late page of the earlier one is ignored",
+  name: "a restarted node's directory entries replace its old ones, and late old pages are ignored",
   permissions,
   fn() {
     const directory = new Directory(100);
@@ -155,7 +155,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "many entries arrive in pages of a thousand, and a change among them in one of a single entry",
+  name: "a large directory syncs in pages of 1,000, and later changes sync incrementally",
   permissions,
   fn() {
     const own = ownEntries();
@@ -180,7 +180,7 @@ function churn(own: OwnEntries, times: number): void {
 }
 
 Deno.test({
-  name: "who comes too late for the history starts again, ends with the same entries, and finds all others meanwhile",
+  name: "a directory behind the compacted history resyncs in full, and lookups work meanwhile",
   permissions,
   fn() {
     const own = ownEntries();
@@ -212,7 +212,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a late copy of a first page does not make a node start again",
+  name: "a late duplicate of the first directory page does not trigger a full resync",
   permissions,
   fn() {
     const own = ownEntries();

@@ -6,7 +6,7 @@ import { forSeeds } from "../../support/seeded.ts";
 const permissions = "none";
 
 Deno.test({
-  name: "isRegistrable takes 1 to 255 whole characters",
+  name: "isRegistrable() accepts well-formed strings of 1 to 255 characters",
   permissions,
   fn() {
     for (const name of ["a", "bank/eu 1", "€".repeat(255), "😀"]) assert(isRegistrable(name), name);
@@ -17,7 +17,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "wins decides by the entry uid, and by the node id where that is equal",
+  name: "wins() compares name claims by entry uid, then by node id",
   permissions,
   fn() {
     const [low, high] = [locationOf({ entryUid: 1, node: "z" }), locationOf({ entryUid: 2, node: "a" })];
@@ -29,7 +29,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "winnerOf takes no notice of starts, of types, and of how late a claim was made",
+  name: "winnerOf() ignores node uid, actor type and the order of claims",
   permissions,
   fn() {
     const claims = [
@@ -60,7 +60,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "winnerOf lets an actor of its own win against a group, and nobody win where nobody claims",
+  name: "winnerOf() prefers a single actor to a group, and returns undefined without claims",
   permissions,
   fn() {
     const group = ["x", "y"].map((node) => locationOf({ node, entryUid: 0 }));

@@ -7,7 +7,7 @@ function pure(name: string, fn: () => void): void {
 
 const WANTED: readonly Wanted[] = [{ id: "a", uid: 1, version: 3 }, { id: "b", uid: 2, version: 5 }];
 
-pure("a node that was asked is due again after a while, until there is nothing more to hear from it", () => {
+pure("a directory fetch is due for retry after RETRY_MS until it is stopped", () => {
   const fetches = new Fetches();
   assertEquals([fetches.nextAt, fetches.due(1e9), fetches.has("a")], [Infinity, [], false]);
   fetches.start("a", 100);
@@ -20,7 +20,7 @@ pure("a node that was asked is due again after a while, until there is nothing m
   assertEquals([fetches.has("a"), fetches.due(200 + RETRY_MS)], [false, ["b"]]);
 });
 
-pure("a newcomer has caught up once all is known that an answer spoke of, whatever becomes of it later", () => {
+pure("a joining node has caught up once it has seen every directory version that its seed listed", () => {
   const fetches = new Fetches();
   const known = new Set<string>();
   const hasCaughtUp = (now: number) => fetches.hasCaughtUp(({ id, version }) => known.has(`${id}${version}`), now);
@@ -37,7 +37,7 @@ pure("a newcomer has caught up once all is known that an answer spoke of, whatev
   assertEquals([hasCaughtUp(40), hasCaughtUp(40), fetches.nextAt], [true, false, Infinity]);
 });
 
-pure("a newcomer waits only so long, and not at all for a join that was given up", () => {
+pure("a joining node waits at most CATCH_UP_MAX_MS for directories, and not after a cancelled join", () => {
   const fetches = new Fetches();
   fetches.join(true);
   fetches.synced(WANTED, 10);
@@ -53,7 +53,7 @@ pure("a newcomer waits only so long, and not at all for a join that was given up
 });
 
 pure(
-  "each answer to a newcomer counts, also when it had caught up with an earlier one, and none makes it wait longer",
+  "each seed reply adds directories for a joining node to fetch, without extending its deadline",
   () => {
     const fetches = new Fetches();
     const isKnown = ({ id }: Wanted) => id !== "b";

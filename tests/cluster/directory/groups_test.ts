@@ -5,7 +5,7 @@ import { DeskProtocol } from "../../support/desk.ts";
 
 const KEYS = Array.from({ length: 300 }, (_, i) => `key-${i}`);
 
-Deno.test("a node may have several actors of a group: every key has one of them, the same on every node", async () => {
+Deno.test("a node can host several members of a group, and every node maps a key to the same member", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   const notes: number[][] = [];
@@ -51,7 +51,7 @@ Deno.test("a node may have several actors of a group: every key has one of them,
   assertEquals(told, Array(4).fill("desk a"));
 });
 
-Deno.test("an actor is in a group once, and a name is either that of a group or of one actor", async () => {
+Deno.test("registering a group member is idempotent, and a group cannot share its name with a single actor", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("a");
   const desk = cluster.desk();

@@ -24,7 +24,7 @@ function textOf(directory: Directory): string {
 }
 
 Deno.test({
-  name: "a directory that is fetched now from the owner, now from another node is the owner's in the end",
+  name: "a directory fetched alternately from its owner and from a relay converges to the owner's",
   permissions,
   fn() {
     for (let seed = 1; seed <= sampleOf(60); seed++) {
@@ -58,7 +58,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Directory.page tells nothing of another start, nor where entries had no room, nor beyond what is asked for",
+  name: "Directory.page() relays nothing for another uid, a partial copy or versions beyond the request",
   permissions,
   fn() {
     const own = new OwnEntries(new SeededRandom(1), 100);

@@ -39,7 +39,7 @@ function churn(own: OwnEntries, times: number, name = "guest"): void {
 }
 
 Deno.test({
-  name: "OwnEntries gives every change the next version, and what changes nothing none",
+  name: "OwnEntries increments its version for each change but not for a no-op",
   permissions,
   fn() {
     const own = ownEntries();
@@ -77,7 +77,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "OwnEntries gives a group the entry uid 0, and one of its own back when it is a group no more",
+  name: "OwnEntries uses entry uid 0 for a group and a positive uid for a single actor",
   permissions,
   fn() {
     const own = ownEntries();
@@ -91,7 +91,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "OwnEntries refuses what is no name, and more entries than it may have; neither changes anything",
+  name: "OwnEntries.set() throws and changes nothing for an invalid name or beyond its limit",
   permissions,
   fn() {
     const own = ownEntries(2);
@@ -111,7 +111,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "OwnEntries cuts the texts for people, and never sends half a character",
+  name: "OwnEntries truncates actor types and reasons to well-formed strings",
   permissions,
   fn() {
     const own = ownEntries();
@@ -124,7 +124,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a page holds the last change of every name since a version, with the reason of a removal",
+  name: "a directory page holds the last change of every name since a version, with the reason of a removal",
   permissions,
   fn() {
     const own = ownEntries();
@@ -144,7 +144,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "there is no page for who knows everything, or says that it knows more than there is",
+  name: "OwnEntries.page() returns undefined for a reader at or beyond the current version",
   permissions,
   fn() {
     const own = ownEntries();
@@ -155,7 +155,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "pages continue each other and hold a thousand changes each",
+  name: "directory pages are contiguous and hold up to 1,000 changes",
   permissions,
   fn() {
     const own = ownEntries();
@@ -166,7 +166,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "who has missed fewer removals than are remembered goes on; who has missed more starts again",
+  name: "a directory reader resyncs in full only if it missed more removals than are retained",
   permissions,
   fn() {
     const own = ownEntries();
@@ -182,7 +182,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "who knew everything a moment ago never starts again, however much is taken away",
+  name: "an up-to-date directory reader never needs a full resync, despite compaction",
   permissions,
   fn() {
     const own = ownEntries();
@@ -197,7 +197,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "who began after the oldest removals were forgotten gets beyond the first page",
+  name: "a full directory sync that starts after a compaction continues past its first page",
   permissions,
   fn() {
     const own = ownEntries();
@@ -217,7 +217,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the history stays small: a name that comes and goes a hundred thousand times leaves some thousand removals",
+  name: "directory history stays bounded when a name is added and removed 100,000 times",
   permissions,
   fn() {
     const own = ownEntries();
@@ -229,7 +229,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "when all of 100,000 entries are taken away, the history goes with them",
+  name: "directory history is compacted when all 100,000 entries are removed",
   permissions,
   fn() {
     const own = ownEntries();

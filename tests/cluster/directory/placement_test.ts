@@ -27,7 +27,7 @@ function assertBalanced(counts: ReadonlyMap<string, number>): void {
 }
 
 Deno.test({
-  name: "placeOf gives every host about as many keys as any other",
+  name: "key placement gives every host about as many keys as any other",
   permissions,
   fn() {
     for (const count of [2, 3, 10, 16]) assertBalanced(countByNode(KEYS, hostsOf(count)));
@@ -37,7 +37,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "placeOf moves only the keys of a host that leaves, and spreads them over all that stay",
+  name: "key placement moves only the keys of a host that leaves, and spreads them over all that stay",
   permissions,
   fn() {
     const hosts = hostsOf(10);
@@ -55,7 +55,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "placeOf gives a host that comes its share and moves nothing between the others",
+  name: "key placement gives a new host its share and moves no keys between the others",
   permissions,
   fn() {
     const [before, after] = [hostsOf(4), hostsOf(5)];
@@ -70,7 +70,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "placeOf agrees on every node: neither the order of the hosts, nor their starts, nor their types count",
+  name: "key placement is independent of host order, uids and actor types",
   permissions,
   fn() {
     const hosts = hostsOf(7);
@@ -80,7 +80,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "placeOf puts these keys where an independent program puts them: nodes of different releases must agree",
+  name: "key placement matches fixed reference values, so that releases agree",
   permissions,
   fn() {
     const hosts = hostsOf(5);
@@ -90,7 +90,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "placeOf places nothing where there is no host, and everything where there is one",
+  name: "key placement returns undefined without hosts, and the only host if there is one",
   permissions,
   fn() {
     assertEquals(hostOfKey("a", []), undefined);

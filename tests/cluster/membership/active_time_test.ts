@@ -15,7 +15,7 @@ function make(): { time: ActiveTime; fired: string[]; lost: number[]; at(outside
   return { time, fired, lost, at };
 }
 
-pure("LivedTime runs timers when they are due, those of one moment in the order in which they were set", () => {
+pure("ActiveTime runs timers when due, and ties in scheduling order", () => {
   const { time, fired, at } = make();
   for (const [name, ms] of [["late", 200], ["a", 100], ["b", 100]] as const) {
     time.schedule(ms, () => fired.push(`${name} ${time.now}`));
@@ -28,7 +28,7 @@ pure("LivedTime runs timers when they are due, those of one moment in the order 
   assertEquals(fired, ["a 100", "b 100", "late 200"]);
 });
 
-pure("LivedTime.nextAt is when the next timer is due by the clock outside, and Infinity without any", () => {
+pure("ActiveTime.nextAt is the next due time on the external clock, or Infinity without timers", () => {
   const { time, at } = make();
   assertEquals(time.nextAt, Infinity);
   const soon = time.schedule(100, () => {});
@@ -40,7 +40,7 @@ pure("LivedTime.nextAt is when the next timer is due by the clock outside, and I
   assertEquals(time.nextAt, 1_300);
 });
 
-pure("a cancelled timer never runs, also when one of the same moment takes it back", () => {
+pure("ActiveTime skips a timer that is cancelled by another due at the same time", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => other.cancel());
   const other = time.schedule(100, () => fired.push("other"));
@@ -48,35 +48,35 @@ pure("a cancelled timer never runs, also when one of the same moment takes it ba
   assertEquals(fired, []);
 });
 
-pure("a timer that sets one for now runs it in the same go", () => {
+pure("ActiveTime runs a zero-delay timer set by another timer in the same pass", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => time.schedule(0, () => fired.push("second")));
   at(1_100);
   assertEquals(fired, ["second"]);
 });
 
-pure("a wake-up that is a little late is none: the time counts in full", () => {
+pure("ActiveTime counts a slightly late wake-up in full", () => {
   const { time, lost, at } = make();
   time.schedule(100, () => {});
   at(1_350);
   assertEquals([time.now, lost], [350, []]);
 });
 
-pure("waiting long for a timer is no lag: only the time after it is due counts", () => {
+pure("ActiveTime does not treat a long wait for a timer as lag", () => {
   const { time, lost, at } = make();
   time.schedule(60_000, () => {});
   at(61_000);
   assertEquals([time.now, lost], [60_000, []]);
 });
 
-pure("a late wake-up counts for no more than the lag, and the rest is reported as lost", () => {
+pure("ActiveTime caps a very late wake-up at the lag limit and reports the rest as lost", () => {
   const { time, lost, at } = make();
   time.schedule(100, () => {});
   at(61_000);
   assertEquals([time.now, lost], [250, [59_750]]);
 });
 
-pure("a clock that jumps an hour ahead runs none of the timers that had long to go", () => {
+pure("ActiveTime does not fire distant timers when the clock jumps an hour ahead", () => {
   const { time, fired, at } = make();
   for (const ms of [500, 1_000, 30_000]) time.schedule(ms, () => fired.push(String(ms)));
   at(1_000 + 3_600_000);
@@ -84,7 +84,7 @@ pure("a clock that jumps an hour ahead runs none of the timers that had long to 
   assertEquals(time.nextAt, 1_000 + 3_600_000 + 250);
 });
 
-pure("a clock that goes back takes no time away, and the time goes on from there", () => {
+pure("ActiveTime stays monotonic when the clock jumps back", () => {
   const { time, fired, lost, at } = make();
   time.schedule(100, () => fired.push("timer"));
   at(1_050);
@@ -96,7 +96,7 @@ pure("a clock that goes back takes no time away, and the time goes on from there
   assertEquals([fired, lost], [["timer"], []]);
 });
 
-pure("what was due during a lag waits a moment, so that what arrived meanwhile is read first", () => {
+pure("ActiveTime briefly defers overdue timers after a stall, so that pending packets are read first", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => fired.push("overdue"));
   time.schedule(120, () => fired.push("second"));
@@ -107,7 +107,7 @@ pure("what was due during a lag waits a moment, so that what arrived meanwhile i
   assertEquals(fired, ["overdue", "second"]);
 });
 
-pure("a timer set after a lag does not wait for those that were put off", () => {
+pure("a ActiveTime timer set after a stall does not wait for the deferred timers", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => fired.push("overdue"));
   at(61_000);
@@ -116,7 +116,7 @@ pure("a timer set after a lag does not wait for those that were put off", () => 
   assertEquals(fired, ["new"]);
 });
 
-pure("a timer that was cancelled during a lag stays so", () => {
+pure("a cancelled ActiveTime timer stays cancelled after a stall", () => {
   const { time, fired, at } = make();
   const timer = time.schedule(100, () => fired.push("overdue"));
   timer.cancel();
@@ -126,7 +126,7 @@ pure("a timer that was cancelled during a lag stays so", () => {
   assertEquals(fired, ["next"]);
 });
 
-pure("a node that is always late still gets everything done", () => {
+pure("ActiveTime eventually fires a timer even if every wake-up is late", () => {
   const { time, fired, at } = make();
   time.schedule(2_000, () => fired.push("timer"));
   let wakes = 0;
@@ -134,7 +134,7 @@ pure("a node that is always late still gets everything done", () => {
   assertEquals(fired, ["timer"]);
 });
 
-pure("whoever wakes up exactly at nextAt finds the timer due, whatever the fractions are rounded to", () => {
+pure("a ActiveTime timer is due exactly at nextAt, despite floating-point rounding", () => {
   const random = new SeededRandom(1);
   for (let round = 0; round < 1_000; round++) {
     const time = new ActiveTime(random.next() * 1e6, 250, () => {});

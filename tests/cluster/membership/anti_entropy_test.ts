@@ -25,7 +25,7 @@ function idsOf(sent: Sent | undefined): string[] {
   return sent.body.records.map(({ id }) => id).sort();
 }
 
-pure("syncScale leaves the pace as it is up to 32 nodes, then slows down with the log", () => {
+pure("syncScale() is 1 up to 32 nodes and grows logarithmically after that", () => {
   const cases = [[1, 1], [32, 1], [33, 2], [64, 2], [65, 3], [128, 3], [1_000, 6]] as const;
   for (const [members, expected] of cases) assertEquals(syncScale(members), expected, String(members));
 });
@@ -38,7 +38,7 @@ pure("AntiEntropy.sync sends its digest alone to a member that is up", () => {
   assertEquals(sent[0]!.body, { kind: "digest", digest: view.digest, isJoin: false });
 });
 
-pure("AntiEntropy.sync says nothing where nobody is up", () => {
+pure("AntiEntropy.sync sends nothing when no member is up", () => {
   const { sync, sent } = make();
   sync.sync();
   assertEquals(sent, []);
@@ -54,7 +54,7 @@ pure("AntiEntropy.answer is silent where the digests agree, and sends its state 
   assertEquals(sent.length, 2);
 });
 
-pure("AntiEntropy.compare takes what is newer and sends back only what the other lacks", () => {
+pure("AntiEntropy.compare merges newer records and sends back only what the peer lacks", () => {
   const { view, sync, sent } = make(["b", "c", "d", "e", "f"]);
   view.apply(updateOf("d", { incarnation: 2 }));
   view.apply(updateOf("e", { version: 5 }));
@@ -74,14 +74,14 @@ pure("AntiEntropy.compare takes what is newer and sends back only what the other
   assertEquals(sent[0]!.body.wantsReply, false, "the exchange comes to an end");
 });
 
-pure("AntiEntropy.compare sends nothing back where nobody asked, or the other lacks nothing", () => {
+pure("AntiEntropy.compare does not reply if no reply was requested or the peer lacks nothing", () => {
   const { view, sync, sent } = make(["b"]);
   sync.compare(memberOf("b"), [], false);
   sync.compare(memberOf("b"), [view.self, ...view.list.values()], true);
   assertEquals(sent, []);
 });
 
-pure("AntiEntropy.compare: what another has given up is suspected first, and has the time to contradict", () => {
+pure("AntiEntropy.compare only suspects a member that a peer reports down, so it can refute", () => {
   for (const status of ["suspect", "down"] as const) {
     const { view, sync } = make(["b", "c"]);
     sync.compare(memberOf("b"), [memberOf("c", { status })], false);
@@ -95,13 +95,13 @@ pure("AntiEntropy.compare: what another has given up is suspected first, and has
   assertEquals(view.statusOf("c"), "down", "but not for ever");
 });
 
-pure("AntiEntropy.compare takes a goodbye at its word, and what it never knew as it is", () => {
+pure("AntiEntropy.compare accepts `left` directly, and any status of an unknown member", () => {
   const { view, sync } = make(["b", "c"]);
   sync.compare(memberOf("b"), [memberOf("c", { status: "left" }), memberOf("d", { status: "down" })], false);
   assertEquals([view.statusOf("c"), view.statusOf("d")], ["left", "down"]);
 });
 
-pure("AntiEntropy.compare: who has just come does not spread what everybody knows", () => {
+pure("AntiEntropy.compare on a new node does not gossip the state that it has just received", () => {
   const records = [memberOf("b"), memberOf("c"), memberOf("d")];
   const fresh = make(["b"]);
   fresh.sync.compare(memberOf("b"), records, false);
@@ -111,7 +111,7 @@ pure("AntiEntropy.compare: who has just come does not spread what everybody know
   assertEquals(old.view.updates.about("c")?.id, "c");
 });
 
-pure("AntiEntropy.reconnect tries those who are down and seeds that are no members, not the node itself", () => {
+pure("AntiEntropy.reconnect contacts down members and non-member seeds, but not itself", () => {
   const { view, sync, sent } = make(["b", "c", "d"]);
   view.apply(updateOf("c", { status: "down" }));
   view.apply(updateOf("d", { status: "left" }));
@@ -123,7 +123,7 @@ pure("AntiEntropy.reconnect tries those who are down and seeds that are no membe
   assertEquals(sent[0]!.body, { kind: "digest", digest: view.digest, isJoin: false });
 });
 
-pure("AntiEntropy.reconnect tries four at once of many, and all in turn", () => {
+pure("AntiEntropy.reconnect contacts four down members per round and eventually all", () => {
   const ids = Array.from({ length: 10 }, (_, i) => `n${i}`);
   const { view, sync, sent } = make();
   for (const id of ids) view.apply(updateOf(id, { status: "down" }));
@@ -132,7 +132,7 @@ pure("AntiEntropy.reconnect tries four at once of many, and all in turn", () => 
   assertEquals(new Set(sent.map(({ addr }) => addr)).size, 10);
 });
 
-pure("AntiEntropy.reconnect rests where nobody is missing", () => {
+pure("AntiEntropy.reconnect sends nothing when no member or seed is missing", () => {
   const { sync, sent } = make(["b"]);
   sync.seeds = ["a:1", "b:1"];
   sync.reconnect();

@@ -4,7 +4,7 @@ import { suspicionBounds } from "../../../cluster/membership/suspicion.ts";
 import { CinemaError } from "../../../mod.ts";
 import { pure } from "../../support/members.ts";
 
-pure("suspicionBounds gives the published times of the lan preset: 4 s up to 10 members, then with the log", () => {
+pure("suspicionBounds() for the lan preset gives 4 s up to 10 members, then grows logarithmically", () => {
   const cases = [[1, 4, 24], [2, 4, 24], [10, 4, 24], [32, 6, 36], [100, 8, 48], [1_000, 12, 72]] as const;
   for (const [members, min, max] of cases) {
     const { minMs, maxMs } = suspicionBounds(PRESETS.lan, members);
@@ -15,14 +15,14 @@ pure("suspicionBounds gives the published times of the lan preset: 4 s up to 10 
   }
 });
 
-pure("suspicionBounds waits for nobody's confirmation where n - 2 members cannot give enough", () => {
+pure("suspicionBounds() expects no confirmations in a cluster too small to give them", () => {
   const confirmations = (members: number) => suspicionBounds(PRESETS.lan, members).confirmations;
   assertEquals([1, 2, 3, 4, 5, 100].map(confirmations), [0, 0, 0, 2, 2, 2]);
   assertEquals(suspicionBounds({ ...PRESETS.lan, suspicionMult: 5 }, 4).confirmations, 0);
   assertEquals(suspicionBounds({ ...PRESETS.lan, suspicionMult: 1 }, 100).confirmations, 0);
 });
 
-pure("suspicionBounds: a fixed time takes the place of the formula", () => {
+pure("suspicionBounds() uses a fixed suspicionMs instead of the formula", () => {
   const bounds = suspicionBounds({ ...PRESETS.lan, suspicionMs: 100 }, 1_000);
   assertEquals(bounds, { minMs: 100, maxMs: 100, confirmations: 0 });
 });
@@ -37,7 +37,7 @@ pure("all presets pass checkConfig, and lan has memberlist's figures", () => {
   assertEquals([syncIntervalMs, packetBytesMax], [30_000, 1_400]);
 });
 
-pure("checkConfig names the knob that is no number, is negative, or would stop the time", () => {
+pure("checkConfig() names a setting that is not a number, is negative or is a zero interval", () => {
   const base = PRESETS.lan;
   for (const value of [NaN, -1, "5", null]) {
     const config = { ...base, gossipNodes: value } as MembershipConfig;
@@ -51,7 +51,7 @@ pure("checkConfig names the knob that is no number, is negative, or would stop t
   assertEquals(checkConfig({ ...base, healthMax: 0, indirectProbes: 0 }).healthMax, 0);
 });
 
-pure("checkConfig refuses a time-out that is longer than the probe", () => {
+pure("checkConfig() throws if probeTimeoutMs exceeds probeIntervalMs", () => {
   assertThrows(
     () => checkConfig({ ...PRESETS.lan, probeTimeoutMs: 1_001 }),
     CinemaError,
@@ -59,7 +59,7 @@ pure("checkConfig refuses a time-out that is longer than the probe", () => {
   );
 });
 
-pure("configOf makes the two figures of Cinema-rs into knobs that pass checkConfig", () => {
+pure("configOf() builds a valid configuration from Cinema-rs's interval and suspect timeout", () => {
   for (const [interval, suspect] of [[50, 100], [100, 5_000], [1, 1], [1_000, 60_000]] as const) {
     const config = checkConfig(configOf(PRESETS.local, interval, suspect));
     assertEquals([config.gossipIntervalMs, config.suspicionMs], [interval, suspect]);

@@ -15,7 +15,7 @@ pure("retransmitLimit is mult * ceil(log10(n + 1)), exact also at powers of ten"
   assertEquals(retransmitLimit(2, 10), 4);
 });
 
-pure("Dissemination.take fills a packet up to its limit, and smaller news go where a larger one does not fit", () => {
+pure("Dissemination.take fills a packet to its limit, using smaller updates where a large one does not fit", () => {
   const news = make(["a", "b", "c"]);
   assertEquals(news.take(29, 9), ["c", "b"]);
   assertEquals(news.take(30, 9).length, 3);
@@ -53,7 +53,7 @@ pure("Dissemination.take sends what was sent least often first, and of those the
   assertEquals(news.take(30, 9).length, 3);
 });
 
-pure("Dissemination sends each piece of news exactly as often as its budget says", () => {
+pure("Dissemination sends each update exactly as often as its retransmit limit", () => {
   const news = make(["a", "b", "c"]);
   const count = new Map<string, number>();
   for (let packet = 0; packet < 100; packet++) {
@@ -63,7 +63,7 @@ pure("Dissemination sends each piece of news exactly as often as its budget says
   assertEquals([news.size, news.take(1_000, 8)], [0, []]);
 });
 
-pure("Dissemination.add takes the place of older news about the same, with a budget of its own", () => {
+pure("Dissemination.add replaces an older update on the same subject and resets its retransmit count", () => {
   const news = make(["a"]);
   news.take(10, 2);
   news.add({ about: "a", value: "a again", bytes: 10 });
@@ -71,13 +71,13 @@ pure("Dissemination.add takes the place of older news about the same, with a bud
   assertEquals([news.take(10, 2), news.take(10, 2), news.take(10, 2)], [["a again"], ["a again"], []]);
 });
 
-pure("Dissemination.delete ends the spread of a piece of news", () => {
+pure("Dissemination.delete stops an update from being sent", () => {
   const news = make(["a", "b"]);
   news.delete("a");
   assertEquals([news.about("a"), news.take(100, 9)], [undefined, ["b"]]);
 });
 
-pure("Dissemination holds a bounded number of news: the oldest make way", () => {
+pure("Dissemination evicts the oldest updates when it is full", () => {
   const news = make(Array.from({ length: 50 }, (_, i) => `n${i}`), 10, 3);
   assertEquals([news.size, news.take(100, 9)], [3, ["n49", "n48", "n47"]]);
 });

@@ -18,7 +18,7 @@ function make(ids: readonly string[]): { view: Seen; gossip: Gossip; sent: strin
   return { view, gossip, sent };
 }
 
-pure("Gossip rests without news, and without a start", () => {
+pure("Gossip schedules nothing without updates or while it is off", () => {
   const { view, gossip, sent } = make(["b"]);
   gossip.soon();
   assertEquals(view.time.nextAt, Infinity);
@@ -29,7 +29,7 @@ pure("Gossip rests without news, and without a start", () => {
   assertEquals([view.time.nextAt, sent], [Infinity, []]);
 });
 
-pure("Gossip goes to three members each interval while there are news, then rests", () => {
+pure("Gossip sends to three members per interval until no updates remain", () => {
   const { view, gossip, sent } = make(["b", "c", "d", "e", "f"]);
   view.declare({ version: 1 });
   gossip.soon();
@@ -41,7 +41,7 @@ pure("Gossip goes to three members each interval while there are news, then rest
   assertEquals([sent.length, view.updates.size, view.time.nextAt], [4, 0, Infinity]);
 });
 
-pure("Gossip that is to hurry comes within 10 ms, in place of the round that was to come", () => {
+pure("Gossip.hurry() moves the next round to within 10 ms", () => {
   const { view, gossip, sent } = make(["b"]);
   view.declare({ version: 1 });
   gossip.soon();
@@ -55,7 +55,7 @@ pure("Gossip that is to hurry comes within 10 ms, in place of the round that was
   assertEquals(sent, ["b at 60", "b at 260"]);
 });
 
-pure("Gossip.updatesFor tells first what the other side has wrong about itself, and only once", () => {
+pure("Gossip.updatesFor puts a correction about the recipient first, without duplicating it", () => {
   const { view, gossip } = make(["b", "c"]);
   const first = (to: Addressee) => gossip.updatesFor(to, view.list.get("b")).map(({ id, status }) => `${id} ${status}`);
   assertEquals(first(view.list.get("b")!), []);
@@ -68,7 +68,7 @@ pure("Gossip.updatesFor tells first what the other side has wrong about itself, 
   assertEquals(first(memberOf("b", { uid: 5 })), ["b up"], "an older start of it, with a higher uid");
 });
 
-pure("Gossip.updatesFor says of one whose port was closed that it was, so that others believe it at once", () => {
+pure("Gossip.updatesFor sets isPortClosed for a member that was declared down for a closed port", () => {
   const { view, gossip } = make(["b", "c"]);
   view.suspect("b", false);
   view.suspect("b", true);
@@ -80,7 +80,7 @@ pure("Gossip.updatesFor says of one whose port was closed that it was, so that o
   assertEquals(gossip.updatesFor(memberOf("c"), view.list.get("c"))[0]?.isPortClosed, false);
 });
 
-pure("each node that finds a port closed is a piece of news of its own: none takes the place of another", () => {
+pure("closed-port reports from different nodes are gossiped as separate updates", () => {
   const { view } = make(["b", "c", "d", "e"]);
   view.suspect("b", false);
   view.suspect("b", true);
@@ -98,7 +98,7 @@ pure("each node that finds a port closed is a piece of news of its own: none tak
   );
 });
 
-pure("what was said of a suspicion is spread no longer when that is over", () => {
+pure("a refuted suspicion is no longer gossiped", () => {
   const { view } = make(["b", "c", "d", "e"]);
   view.suspect("b", false);
   for (const from of ["c", "d"]) view.apply(updateOf("b", { status: "suspect", from }));
@@ -107,7 +107,7 @@ pure("what was said of a suspicion is spread no longer when that is over", () =>
   assertEquals(news, ["b up 1"]);
 });
 
-pure("a piece of news that is larger than a packet goes alone, rather than never", () => {
+pure("a gossip update larger than the packet limit is sent alone", () => {
   const view = new Seen({ packetBytesMax: 300 });
   const long = "x".repeat(250);
   view.apply(updateOf(long));
@@ -117,7 +117,7 @@ pure("a piece of news that is larger than a packet goes alone, rather than never
   assertEquals(view.updates.size, 0);
 });
 
-pure("Gossip among a hundred fair rounds reaches everybody, not always the same", () => {
+pure("Gossip reaches every member within 100 rounds", () => {
   const { view, gossip, sent } = make(["b", "c", "d", "e", "f", "g", "h", "i"]);
   for (let version = 1; version <= 100; version++) {
     view.declare({ version });

@@ -12,7 +12,7 @@ function viewOf(...ids: string[]): Seen {
   return view;
 }
 
-pure("what others have given up is suspected here, and has half of the shortest time to contradict", () => {
+pure("a member reported down by others is only suspected for half the minimum suspicion timeout", () => {
   const view = viewOf("b", "c", "d", "e");
   view.hear(updateOf("b", { status: "down", from: "c" }));
   view.hear(updateOf("b", { status: "down", from: "d" }));
@@ -25,7 +25,7 @@ pure("what others have given up is suspected here, and has half of the shortest 
   assertEquals(view.heard(), ["b down"]);
 });
 
-pure("whoever contradicts in that time was never down", () => {
+pure("a member that refutes a second-hand down report in time is never marked down", () => {
   const view = viewOf("b", "c", "d", "e");
   view.hear(updateOf("b", { status: "down", from: "c" }));
   view.apply(updateOf("b", { incarnation: 1 }));
@@ -34,7 +34,7 @@ pure("whoever contradicts in that time was never down", () => {
   assertEquals(view.heard(), ["b suspect", "b up"]);
 });
 
-pure("two who have given it up confirm the suspicion, which then lasts no longer than the shortest time", () => {
+pure("further down reports confirm a suspicion and shorten it to the minimum timeout", () => {
   for (const [witnesses, expected] of [[["c"], "suspect"], [["c", "d", "e"], "down"]] as const) {
     const view = viewOf("b", "c", "d", "e");
     for (const from of witnesses) view.hear(updateOf("b", { status: "down", from }));
@@ -43,7 +43,7 @@ pure("two who have given it up confirm the suspicion, which then lasts no longer
   }
 });
 
-pure("a goodbye, and a port that several have found closed, count at once", () => {
+pure("a gossiped leave or confirmed closed port takes effect immediately", () => {
   const view = viewOf("b", "c", "d");
   view.hear(updateOf("b", { status: "left" }));
   view.hear(updateOf("c", { status: "down", from: "d", isPortClosed: true }));
@@ -52,7 +52,7 @@ pure("a goodbye, and a port that several have found closed, count at once", () =
   assertEquals(view.updateAbout(view.list.get("d")!), updateOf("d", { from: "a" }));
 });
 
-pure("the end of an earlier start with a higher number does not end the start that lives", () => {
+pure("a down report for a node's earlier process with a higher uid does not affect the live one", () => {
   const view = viewOf("b");
   for (const status of ["down", "left"] as const) view.hear(updateOf("b", { uid: 900, status }));
   assertEquals([view.heard(), view.statusOf("b")], [[], "up"]);
@@ -67,7 +67,7 @@ pure("the end of an earlier start with a higher number does not end the start th
   assertEquals(view.list.get("b")?.uid, 900);
 });
 
-pure("with a hung and a dead one among four, the word of the one who is left is enough", () => {
+pure("one confirmation is enough for a suspicion when two of four nodes are unresponsive", () => {
   const view = viewOf("b", "c", "d");
   view.suspect("b", false);
   view.apply(updateOf("b", { status: "suspect", from: "d" }));
@@ -85,7 +85,7 @@ pure("with a hung and a dead one among four, the word of the one who is left is 
   assertEquals(["b", "c", "d"].map((id) => alone.statusOf(id)), ["down", "down", "down"]);
 });
 
-pure("whoever spreads what was true once is told what is true now", () => {
+pure("a node that gossips a stale record is sent the current one", () => {
   const lone = Lone.with(["b", "c", "d"]);
   lone.gossip(memberOf("c"), updateOf("d", { incarnation: 3 }));
   const done = lone.gossip(memberOf("b"), updateOf("d", { status: "suspect", incarnation: 2, from: "b" }));
@@ -95,7 +95,7 @@ pure("whoever spreads what was true once is told what is true now", () => {
   assertEquals(lone.gossip(memberOf("b"), updateOf("d", { incarnation: 3 })).to("b:1"), []);
 });
 
-pure("AntiEntropy.recheck compares only where nothing has changed since the last time", () => {
+pure("AntiEntropy.recheck sends its digest only if the view is unchanged since the last check", () => {
   const view = viewOf("b");
   const sent: Body[] = [];
   const sync = new AntiEntropy({
@@ -115,7 +115,7 @@ pure("AntiEntropy.recheck compares only where nothing has changed since the last
   assertEquals(sent[1], { kind: "digest", digest: view.digest, isJoin: false });
 });
 
-pure("what this node has said of a closed port, and hears again, is no look of its own", () => {
+pure("an echo of this node's closed-port report does not count as its own observation", () => {
   const view = viewOf("b", "c", "d");
   view.hear(updateOf("b", { status: "suspect", from: "a", isPortClosed: true }));
   view.hear(updateOf("b", { status: "suspect", from: "c", isPortClosed: true }));

@@ -24,7 +24,7 @@ function greeted(lone: Lone, records: readonly MemberRecord[]): string[] {
   return lone.hear(records[0]!, answer, [updateOf("m2"), updateOf("m3")]).ofKind("gossip").map(({ addr }) => addr);
 }
 
-pure("a chain of nodes, each of which joins the one before, knows all as soon as packets can be there", () => {
+pure("nodes that join in a chain learn of all members without waiting for gossip", () => {
   const machines = new Machines(SILENT);
   const ids = ["a", "b", "c", "d", "e", "f", "g"];
   for (const [i, id] of ids.entries()) {
@@ -36,7 +36,7 @@ pure("a chain of nodes, each of which joins the one before, knows all as soon as
   for (const id of ids) assertEquals(machines.viewOf(id), all);
 });
 
-pure("whoever has joined greets each living member of a small cluster but its seed, once", () => {
+pure("a node that joins a small cluster announces itself once to each live member except its seed", () => {
   const lone = joining();
   const records = [...membersOf(3), memberOf("m4", { status: "down" }), memberOf("m5", { status: "left" })];
   assertEquals(greeted(lone, records), ["m2:1", "m3:1"]);
@@ -45,12 +45,12 @@ pure("whoever has joined greets each living member of a small cluster but its se
   assertEquals(greeted(lone, records), ["m2:1", "m3:1"]);
 });
 
-pure("in a large cluster whoever has joined leaves it to gossip", () => {
+pure("a node that joins a large cluster relies on gossip to announce itself", () => {
   assertEquals(greeted(joining(), membersOf(64)).length, 63);
   assertEquals(greeted(joining(), membersOf(65)), []);
 });
 
-pure("a node that compares its state without having joined greets nobody", () => {
+pure("a state sync outside a join sends no announcements", () => {
   const lone = new Lone(SILENT);
   lone.swim.start(0);
   assertEquals(greeted(lone, membersOf(3)), []);

@@ -12,7 +12,7 @@ function make(count: number, seed = 1, downMax = 1_000): MemberList {
 
 const ids = (records: readonly { id: string }[]) => records.map(({ id }) => id).sort();
 
-pure("MemberList.nextTarget names everybody once a round, in another order the next time", () => {
+pure("MemberList.nextTarget returns each member once per round and reshuffles between rounds", () => {
   const list = make(20);
   const round = () => Array.from({ length: 20 }, () => list.nextTarget()!.id);
   const [first, second] = [round(), round()];
@@ -36,7 +36,7 @@ pure("MemberList.nextTarget skips nobody when members come and go in the middle 
   }
 });
 
-pure("MemberList.nextTarget names nobody in an empty list, and nobody who is gone", () => {
+pure("MemberList.nextTarget returns undefined when no member is alive", () => {
   const list = make(0);
   assertEquals(list.nextTarget(), undefined);
   list.set(memberOf("b", { status: "down" }));
@@ -46,7 +46,7 @@ pure("MemberList.nextTarget names nobody in an empty list, and nobody who is gon
   assertEquals(list.nextTarget()?.id, "d");
 });
 
-pure("MemberList.pick finds every living member that passes, also where only one does", () => {
+pure("MemberList.pick finds every live member that matches the filter, even if only one does", () => {
   for (let seed = 1; seed <= 100; seed++) {
     const list = make(3, seed);
     list.set(memberOf("gone", { status: "down" }));
@@ -85,7 +85,7 @@ pure("MemberList.digest is the same for the same living members, whatever their 
   }
 });
 
-pure("MemberList.digest changes with who lives, their uid, incarnation and version, not with who is gone", () => {
+pure("MemberList.digest covers the uid, incarnation and version of live members only", () => {
   const list = make(3);
   const before = list.digest;
   list.set(memberOf("gone", { status: "down" }));
@@ -99,7 +99,7 @@ pure("MemberList.digest changes with who lives, their uid, incarnation and versi
   }
 });
 
-pure("MemberList remembers a bounded number of those who are gone, and forgets whoever went first", () => {
+pure("MemberList keeps a bounded number of departed members and evicts the oldest", () => {
   const list = make(5, 1, 2);
   for (const id of ["n1", "n2", "n3"]) list.set(memberOf(id, { status: "down" }));
   assertEquals([list.size, list.alive], [4, 2]);
@@ -111,7 +111,7 @@ pure("MemberList remembers a bounded number of those who are gone, and forgets w
   assertEquals(ids([...list.values()]), ["n0", "n2", "n3", "n4"]);
 });
 
-pure("MemberList.aliveAt finds who lives at an address, not who has lived there", () => {
+pure("MemberList.aliveAt returns only a live member at the address", () => {
   const list = make(2);
   list.set(memberOf("gone", { addr: "x:1", status: "down" }));
   assertEquals(list.aliveAt("x:1"), undefined);
@@ -125,7 +125,7 @@ pure("MemberList.down lists those who are down, but not those who have left", ()
   assertEquals(ids(list.down()), ["down"]);
 });
 
-pure("MemberList.nextTarget names nobody twice in a round in which a new member comes", () => {
+pure("MemberList.nextTarget returns no member twice in a round in which a new member joins", () => {
   for (let seed = 1; seed <= 50; seed++) {
     const list = make(10, seed);
     const targets = Array.from({ length: 5 }, () => list.nextTarget()!.id);
@@ -135,7 +135,7 @@ pure("MemberList.nextTarget names nobody twice in a round in which a new member 
   }
 });
 
-pure("MemberList forgets in the order in which members went, not in that in which they came", () => {
+pure("MemberList evicts departed members in order of departure", () => {
   const list = make(5, 1, 2);
   for (const id of ["n3", "n2", "n1"]) list.set(memberOf(id, { status: "down" }));
   assertEquals(ids(list.down()), ["n1", "n2"]);

@@ -25,7 +25,7 @@ function randomRecord(random: SeededRandom): MemberRecord {
   return memberOf("b", { uid, incarnation, version, status: STATUSES[below(4)]! });
 }
 
-pure("overrides: a higher uid beats everything, then a higher incarnation, then the worse status", () => {
+pure("overrides() ranks member records by uid, then incarnation, then worse status", () => {
   const base = memberOf("b", { incarnation: 5, status: "suspect" });
   const cases: [Partial<MemberRecord>, boolean][] = [
     [{}, false],
@@ -43,7 +43,7 @@ pure("overrides: a higher uid beats everything, then a higher incarnation, then 
   }
 });
 
-pure("overrides: a member that is down or has left comes back with a higher incarnation alone", () => {
+pure("overrides: a member that is down or has left is revived only by a higher incarnation", () => {
   for (const status of ["down", "left"] as const) {
     assertFalse(overrides(memberOf("b"), memberOf("b", { status })), status);
     assert(overrides(memberOf("b", { incarnation: 1 }), memberOf("b", { status })), status);
@@ -94,6 +94,6 @@ pure("withVersion takes the higher version of the same uid and incarnation", () 
   assertStrictEquals(withVersion(known, memberOf("b", { version: 9, incarnation: 1 })), known);
 });
 
-pure("isAlive: one who is suspected is still counted on, one who is down or has left is not", () => {
+pure("isAlive() is true for up and suspect, and false for down and left", () => {
   assertEquals(STATUSES.map((status) => isAlive(updateOf("b", { status }))), [true, true, false, false]);
 });

@@ -7,14 +7,14 @@ pure("fnv1a gives the published hashes of FNV-1a with 32 bits", () => {
   assertEquals(["", "a", "foobar"].map(fnv1a), [0x811c9dc5, 0xe40c292c, 0xbf9cf968]);
 });
 
-pure("clusterTag differs between clusters, and is 32 bits without a sign", () => {
+pure("clusterTag differs between clusters, and is an unsigned 32-bit integer", () => {
   const tags = Array.from({ length: 1_000 }, (_, i) => clusterTag(`cluster-${i}`));
   assertEquals(new Set(tags).size, 1_000);
   for (const tag of tags) assertEquals(tag, tag >>> 0);
   assertNotEquals(clusterTag(""), clusterTag("a"));
 });
 
-pure("bytesOf is at least what a piece of news takes on the wire, and not much more, in any script", () => {
+pure("bytesOf() is a close upper bound on an update's encoded size, including non-ASCII ids", () => {
   const codec = new ClusterCodec();
   const size = (updates: ReturnType<typeof updateOf>[]) =>
     codec.encodePacket({ cluster: CLUSTER, sender: memberOf("a"), body: { kind: "gossip" }, updates }).length;
@@ -30,7 +30,7 @@ pure("bytesOf is at least what a piece of news takes on the wire, and not much m
   }
 });
 
-pure("isBulk keeps what compares states, and refusals, away from the connections of probes", () => {
+pure("isBulk() is true only for digest, state and refusal packets", () => {
   const target = { id: "b", uid: 1 };
   const bodies: Body[] = [
     { kind: "ping", sequence: 1, target },

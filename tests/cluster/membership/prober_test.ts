@@ -57,7 +57,7 @@ pure("Prober does nothing without members", () => {
   assertEquals([sent(), view.awareness.score], [[], 0]);
 });
 
-pure("Prober asks three others after the time-out, none of them the target, suspected or gone", () => {
+pure("Prober sends ping-req to three other healthy members after the probe timeout", () => {
   const made = make(["b", "c", "d", "e", "f", "g"]);
   made.view.apply(updateOf("f", { status: "suspect", from: "c" }));
   made.view.apply(updateOf("g", { status: "down" }));
@@ -84,7 +84,7 @@ pure("Prober pings a silent member once more over a new connection, and an answe
   assertEquals([made.view.statusOf("b"), made.fresh()], ["up", []]);
 });
 
-pure("Prober pings over a new connection for others, too, before it says that there was no answer", () => {
+pure("an indirect probe retries over a new connection before sending a nack", () => {
   const { view, prober, sent, fresh } = make(["b", "c"]);
   prober.pingFor(memberOf("c"), 77, { id: "b", uid: 100, addr: "b:1" });
   const [ping] = sent();
@@ -95,7 +95,7 @@ pure("Prober pings over a new connection for others, too, before it says that th
   assertEquals(sent(), [{ to: "c", body: { kind: "ack", sequence: 77 } }]);
 });
 
-pure("Prober always finds a helper in a cluster of three", () => {
+pure("Prober always finds a relay for an indirect probe in a cluster of three", () => {
   for (let round = 0; round < 50; round++) {
     const made = make(["b", "c"], {});
     for (let i = 0; i < round; i++) made.view.list.pick(1, () => true);
@@ -114,7 +114,7 @@ pure("Prober suspects a member after the interval, and not a moment before", () 
   assertEquals(made.view.statusOf("b"), "suspect");
 });
 
-pure("an answer through a helper counts, that of anybody else does not", () => {
+pure("Prober accepts an indirect ack only from a member that it asked", () => {
   const made = make(["b", "c", "d"], { indirectProbes: 1 });
   for (const [who, expected] of [["helper", "up"], ["stranger", "suspect"]] as const) {
     const sequence = probe(made, "b");
@@ -127,7 +127,7 @@ pure("an answer through a helper counts, that of anybody else does not", () => {
   }
 });
 
-pure("an answer of another start of the node, or to another probe, is none", () => {
+pure("Prober ignores an ack with the wrong uid or sequence number", () => {
   const made = make(["b", "c"]);
   const sequence = probe(made, "b");
   made.prober.acked(sequence, memberOf("b", { uid: 101 }));
@@ -137,7 +137,7 @@ pure("an answer of another start of the node, or to another probe, is none", () 
   assertEquals(made.view.statusOf("b"), "suspect");
 });
 
-pure("a member whose uid nobody knows yet may answer with any", () => {
+pure("Prober accepts an ack with any uid from a member whose uid is unknown", () => {
   const made = make(["c"]);
   made.view.apply(updateOf("b", { uid: 0 }));
   const sequence = probe(made, "b");
@@ -148,7 +148,7 @@ pure("a member whose uid nobody knows yet may answer with any", () => {
   assertEquals([made.view.statusOf("b"), made.view.awareness.score], ["up", 0]);
 });
 
-pure("a node that started anew during the probe is not suspected for the silence of the old one", () => {
+pure("Prober does not suspect a node that restarted during the probe", () => {
   const made = make(["b", "c"]);
   probe(made, "b");
   made.view.apply(updateOf("b", { uid: 200 }));
@@ -156,7 +156,7 @@ pure("a node that started anew during the probe is not suspected for the silence
   assertEquals([made.view.statusOf("b"), made.view.awareness.score], ["up", 0]);
 });
 
-pure("local health changes only with a nack that is missing: with all of them it stays", () => {
+pure("a failed probe worsens the local health score only for missing nacks", () => {
   const made = make(["b", "c", "d", "e"]);
   for (const [silent, expected] of [[0, 0], [1, 1], [3, 4]] as const) {
     made.view.apply(updateOf("b", { incarnation: expected + 1 }));
@@ -172,7 +172,7 @@ pure("local health changes only with a nack that is missing: with all of them it
   }
 });
 
-pure("a nack that comes twice, or of one who was not asked, does not stand for a missing one", () => {
+pure("Prober ignores duplicate and unsolicited nacks", () => {
   const made = make(["b", "c", "d", "e"], { indirectProbes: 2 });
   const sequence = probe(made, "b");
   made.view.pass(500);
@@ -183,7 +183,7 @@ pure("a nack that comes twice, or of one who was not asked, does not stand for a
   assertEquals(made.view.awareness.score, 1);
 });
 
-pure("a failed probe that nobody could help with hints at the node itself, a good one makes it healthier", () => {
+pure("a failed probe without relays worsens local health, and a successful probe improves it", () => {
   const made = make(["b"]);
   probe(made, "b");
   made.view.pass(1_000);
@@ -205,7 +205,7 @@ pure("a node of poor health gives its probes more time; with healthMax 0 it neve
   }
 });
 
-pure("Prober.pingFor pings for another, passes the answer on and sends no nack then", () => {
+pure("Prober.pingFor forwards the target's ack to the requester and sends no nack", () => {
   const { view, prober, sent } = make(["b", "c"]);
   prober.pingFor(memberOf("c"), 77, { id: "b", uid: 100, addr: "b:1" });
   const [ping] = sent();
@@ -221,7 +221,7 @@ pure("Prober.pingFor pings for another, passes the answer on and sends no nack t
   assertEquals(sent(), []);
 });
 
-pure("Prober.pingFor says so when there is no answer, while the asker still waits for it", () => {
+pure("Prober.pingFor sends a nack before the requester's timeout if the target is silent", () => {
   const { view, prober, sent } = make(["b", "c"]);
   prober.pingFor(memberOf("c"), 77, { id: "b", uid: 100, addr: "b:1" });
   sent();
@@ -241,7 +241,7 @@ pure("Prober.pingFor for a target that nobody knows is harmless", () => {
 });
 
 pure(
-  "Prober sends a bounded number of indirect pings at a time: beyond it the oldest are dropped without a word",
+  "Prober bounds concurrent indirect pings and silently drops the oldest",
   () => {
     const { view, prober, sent } = make(["c"]);
     for (let i = 0; i < 1_500; i++) prober.pingFor(memberOf("c"), i, { id: "x", uid: 1, addr: "x:1" });
@@ -265,7 +265,7 @@ pure("a hung member delays no other probe: each has a time-out of its own", () =
   assertGreater(made.view.time.nextAt, 1_000);
 });
 
-pure("Prober asks nobody for help who is suspected itself", () => {
+pure("Prober does not send ping-req to a suspect member", () => {
   for (let seed = 0; seed < 20; seed++) {
     const made = make(["b", "c", "d"], { indirectProbes: 1 });
     for (let i = 0; i < seed; i++) made.view.list.pick(1, () => true);
@@ -296,7 +296,7 @@ pure("Prober.roundTripOf is how long the last answer of a member took, and undef
   assertEquals(tripOf("b"), 7);
 });
 
-pure("Prober.roundTripOf counts what a member answers itself, also late, and not what a helper says", () => {
+pure("Prober.roundTripOf measures direct acks, even late ones, but not relayed acks", () => {
   const made = make(["b", "c"]);
   const { view, prober, sent } = made;
   const helped = probe(made, "b");
@@ -318,7 +318,7 @@ pure("Prober.roundTripOf counts what a member answers itself, also late, and not
   assertEquals(prober.roundTripOf(memberOf("b")), 700);
 });
 
-pure("Prober.roundTripOf is undefined for members that are gone, and for another start of one", () => {
+pure("Prober.roundTripOf is undefined for a departed or restarted member", () => {
   const made = make(["b", "c"]);
   const { view, prober } = made;
   prober.acked(probe(made, "b"), memberOf("b"));
@@ -333,7 +333,7 @@ pure("Prober.roundTripOf is undefined for members that are gone, and for another
   assertEquals(prober.roundTripOf(memberOf("b")), undefined);
 });
 
-pure("a member whose port is closed is probed at once, and its silence is no sign against this node", () => {
+pure("a member with a closed port is probed immediately, without worsening local health", () => {
   const { view, prober, sent } = make(["b", "c", "d", "e"]);
   prober.portClosed(view.list.get("b")!);
   prober.portClosed(view.list.get("b")!);

@@ -21,7 +21,7 @@ function alone(count: number): Record<string, number> {
   return Object.fromEntries(Array.from({ length: count }, (_, i) => [`dead-${i}`, i * 60_000]));
 }
 
-pure("Reconnects.next tries one of those that were lost last each time, however many have died before", () => {
+pure("Reconnects.next always includes one of the most recently lost members", () => {
   const { reconnects } = make({ ...alone(1_000), b: 1e9, c: 1e9 + 5_000 });
   for (let round = 0; round < 20; round++) {
     const addrs = reconnects.next([]);
@@ -30,7 +30,7 @@ pure("Reconnects.next tries one of those that were lost last each time, however 
   }
 });
 
-pure("Reconnects.next tries one of those that were lost together each time, whoever has died alone since", () => {
+pure("Reconnects.next always includes a member of a group lost together, despite later single failures", () => {
   const { reconnects } = make({ b: 0, c: 5_000, ...alone(50), last: 1e9 });
   for (let round = 0; round < 20; round++) {
     const addrs = reconnects.next([]);
@@ -49,7 +49,7 @@ pure("Reconnects.next always tries a seed, and all others in turn", () => {
   assertEquals(tried.size, 41);
 });
 
-pure("Reconnects.next leaves out addresses at which another member lives, and those who have left", () => {
+pure("Reconnects.next skips reused addresses and members that have left", () => {
   const { list, reconnects } = make({ old: 0, gone: 0 });
   list.set(memberOf("new", { addr: "old:1" }));
   list.set(memberOf("gone", { status: "left" }));
@@ -57,7 +57,7 @@ pure("Reconnects.next leaves out addresses at which another member lives, and th
 });
 
 pure(
-  "Reconnects.next tries those who are silent first, though many whose process has ended were lost with them",
+  "Reconnects.next prefers silent members to those whose process is known to have ended",
   () => {
     const ended = Array.from({ length: 100 }, (_, i) => `ended-${i}`);
     const { reconnects } = make({ b: 1_000, ...Object.fromEntries(ended.map((id) => [id, 2_000])) }, ended);

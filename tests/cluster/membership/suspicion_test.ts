@@ -4,7 +4,7 @@ import { pure } from "../../support/members.ts";
 
 const BOUNDS = { minMs: 2_000, maxMs: 30_000, confirmations: 3 };
 
-pure("suspicionMs follows the published curve: k = 3, 2 s to 30 s", () => {
+pure("suspicionMs follows the Lifeguard curve: k = 3, 2 s to 30 s", () => {
   assertEquals(suspicionMs(BOUNDS, 0), 30_000);
   assertAlmostEquals(suspicionMs(BOUNDS, 1), 16_000, 1e-6);
   assertAlmostEquals(suspicionMs(BOUNDS, 2), 7_810, 5);
@@ -27,7 +27,7 @@ pure("Suspicion ends earlier with each independent confirmation, counted from it
   assertEquals(ends.map((ms) => Math.round(ms / 10) * 10), [31_000, 17_000, 8_810, 3_000]);
 });
 
-pure("Suspicion counts nobody twice, not who started it, and no more than are needed", () => {
+pure("Suspicion.confirm ignores duplicates, the original accuser and surplus confirmations", () => {
   const suspicion = new Suspicion(BOUNDS, "a", 0);
   assertEquals(["a", "b", "b", "c", "a", "d", "e"].map((from) => suspicion.confirm(from, false)), [
     false,
@@ -41,19 +41,19 @@ pure("Suspicion counts nobody twice, not who started it, and no more than are ne
   assertEquals(suspicion.endsAt, 2_000);
 });
 
-pure("Suspicion takes a refused connection as news of its own, also of who suspected already, but once each", () => {
+pure("Suspicion counts one closed-port report per node, even from a node that already confirmed", () => {
   const suspicion = new Suspicion({ ...BOUNDS, confirmations: 0 }, "a", 0);
   assertEquals(["a", "a", "b", "b"].map((from) => suspicion.confirm(from, true)), [true, false, true, false]);
   assertEquals(suspicion.foundClosed, 2);
 });
 
-pure("Suspicion counts up to three who found the port closed: a large cluster passes on no more", () => {
+pure("Suspicion counts and forwards at most three closed-port reports", () => {
   const suspicion = new Suspicion({ ...BOUNDS, confirmations: 0 }, "a", 0);
   const isNews = Array.from({ length: 50 }, (_, i) => suspicion.confirm(`n${i}`, true));
   assertEquals([suspicion.foundClosed, isNews.filter(Boolean).length], [3, 3]);
 });
 
-pure("Suspicion.limit: nobody waits for more confirmations than there are others to give them", () => {
+pure("Suspicion.limit caps the expected confirmations at the number of available members", () => {
   const suspicion = new Suspicion(BOUNDS, "a", 0);
   suspicion.confirm("b", false);
   suspicion.limit(1);
@@ -64,7 +64,7 @@ pure("Suspicion.limit: nobody waits for more confirmations than there are others
   assertAlmostEquals(suspicion.endsAt, 16_000, 1e-6);
 });
 
-pure("Suspicion is ripe after half of its shortest time", () => {
+pure("Suspicion.hadTimeToRefute is true after half the minimum timeout", () => {
   const suspicion = new Suspicion(BOUNDS, "a", 500);
   assertEquals([500, 1_499, 1_500, 9_000].map((now) => suspicion.hadTimeToRefute(now)), [false, false, true, true]);
 });

@@ -26,7 +26,7 @@ pure("twenty healthy nodes that run for ten minutes suspect nobody, and agree", 
   assertEquals(new Set([...machines.nodes.values()].map(({ digest }) => digest)).size, 1);
 });
 
-pure("one forged frame that calls everybody down, the receiver included, is contradicted everywhere", () => {
+pure("a forged frame that declares every node down is refuted everywhere", () => {
   const machines = Machines.of(["a", "b", "c", "d"]);
   const updates = ["a", "b", "c"].map((id) => updateOf(id, { status: "down", from: "evil" }));
   const sender = memberOf("evil", { status: "left" });
@@ -45,7 +45,7 @@ pure("one forged frame that calls everybody down, the receiver included, is cont
   }
 });
 
-pure("what nobody could refute is rejected and counted, and the victim stays up", () => {
+pure("an update with an incarnation too high to refute is rejected, and its subject stays up", () => {
   const machines = Machines.of(["a", "b", "c"]);
   const updates = [
     updateOf("a", { status: "down", incarnation: 2 ** 40 }),
@@ -61,7 +61,7 @@ pure("what nobody could refute is rejected and counted, and the victim stays up"
   for (const id of machines.nodes.keys()) assertEquals(machines.viewOf(id), "a up, b up, c up");
 });
 
-pure("a member that one node alone believes down is told so when it next talks, and comes back", () => {
+pure("a member wrongly marked down by one node is informed on its next packet and recovers", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "down", isPortClosed: true }));
   for (const kind of ["ack", "nack"] as const) {
@@ -73,7 +73,7 @@ pure("a member that one node alone believes down is told so when it next talks, 
   assertEquals(lone.gossip(memberOf("b", { incarnation: 1 })).to("b:1"), [], "there is nothing to say then");
 });
 
-pure("a node that restarts at once with a lower uid wins its id back, though nobody had missed it", () => {
+pure("a node that restarts undetected with a lower uid regains its id", () => {
   for (const uid of [5, 5_000]) {
     const machines = Machines.of(["a", "b", "c", "d"]);
     machines.start("b", { uid });
@@ -91,7 +91,7 @@ pure("a node that restarts at once with a lower uid wins its id back, though nob
   }
 });
 
-pure("a node that is stopped in the middle of its probes and wakes up late accuses nobody", () => {
+pure("a node paused during its probes suspects no member when it resumes", () => {
   for (let pauseAt = 3_000; pauseAt < 5_000; pauseAt += 50) {
     const machines = Machines.of(["a", "b", "c", "d", "e"]);
     machines.run(pauseAt);
@@ -107,7 +107,7 @@ pure("a node that is stopped in the middle of its probes and wakes up late accus
   }
 });
 
-pure("what arrived while a node did not run is read before a suspicion ends", () => {
+pure("after a local pause, a pending refutation is read before the suspicion expires", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
   lone.run(3_990);
@@ -131,7 +131,7 @@ pure("a clock that jumps ahead or back ends no suspicion and starts none", () =>
   }
 });
 
-pure("two islands give each other up, and find together again without a restart", () => {
+pure("two sides of a partition mark each other down and merge again without a restart", () => {
   const machines = Machines.of(["a", "b", "c", "d", "e", "f"]);
   const side = (id: string) => id < "d";
   machines.passes = (from, to) => side(from) === side(to);
@@ -143,7 +143,7 @@ pure("two islands give each other up, and find together again without a restart"
   for (const id of machines.nodes.keys()) assertEquals(machines.viewOf(id), "a up, b up, c up, d up, e up, f up");
 });
 
-pure("a pair that cannot talk while others reach both is never given up", () => {
+pure("two nodes that cannot reach each other are never marked down while others reach both", () => {
   const machines = Machines.of(["a", "b", "c", "d"]);
   machines.passes = (from, to) => !(from + to === "ab" || from + to === "ba");
   machines.run(120_000);
@@ -158,7 +158,7 @@ pure("a hung member does not delay the detection of a dead one", () => {
   for (const id of ["a", "d", "e", "f"]) assertEquals(machines.viewOf(id), "a up, b down, c down, d up, e up, f up");
 });
 
-pure("a closed connection alone suspects, but is no proof", () => {
+pure("a lost connection makes a member suspect but not down", () => {
   const machines = Machines.of(["a", "b", "c"]);
   machines.perform("a", (now, swim) => swim.connectionLost("b:1", now));
   assertEquals(machines.heard(/./), ["a: b suspect"]);
@@ -168,7 +168,7 @@ pure("a closed connection alone suspects, but is no proof", () => {
 });
 
 pure(
-  "a closed port is no proof against a member that is up: it is pinged; and an address where nobody lives is no news",
+  "a closed port only triggers a ping to a member that is up, and an unknown address is ignored",
   () => {
     const lone = Lone.with(["b"]);
     const pings = () =>
@@ -179,7 +179,7 @@ pure(
   },
 );
 
-pure("of two nodes, the own second refusal 200 ms after the first proves that the other died", () => {
+pure("in a two-node cluster, two refused connections 200 ms apart mark the peer down", () => {
   const lone = Lone.with(["b"]);
   lone.swim.connectionLost("b:1", 0);
   lone.swim.portClosed("b:1", 0);
@@ -190,7 +190,7 @@ pure("of two nodes, the own second refusal 200 ms after the first proves that th
   assertEquals(lone.statusOf("b"), "down");
 });
 
-pure("a refusal must be confirmed by min(2, n - 2) others, not by the same one twice and not by a stranger", () => {
+pure("a closed port must be confirmed by min(2, n - 2) distinct members before a node is marked down", () => {
   const refused = (from: string) => updateOf("b", { status: "suspect", from, isPortClosed: true });
   const lone = Lone.with(["b", "c", "d", "e"]);
   for (const from of ["c", "d", "e"]) lone.gossip(memberOf(from), refused(from));
@@ -245,7 +245,7 @@ pure("a killed process whose connections only some nodes had is down within 1 s 
   }
 });
 
-pure("with healthMax 0 and Lifeguard's knobs off, a silent member is still found, in the plain times of SWIM", () => {
+pure("with the Lifeguard extensions off, a silent member is detected within plain SWIM's timeouts", () => {
   const machines = Machines.of(["a", "b", "c"], { healthMax: 0, suspicionMaxMult: 1 });
   machines.nodes.delete("b");
   machines.run(8_000);
@@ -253,7 +253,7 @@ pure("with healthMax 0 and Lifeguard's knobs off, a silent member is still found
   assertEquals(machines.nodes.get("a")!.health, 0);
 });
 
-pure("a flood of members beyond the bound is refused, and those that are known go on", () => {
+pure("gossiped members beyond membersMax are rejected, and known members are kept", () => {
   const lone = Lone.with(["b", "c"], { membersMax: 2 });
   const done = lone.gossip(memberOf("b"), ...names(100).map((id) => updateOf(id)));
   assertEquals(done.heard.length, 100);
@@ -261,7 +261,7 @@ pure("a flood of members beyond the bound is refused, and those that are known g
   assertEquals(lone.swim.members.length, 2);
 });
 
-pure("members that answer late, as under heavy load, cost at most one new connection a second and asker", () => {
+pure("slow members cause at most one new probe connection per second and requester", () => {
   const ids = ["b", "c", "d", "e", "f"];
   const lone = Lone.with(ids);
   const late: { at: number; id: string; sequence: number }[] = [];

@@ -4,7 +4,7 @@ import { Lone, Machines, memberOf, pure, updateOf } from "../../support/members.
 
 const PING = { kind: "ping", sequence: 9, target: { id: "a", uid: 100 } } as const;
 
-pure("Swim answers a ping that is meant for it, and tells who is there to one for another or an older start", () => {
+pure("Swim acks a ping addressed to it, and replies with its identity to a wrong id or uid", () => {
   const lone = Lone.with(["b"]);
   const kindOf = (id: string, uid: number) =>
     lone.hear(memberOf("b"), { ...PING, target: { id, uid } }).to("b:1")[0]?.body.kind;
@@ -17,7 +17,7 @@ pure("Swim answers a ping that is meant for it, and tells who is there to one fo
   assertEquals(lone.hear(memberOf("b"), PING).ofKind("ack")[0]?.body.sequence, 9);
 });
 
-pure("Swim takes whoever talks to it as a member", () => {
+pure("Swim adds the sender of a packet as a member", () => {
   const lone = new Lone();
   lone.hear(memberOf("b", { version: 2 }), PING);
   assertEquals(lone.swim.members, [memberOf("b", { version: 2 })]);
@@ -40,7 +40,7 @@ pure("Swim probes each of n members within n intervals, and suspects those that 
   assertEquals(["b", "c", "d"].map((id) => lone.statusOf(id)), ["suspect", "up", "up"]);
 });
 
-pure("Swim keeps its packets within the limit, whomever they are for", () => {
+pure("Swim keeps the updates of every packet within packetBytesMax", () => {
   const lone = Lone.with([], { packetBytesMax: 400 });
   for (let i = 0; i < 50; i++) lone.swim.add(memberOf(`member-${i}`, i % 3 === 0 ? { status: "suspect" } : {}), 0);
   const { sends } = lone.run(3_000);
@@ -51,7 +51,7 @@ pure("Swim keeps its packets within the limit, whomever they are for", () => {
   assert(sends.some(({ packet }) => packet.updates.length > 2));
 });
 
-pure("Swim passes each piece of news on as often as the budget says, then its gossip rests", () => {
+pure("Swim gossips each update up to its retransmit limit and then stops", () => {
   const lone = Lone.with(["b", "c", "d"], { probeIntervalMs: Infinity, syncIntervalMs: Infinity });
   lone.run(10_000);
   lone.gossip(memberOf("b"), updateOf("e"));
@@ -61,7 +61,7 @@ pure("Swim passes each piece of news on as often as the budget says, then its go
   assertEquals(lone.run(60_000).ofKind("gossip"), []);
 });
 
-pure("Swim tells whoever is suspected first of all, from whoever talks to it", () => {
+pure("Swim's reply to a suspected or down member starts with that member's status", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
   lone.run(20_000);
@@ -69,13 +69,13 @@ pure("Swim tells whoever is suspected first of all, from whoever talks to it", (
   assertEquals(done.to("b:1")[0]?.updates.map(({ id, status }) => `${id} ${status}`)[0], "b down");
 });
 
-pure("Swim.join asks every seed but itself for everything", () => {
+pure("Swim.join requests the full state from every seed except itself", () => {
   const lone = new Lone();
   const sent = lone.swim.join(["a:1", "s1:1", "s2:1"], 0).filter((effect) => effect.kind === "send");
   assertEquals(sent.map(({ addr, isBulk }) => [addr, isBulk]), [["s1:1", true], ["s2:1", true]]);
 });
 
-pure("a seed that nobody answers at is tried now and then for good", () => {
+pure("an unreachable seed is retried periodically and indefinitely", () => {
   const lone = new Lone();
   lone.swim.start(0);
   lone.swim.join(["s:1"], 0);
@@ -85,7 +85,7 @@ pure("a seed that nobody answers at is tried now and then for good", () => {
   assertEquals(lone.swim.members, []);
 });
 
-pure("whoever joins gets all members, and those hear of it", () => {
+pure("a joining node learns all members, and they learn of it", () => {
   const machines = Machines.of(["a", "b", "c"]);
   machines.start("d", { seeds: ["b:1"] });
   machines.run(1_000);
@@ -107,7 +107,7 @@ pure("Swim refuses a packet of another cluster, takes nothing from it, and says 
   assertEquals([lone.statusOf("x"), lone.statusOf("b")], [undefined, "up"]);
 });
 
-pure("a refusal gives away no news, and is told once without an answer", () => {
+pure("a Swim refusal carries no updates, and a received refusal is reported but not answered", () => {
   const lone = Lone.with(["b"]);
   lone.gossip(memberOf("b"), updateOf("c", { status: "suspect" }));
   const done = lone.hear(memberOf("c"), { kind: "gossip" }, [], clusterTag("other"));
@@ -116,7 +116,7 @@ pure("a refusal gives away no news, and is told once without an answer", () => {
   assertEquals([answer.heard, answer.sends], [["refused cluster"], []]);
 });
 
-pure("a node whose id lives at another address may not join, and hears why", () => {
+pure("a join is refused with id-taken if a live node at another address has the id", () => {
   const lone = Lone.with(["b"]);
   const join = { kind: "digest", digest: 0, isJoin: true } as const;
   for (const id of ["b", "a"]) {
@@ -140,7 +140,7 @@ pure("a node may take the id of one that is gone, and start anew at its own addr
   assertEquals([lone.statusOf("c"), lone.swim.member("c")?.uid], ["up", 300]);
 });
 
-pure("a node whose id is taken is refused whatever it says, with a higher uid too, and takes nothing", () => {
+pure("every packet from a node with a duplicate id is refused, even with a higher uid", () => {
   const lone = Lone.with(["b"]);
   const second = memberOf("b", { uid: 200, addr: "elsewhere:1" });
   for (const body of [{ kind: "gossip" }, { kind: "ping", sequence: 1, target: lone.swim.self }] as const) {
@@ -150,7 +150,7 @@ pure("a node whose id is taken is refused whatever it says, with a higher uid to
   assertEquals([lone.statusOf("b"), lone.swim.member("b")?.addr], ["up", "b:1"]);
 });
 
-pure("of two nodes with one id in two halves that meet, the higher uid keeps it: the others tell", () => {
+pure("when partitions merge, gossip gives a duplicate node id to the higher uid", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { uid: 200, addr: "elsewhere:1" }));
   assertEquals([lone.statusOf("b"), lone.swim.member("b")?.addr], ["up", "elsewhere:1"]);
@@ -169,7 +169,7 @@ pure("Swim.leave says goodbye to every member, and then does nothing any more", 
   assertEquals(lone.gossip(memberOf("n1"), updateOf("a", { status: "down" })).sends, []);
 });
 
-pure("a node that leaves is left everywhere, never suspected, and stays so", () => {
+pure("a node that leaves is marked `left` everywhere, never suspected, and stays so", () => {
   const machines = Machines.of(["a", "b", "c", "d"]);
   machines.perform("b", (now, swim) => swim.leave(now));
   machines.run(5);
@@ -179,7 +179,7 @@ pure("a node that leaves is left everywhere, never suspected, and stays so", () 
   assertEquals(machines.heard(/ (suspect|down)/), []);
 });
 
-pure("a node that left comes back with a new start, whatever its uid", () => {
+pure("a node that left can rejoin after a restart with any uid", () => {
   for (const uid of [7, 7_000]) {
     const machines = Machines.of(["a", "b", "c"]);
     machines.perform("b", (now, swim) => swim.leave(now));
@@ -190,14 +190,14 @@ pure("a node that left comes back with a new start, whatever its uid", () => {
   }
 });
 
-pure("a setVersion is known everywhere within a few rounds of gossip", () => {
+pure("a version from setVersion() reaches every node within a few gossip rounds", () => {
   const machines = Machines.of(["a", "b", "c", "d", "e"]);
   machines.perform("c", (now, swim) => swim.setVersion(42, now));
   machines.run(1_500);
   for (const id of ["a", "b", "d", "e"]) assertEquals(machines.nodes.get(id)!.member("c")?.version, 42);
 });
 
-pure("whoever asks for everything gets it, also where its digest is the same", () => {
+pure("a join request gets the full state even if the digests match", () => {
   const lone = Lone.with(["b"]);
   const { digest } = lone.swim;
   const ask = (isJoin: boolean) => lone.hear(memberOf("b"), { kind: "digest", digest, isJoin }).ofKind("state").length;
@@ -213,7 +213,7 @@ pure("a node that has left neither probes nor gossips, even when it is still wok
   }
 });
 
-pure("a member that was driven far up is taken at its own word, not at another's", () => {
+pure("Swim accepts a very high incarnation only from the member itself", () => {
   const lone = Lone.with(["c"]);
   const far = { incarnation: 5_000_000 };
   assertEquals(lone.gossip(memberOf("c"), updateOf("b", far)).heard.length, 1);
@@ -222,7 +222,7 @@ pure("a member that was driven far up is taken at its own word, not at another's
   assertEquals(lone.statusOf("b"), "up");
 });
 
-pure("that another found a port closed is passed on at once, also when the suspicion is old", () => {
+pure("a closed-port report is gossiped immediately, even for an old suspicion", () => {
   const lone = Lone.with(["b", "c", "d", "e"], { probeIntervalMs: 1e6 });
   lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
   lone.run(3_500);

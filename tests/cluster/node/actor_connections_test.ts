@@ -77,7 +77,7 @@ function ask(client: RemoteClient, gate: string): Promise<string> {
 
 const to = (id: string, uid = 1) => ({ id, uid, addr: `${id}:1` });
 
-Deno.test("everybody shares one connection to a node, and there is none before it is wanted", async () => {
+Deno.test("actor connections are opened lazily, one per node", async () => {
   await using stage = new Stage();
   const { connections } = stage;
   assertEquals(stage.opened, 0);
@@ -87,7 +87,7 @@ Deno.test("everybody shares one connection to a node, and there is none before i
   assertEquals(stage.opened, 2);
 });
 
-Deno.test("with a later start of a node the connection to the earlier one is given up, and its asks fail with the reason", async () => {
+Deno.test("a node's restart closes the old connection and fails its asks with NodeDownError", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   const client = await stage.reach("b");
@@ -100,7 +100,7 @@ Deno.test("with a later start of a node the connection to the earlier one is giv
   assertEquals([error.cause.node, error.cause.message], ["b", "The node b has restarted"]);
 });
 
-Deno.test("giveUp fails what waits and what was asked at once, with what became of each", async () => {
+Deno.test("giveUp() on a node's connection fails in-flight and queued messages with their outcomes", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   const asked = ask(await stage.reach("b"), "never");
@@ -119,7 +119,7 @@ Deno.test("giveUp fails what waits and what was asked at once, with what became 
   assertEquals([outcomes, await told], [["unknown", "not-delivered"], "closed"]);
 });
 
-Deno.test("finish lets a node that says goodbye answer what it was asked, and nothing new goes there", async () => {
+Deno.test("finish() lets a leaving node answer pending asks and refuses new ones", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   const client = await stage.reach("b");
@@ -136,7 +136,7 @@ Deno.test("finish lets a node that says goodbye answer what it was asked, and no
   await client.closed;
 });
 
-Deno.test("finish lets who waits for room wait as long as the connection is there, and no longer", async () => {
+Deno.test("after finish(), blocked senders keep waiting until the connection closes", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   const client = await stage.reach("b");
@@ -153,7 +153,7 @@ Deno.test("finish lets who waits for room wait as long as the connection is ther
   assertEquals([...new Set(await outcomes)], ["unknown", "not-delivered"]);
 });
 
-Deno.test("cutOff ends what finishes, so that a close waits no longer for it", async () => {
+Deno.test("cutOff() aborts draining connections, so that close() resolves", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   await stage.serve("c");
@@ -172,7 +172,7 @@ Deno.test("cutOff ends what finishes, so that a close waits no longer for it", a
   assertEquals(closed.ended, undefined);
 });
 
-Deno.test("close waits for answers up to its time-out, and every message that was lost has been told by its end", async () => {
+Deno.test("closing actor connections waits for replies until its timeout, and reports every lost message", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   const asked = ask(await stage.reach("b"), "never");
@@ -190,7 +190,7 @@ Deno.test("close waits for answers up to its time-out, and every message that wa
   assert((await Promise.all(told)).every((result) => result === "closed"));
 });
 
-Deno.test("what is lost at once and is too much to tell of each is counted: nothing is lost without a word", async () => {
+Deno.test("a mass loss of tells is counted in full, even if not each gets its own event", async () => {
   await using stage = new Stage();
   const unreachable = stage.connections.to(to("nowhere")).remoteAddr("desk", DeskProtocol);
   const told = Array.from({ length: 3_000 }, (_, n) => unreachable.doSend({ type: "note", n }));

@@ -5,7 +5,7 @@ import { runProgram } from "../../support/program.ts";
 needs("read", "run");
 
 // It takes a process of its own, so that no other test has a say in when finalizers run.
-Deno.test("what nobody watches or can watch any more is not kept", async () => {
+Deno.test("unreferenced cluster watch targets are garbage-collected", async () => {
   const ended = await runProgram("--v8-flags=--expose-gc", "tests/cluster/node/actor_watches_process.ts");
   assertEquals(ended.code, 0, ended.stderr);
   const { before, after, isKept } = JSON.parse(ended.stdout);

@@ -24,7 +24,7 @@ function stage() {
 }
 
 Deno.test({
-  name: "a watch ends once, with the reason that the node gave, and an unknown reason is a plain stop",
+  name: "a cluster watch fires once with the remote reason, and maps an unknown reason to `stopped`",
   permissions,
   fn() {
     for (
@@ -45,7 +45,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a watch is on the actor that has the name, not on another start of its node, nor on who has the name later",
+  name: "a cluster watch is bound to one registration, not to other holders of the name",
   permissions,
   fn() {
     const { hosts, watches, heard, watch, remove } = stage();
@@ -65,7 +65,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an actor of which only the description has changed has not ended",
+  name: "a change of actorType does not fire a cluster watch",
   permissions,
   fn() {
     const { hosts, watches, heard, watch, remove } = stage();
@@ -81,7 +81,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an actor that another has replaced under its name in one step has ended, and so has one of an earlier start",
+  name: "a cluster watch fires when its entry is replaced by another actor or a restarted node",
   permissions,
   fn() {
     for (const change of [{ entryUid: 8 }, { uid: 6 }]) {
@@ -97,7 +97,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a name that nobody has is told of soon, not within the call, and not to whoever has lost interest",
+  name: "a watch of an unregistered name fires asynchronously, unless it is cancelled first",
   permissions,
   async fn() {
     const { heard, watch } = stage();
@@ -110,7 +110,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a watch that was taken back is told of nothing",
+  name: "a cancelled cluster watch never fires",
   permissions,
   fn() {
     const { hosts, heard, watch, remove } = stage();
@@ -126,7 +126,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "with the node's own end all others are gone, for who watches and for who comes later",
+  name: "closing the local node gives node-down to current and later watches",
   permissions,
   async fn() {
     const { hosts, watches, heard, watch } = stage();
@@ -141,7 +141,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "all addresses of one name and key share what is watched",
+  name: "addresses with the same name and key share one watch target",
   permissions,
   fn() {
     const { watches } = stage();

@@ -23,7 +23,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "parseAddress throws for everything that is no address, and says what one is like",
+  name: "parseAddress() throws for malformed input and shows the expected format",
   permissions,
   fn() {
     const wrong = [
@@ -46,7 +46,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "parseAddress takes an address as files have it, and names the cause where it is none",
+  name: "parseAddress() tolerates surrounding whitespace and names the cause of an invalid address",
   permissions,
   fn() {
     for (const text of ["host:1 ", "\uFEFFhost:1\r\n", "\thost:1", " host:1\n"]) {
@@ -73,7 +73,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "checkReachable refuses what nobody can connect to: port 0, and every host at once",
+  name: "checkReachable() throws for port 0 and wildcard hosts",
   permissions,
   fn() {
     assertEquals(checkReachable("node-1:7001"), "node-1:7001");
@@ -84,7 +84,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "isEveryHost knows the hosts at which a node listens everywhere",
+  name: "isEveryHost() recognizes wildcard listen addresses",
   permissions,
   fn() {
     for (const host of ["0.0.0.0", "::", "[::0]", "0:0:0:0:0:0:0:0", "0"]) assert(isEveryHost(host), host);

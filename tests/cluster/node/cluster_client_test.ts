@@ -13,7 +13,7 @@ async function pair(cluster: Cluster): Promise<[ClusterNode, ClusterNode]> {
   return [a!, b!];
 }
 
-Deno.test("an actor is called by its name from every node, its own included, with the same words", async () => {
+Deno.test("a cluster address works the same from the actor's own node and from another", async () => {
   await using cluster = new Cluster();
   for (const node of await pair(cluster)) {
     const desk = cluster.at(node, "desk");
@@ -31,7 +31,7 @@ Deno.test("an actor is called by its name from every node, its own included, wit
   assertEquals(cluster.notes, [1, 2, 3, 4, 1, 2, 3, 4]);
 });
 
-Deno.test("tries at an idle member wait for the connection, as many as it would have taken, and in order", async () => {
+Deno.test("trySend() to a node without a connection queues one credit window of messages, in order", async () => {
   await using cluster = new Cluster();
   const [a] = await pair(cluster);
   const desk = cluster.at(a, "desk");
@@ -42,7 +42,7 @@ Deno.test("tries at an idle member wait for the connection, as many as it would 
   assertEquals(cluster.notes, numbers);
 });
 
-Deno.test("a try that waits for a connection in vain is a dead letter, and later ones do not wait", async () => {
+Deno.test("a queued trySend() is a dead letter if connecting fails, and later ones return `full`", async () => {
   await using cluster = new Cluster();
   const [a] = await pair(cluster);
   const desk = cluster.at(a, "desk");
@@ -79,7 +79,7 @@ Deno.test("50 callers at a time, 20 times over, each get their own reply", async
   }
 });
 
-Deno.test("a name that nobody has is an error and a dead letter, and no connection is made for it", async () => {
+Deno.test("an unregistered name rejects an ask with NoActorError and makes a tell a dead letter", async () => {
   await using cluster = new Cluster();
   const [a] = await cluster.start("a", "b");
   const nobody = cluster.at(a!, "nobody");
@@ -93,7 +93,7 @@ Deno.test("a name that nobody has is an error and a dead letter, and no connecti
   assertEquals<unknown>(cluster.eventsOf("a", "dead-letter").map(({ message }) => message), [{ type: "note", n: 1 }]);
 });
 
-Deno.test("a name that is announced but not routed is told from one that nobody has, near and far", async () => {
+Deno.test("a registered name without a route gives NoRouteError, locally and remotely", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   b!.registerActor("ghost", "Ghost");
@@ -109,7 +109,7 @@ Deno.test("a name that is announced but not routed is told from one that nobody 
   assertInstanceOf(letter?.error, NoRouteError);
 });
 
-Deno.test("an ask in flight fails at once when its node goes down, and says why and what is known of the message", async () => {
+Deno.test("an in-flight ask rejects with its cause and outcome as soon as its node goes down", async () => {
   await using cluster = new Cluster();
   const [a] = await pair(cluster);
   const desk = cluster.at(a, "desk");
@@ -130,7 +130,7 @@ Deno.test("an ask in flight fails at once when its node goes down, and says why 
   await assertRejects(() => desk.send({ type: "echo", text: "" }), NoActorError);
 });
 
-Deno.test("an ask that waits for the verdict on a node that died was not delivered, and the next one goes to the new owner", async () => {
+Deno.test("an ask queued for a dead node fails as not delivered, and the next goes to the new owner", async () => {
   await using cluster = new Cluster();
   const [a, b, c] = await cluster.start("a", "b", "c");
   for (const node of [b!, c!]) node.register("desk", cluster.desk(), DeskProtocol, { group: true });
@@ -149,7 +149,7 @@ Deno.test("an ask that waits for the verdict on a node that died was not deliver
   assertEquals(await cluster.run(desk.send({ type: "echo", text: "again" })), "again");
 });
 
-Deno.test("a tell to a node that goes down is a dead letter that says what is known", async () => {
+Deno.test("a tell to a node that goes down is a dead letter with an unknown outcome", async () => {
   await using cluster = new Cluster();
   const [a] = await pair(cluster);
   const desk = cluster.at(a, "desk");
@@ -162,7 +162,7 @@ Deno.test("a tell to a node that goes down is a dead letter that says what is kn
   assertInstanceOf((letter!.error as Error).cause, NodeDownError);
 });
 
-Deno.test("the next call follows the directory to whoever has the name then", async () => {
+Deno.test("a cluster address follows its name to the new owner", async () => {
   await using cluster = new Cluster();
   const [a, b, c] = await cluster.start("a", "b", "c");
   const desk = cluster.at(a!, "desk");
@@ -186,7 +186,7 @@ Deno.test("the next call follows the directory to whoever has the name then", as
   assertEquals([await desk.send({ type: "echo", text: "here" }), desk.node], ["here", "a"]);
 });
 
-Deno.test("an actor that ends is unregistered everywhere, for its reason, and so is one that is taken out", async () => {
+Deno.test("an ended or unregistered actor is removed on every node, with its reason", async () => {
   await using cluster = new Cluster();
   const [a, b] = await pair(cluster);
   b.register("other", cluster.desk(), DeskProtocol);
@@ -202,7 +202,7 @@ Deno.test("an actor that ends is unregistered everywhere, for its reason, and so
   }
 });
 
-Deno.test("keys spread over a group and stick to their actors, on every node; only those of one that goes move", async () => {
+Deno.test("keys map to the same group members on every node, and only a lost member's keys move", async () => {
   await using cluster = new Cluster();
   const nodes = await cluster.start("a", "b", "c");
   for (const node of nodes) node.register("shard", cluster.desk(), DeskProtocol, { group: true });
@@ -222,7 +222,7 @@ Deno.test("keys spread over a group and stick to their actors, on every node; on
   assertEquals(cluster.eventsOf("a", "name-lost"), []);
 });
 
-Deno.test("two nodes that register one name in a partition have one winner when it heals, and only the loser is told", async () => {
+Deno.test("two nodes that register one name in a partition have one winner when it heals, and only the loser is notified", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   cluster.hosts.cut("a", "b");
@@ -245,7 +245,7 @@ Deno.test("two nodes that register one name in a partition have one winner when 
   await cluster.until(() => a!.lookupActor("bank")?.node === loser && b!.lookupActor("bank")?.node === loser);
 });
 
-Deno.test("back-pressure is felt across nodes: a full actor stops its senders and nobody else", async () => {
+Deno.test("backpressure from a full actor on another node blocks only its own senders", async () => {
   await using cluster = new Cluster();
   const [a, b] = await pair(cluster);
   b.register("slow", cluster.desk({ capacity: 1 }), DeskProtocol);
@@ -267,7 +267,7 @@ Deno.test("back-pressure is felt across nodes: a full actor stops its senders an
   assertEquals(cluster.notes, Array.from({ length: sent }, (_, n) => n));
 });
 
-Deno.test("a local actor that is full says so as it does to anybody", async () => {
+Deno.test("trySend() through a cluster address returns `full` for a full local actor", async () => {
   await using cluster = new Cluster();
   const [a] = await cluster.start("a");
   await using system = new ActorSystem({ clock: cluster.clock });
@@ -281,7 +281,7 @@ Deno.test("a local actor that is full says so as it does to anybody", async () =
   assertEquals(await held, "go");
 });
 
-Deno.test("a router of the user and actors that are registered are served on one port", async () => {
+Deno.test("a node serves a custom router and registered actors on one port", async () => {
   await using cluster = new Cluster();
   const a = cluster.node("a");
   a.register("registered", cluster.desk(), DeskProtocol);
@@ -297,7 +297,7 @@ Deno.test("a router of the user and actors that are registered are served on one
   }
 });
 
-Deno.test("remoteAddr refuses what is no name and what is no protocol", async () => {
+Deno.test("ClusterClient.remoteAddr() throws for an invalid name or protocol", async () => {
   await using cluster = new Cluster();
   const client = new ClusterClient(cluster.node("a"));
   for (const name of ["", "x".repeat(256), 7]) {
@@ -306,7 +306,7 @@ Deno.test("remoteAddr refuses what is no name and what is no protocol", async ()
   assertThrows(() => client.remoteAddr("desk", {} as never), TypeError);
 });
 
-Deno.test("a key that was given goes with the message, and the default route is told", async () => {
+Deno.test("the key of a cluster address is passed to the default route", async () => {
   await using cluster = new Cluster();
   const [a, b] = [cluster.node("a"), cluster.node("b")];
   const router = new MessageRouter().defaultRoute(({ key }) =>
@@ -321,7 +321,7 @@ Deno.test("a key that was given goes with the message, and the default route is 
   assertEquals([await ask("Ada"), await ask(), await ask("x".repeat(9_000))], ['for "Ada"', 'for ""', 'for ""']);
 });
 
-Deno.test("every actor of a group is told, wherever it is, and each address leads to one of them", async () => {
+Deno.test("remoteAddrs() returns one address for each group member on any node", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   const desks = [a!, b!, b!].map((node, n) => {

@@ -15,7 +15,7 @@ Deno.test("a node that joins knows all others, and they know it", async () => {
   assertEquals([cluster.statuses("a"), cluster.eventsOf("a", "joined")], [["b up", "c up"], []]);
 });
 
-Deno.test("a node that has joined finds the actors of all others, and hears of those of one that hangs from another within two seconds", async () => {
+Deno.test("join() learns all actors, and gets those of a hung node from another after two seconds", async () => {
   await using cluster = new Cluster();
   const ids = ["a", "b", "c"];
   for (const node of await cluster.start(...ids)) {
@@ -40,7 +40,7 @@ Deno.test("a node that has joined finds the actors of all others, and hears of t
   assert(e.ms >= 2_000 && e.ms < 2_100, `it took ${e.ms} ms`);
 });
 
-Deno.test("a node knows how long each of the others took to answer it, and nothing of itself and of those who are gone", async () => {
+Deno.test("members have roundTripMs, except the local node and departed ones", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   const tripOf = (node: ClusterNode, id: string) => node.members.find((member) => member.id === id)!;
@@ -52,7 +52,7 @@ Deno.test("a node knows how long each of the others took to answer it, and nothi
   assert(!Object.hasOwn(tripOf(a!, "b"), "roundTripMs"));
 });
 
-Deno.test("a node without seeds, or with none but itself, is the first one", async () => {
+Deno.test("join() with no seeds, or only its own address, starts a new cluster", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("a");
   await cluster.run(node.join([]));
@@ -60,7 +60,7 @@ Deno.test("a node without seeds, or with none but itself, is the first one", asy
   assertEquals([membersOf(node), cluster.hosts.dials.size], [["a up"], 0]);
 });
 
-Deno.test("a node that reaches only itself by its seed says so and goes on, until there is another", async () => {
+Deno.test("join() reports a seed that leads back to the node, and retries until another node answers", async () => {
   await using cluster = new Cluster();
   const alone = cluster.node("a", { advertise: "outside:1", transport: aliased(cluster, "a", "outside") });
   const joined = alone.join(["a-alias:7000"]);
@@ -89,7 +89,7 @@ function aliased(cluster: Cluster, host: string, outside: string) {
   } as typeof transport;
 }
 
-Deno.test("while no seed can be reached a node keeps trying and says so, and joins when one appears", async () => {
+Deno.test("join() reports and retries unreachable seeds, and succeeds when one appears", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("b");
   const joined = node.join(["a:7000", "c:7000"]);
@@ -106,7 +106,7 @@ Deno.test("while no seed can be reached a node keeps trying and says so, and joi
   assertEquals(membersOf(node), ["a up", "b up"]);
 });
 
-Deno.test("seeds that stay away are found later, so that two halves of a cluster become one", async () => {
+Deno.test("a seed that starts later is found, which merges two separate clusters", async () => {
   await using cluster = new Cluster();
   const [a, b] = [cluster.node("a"), cluster.node("b")];
   await cluster.run(a.join([]));
@@ -116,7 +116,7 @@ Deno.test("seeds that stay away are found later, so that two halves of a cluster
   await cluster.until(() => [a, b, c].every((node) => node.members.length === 3));
 });
 
-Deno.test("a join ends with the reason of its signal, and nobody is dialled for it any more", async () => {
+Deno.test("an aborted join() rejects with the signal's reason and stops dialling", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("b");
   const aborted = AbortSignal.abort(new Error("never"));
@@ -138,7 +138,7 @@ Deno.test("a join ends with the reason of its signal, and nobody is dialled for 
   await cluster.run(rejected);
 });
 
-Deno.test("a node that leaves while it joins, or while its server starts, joins no more", async () => {
+Deno.test("leave() during join() or server startup cancels the join", async () => {
   for (const ms of [0, 1_000]) {
     await using cluster = new Cluster();
     const node = cluster.node("b");
@@ -152,7 +152,7 @@ Deno.test("a node that leaves while it joins, or while its server starts, joins 
   }
 });
 
-Deno.test("a second join takes the place of one that is under way", async () => {
+Deno.test("a second join() supersedes one in progress", async () => {
   await using cluster = new Cluster();
   await cluster.run(cluster.node("a").join([]));
   const node = cluster.node("b");
@@ -164,7 +164,7 @@ Deno.test("a second join takes the place of one that is under way", async () => 
   assertEquals(membersOf(node), ["a up", "b up"]);
 });
 
-Deno.test("a cluster of another name refuses, whatever it is called by, and neither learns of the other", async () => {
+Deno.test("join() is refused by a cluster with another name, and no members are exchanged", async () => {
   await using cluster = new Cluster();
   const blue = cluster.node("a", { clusterName: "blue", advertise: "elsewhere:7000" });
   await cluster.run(blue.join([]));
@@ -176,7 +176,7 @@ Deno.test("a cluster of another name refuses, whatever it is called by, and neit
   assert(cluster.eventsOf("a", "rejected").some(({ addr }) => addr === "b:7000"));
 });
 
-Deno.test("an id that another host has is taken: the second node is refused, and the first one is undisturbed", async () => {
+Deno.test("join() with an id in use is refused, and the existing node is unaffected", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   b!.register("desk", cluster.desk(), DeskProtocol);
@@ -197,7 +197,7 @@ Deno.test("an id that another host has is taken: the second node is refused, and
   assertEquals(await cluster.run(cluster.at(a!, "desk").send({ type: "echo", text: "still" })), "still");
 });
 
-Deno.test("a node that restarts at once at its address is another start: old asks fail, and new ones reach it", async () => {
+Deno.test("after a fast restart at the same address, old asks fail and new ones reach the node", async () => {
   // Its random number may be the higher or the lower one.
   for (const seed of [101, 102, 103, 104]) {
     await using cluster = new Cluster();
@@ -225,7 +225,7 @@ Deno.test("a node that restarts at once at its address is another start: old ask
   }
 });
 
-Deno.test("the walk-through of Cinema-rs works with the same names", async () => {
+Deno.test("the Cinema-rs cluster walkthrough works with the same API names", async () => {
   await using cluster = new Cluster();
   const [one, two] = [cluster.node("node-1"), cluster.node("node-2")];
   two.registerActor("pingpong", "PingPong");
@@ -242,7 +242,7 @@ Deno.test("the walk-through of Cinema-rs works with the same names", async () =>
   assertEquals(membersOf(two), ["node-1 up", "node-2 up"]);
 });
 
-Deno.test("a server starts once, gossip after it and once, and neither after the node has left", async () => {
+Deno.test("startServer() and startPeriodicGossip() work once, in that order, and not after leave()", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("a");
   assertThrows(() => node.startPeriodicGossip(), CinemaError, "start the server first");
@@ -271,7 +271,7 @@ Deno.test("a server that could not start may be started again, at another port",
   await cluster.run(two.join([one.addr]));
 });
 
-Deno.test("a constructor refuses what cannot work", () => {
+Deno.test("new ClusterNode() throws for an invalid id, address or option", () => {
   const make = (id: string, addr: string, options = {}) => () => new ClusterNode(id, addr, options);
   for (const id of ["", "x".repeat(256), 7]) assertThrows(make(id as string, "a:1"), TypeError);
   for (const addr of ["a", "a:x", "0.0.0.0:7000", "[::]:7000"]) assertThrows(make("a", addr), TypeError);
@@ -288,7 +288,7 @@ Deno.test("a constructor refuses what cannot work", () => {
   assertEquals(new ClusterNode("a", "0.0.0.0:7000", { advertise: "host:1" }).addr, "host:1");
 });
 
-Deno.test("seeds, members and names that are none are refused where they are given", async () => {
+Deno.test("ClusterNode methods throw TypeError for invalid seeds, members and names", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("a");
   for (const seed of ["", "a", "a:0"]) await assertRejects(() => node.join([seed]), TypeError);
@@ -302,7 +302,7 @@ Deno.test("seeds, members and names that are none are refused where they are giv
   assertEquals(membersOf(node), ["a up"]);
 });
 
-Deno.test("only so many actors can be registered, and an actor has one name of its own", async () => {
+Deno.test("register() throws beyond maxEntries and for a name in use", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("a", { maxEntries: 2 });
   node.register("one", cluster.desk(), DeskProtocol, { actorType: "Desk" });
@@ -315,7 +315,7 @@ Deno.test("only so many actors can be registered, and an actor has one name of i
   node.register("three", cluster.desk(), DeskProtocol);
 });
 
-Deno.test("waitForActor waits until so many nodes have the name", async () => {
+Deno.test("waitForActor() with count waits for that many registrations", async () => {
   await using cluster = new Cluster();
   const [a, b, c] = await cluster.start("a", "b", "c");
   const locationAt = (node: string) => ({ name: "shard", node, actorType: "actor" });
@@ -336,7 +336,7 @@ Deno.test("waitForActor waits until so many nodes have the name", async () => {
   }
 });
 
-Deno.test("waitForActor resolves where and when a name is known, and ends with its signal or its node", async () => {
+Deno.test("waitForActor() resolves with the location, and rejects on abort or leave()", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   const waiting = a!.waitForActor("desk");
@@ -397,7 +397,7 @@ Deno.test("a server that the user has started stays open when a join rejects", a
   await assertRejects(() => cluster.hosts.of("b").listen({ hostname: "b", port: 7000 }), Error, "already in use");
 });
 
-Deno.test("forget takes a member that is gone from all nodes at once, and time does it, too", async () => {
+Deno.test("a departed member is removed from all nodes by forget() or after a timeout", async () => {
   await using cluster = new Cluster();
   const [a, b, c] = await cluster.start("a", "b", "c");
   assertEquals(a!.forget("nobody"), false);
@@ -415,7 +415,7 @@ Deno.test("forget takes a member that is gone from all nodes at once, and time d
   assert(membersOf(a!).includes("b left"));
 });
 
-Deno.test("nodes whose only seed is one name become one cluster, also those that began alone meanwhile", async () => {
+Deno.test("nodes seeded by one DNS name form one cluster, even after starting alone", async () => {
   await using cluster = new Cluster();
   let pods: string[] = [];
   const ids = ["a", "b", "c"];
@@ -433,7 +433,7 @@ Deno.test("nodes whose only seed is one name become one cluster, also those that
   assertEquals(membersOf(late).length, 4);
 });
 
-Deno.test("settings as files and variables have them work, or the error shows them as they are", async () => {
+Deno.test("ClusterNode accepts padded addresses and string ports, and quotes other strings in its errors", async () => {
   await using cluster = new Cluster();
   const text = (value: string) => value as unknown as number;
   const one = new ClusterNode("one", " one:7000\r\n", { transport: cluster.hosts.of("one"), clock: cluster.clock });

@@ -58,7 +58,7 @@ class House implements ClusterAddrHost {
   }
 }
 
-Deno.test("an actor of this node gets the very message, and its own results and errors come back", async () => {
+Deno.test("a cluster address passes messages, replies and errors of a local actor without encoding them", async () => {
   await using system = new ActorSystem();
   const house = new House();
   const got: unknown[] = [];
@@ -86,7 +86,7 @@ Deno.test("an actor of this node gets the very message, and its own results and 
   assertEquals([new Set(house.asked), house.events], [new Set(["desk key"]), []]);
 });
 
-Deno.test("a name that nobody has is an error of its own, not delivered; a tell is a dead letter, a try is not", async () => {
+Deno.test("an unregistered name rejects send() and dead-letters doSend(), but not trySend()", async () => {
   const house = new House();
   const desk = house.desk();
   const message = { type: "note", n: 1 } as const;
@@ -105,7 +105,7 @@ Deno.test("a name that nobody has is an error of its own, not delivered; a tell 
   assertEquals([event.target, event.outcome], ["desk@test", "not-delivered"]);
 });
 
-Deno.test("a name of this node that its router does not route is told from one that nobody has", async () => {
+Deno.test("a local name without a route for the message gives NoRouteError", async () => {
   await using system = new ActorSystem();
   const house = new House();
   house.leadTo(system.spawn(() => new Desk([], new Gates())), ["desk.Note"]);
@@ -115,7 +115,7 @@ Deno.test("a name of this node that its router does not route is told from one t
   assertEquals(desk.trySend({ type: "note", n: 1 }), "sent");
 });
 
-Deno.test("what is no message of the protocol is refused, wherever the actor lives, and nothing is thrown at the sender", async () => {
+Deno.test("a cluster address refuses a message outside its protocol, even for a local actor", async () => {
   await using system = new ActorSystem();
   const house = new House();
   house.leadTo(system.spawn(() => new Desk([], new Gates())));
@@ -134,7 +134,7 @@ Deno.test("what is no message of the protocol is refused, wherever the actor liv
   assertThrows(() => desk.doSend({ type: "note", n: 1 }, { timeout: -1 }), RangeError);
 });
 
-Deno.test("each message goes where the name leads at that moment, and an address is made once for each connection", async () => {
+Deno.test("a cluster address resolves its name per message and caches one RemoteAddr per connection", async () => {
   const house = new House();
   const made: string[] = [];
   const client = (node: string) => ({
@@ -153,7 +153,7 @@ Deno.test("each message goes where the name leads at that moment, and an address
   await assertRejects(ask, NoActorError);
 });
 
-Deno.test("writable() sends each chunk, and errors when nobody has the name any more", async () => {
+Deno.test("writable() sends each chunk, and errors when the name is no longer registered", async () => {
   await using system = new ActorSystem();
   const house = new House();
   const notes: number[] = [];
@@ -168,7 +168,7 @@ Deno.test("writable() sends each chunk, and errors when nobody has the name any 
   await assertRejects(() => writer.closed);
 });
 
-Deno.test("an address says how its actor is watched", () => {
+Deno.test("watchableOf() returns the watch target of a cluster address", () => {
   const house = new House();
   assertStrictEquals<unknown>(watchableOf(house.desk()), house.watched);
 });

@@ -107,7 +107,7 @@ function pure(name: string, fn: () => void): void {
   Deno.test({ name, permissions: "none", fn });
 }
 
-pure("Core.advance returns what is to be sent as time passes", () => {
+pure("Core.advance returns the probe packets that fall due", () => {
   const nodes = new Nodes("a", "b");
   nodes.join();
   nodes.sent.length = 0;
@@ -116,7 +116,7 @@ pure("Core.advance returns what is to be sent as time passes", () => {
   assert(kinds.includes("ping") && kinds.includes("ack"), kinds.join());
 });
 
-pure("Core finds the actors of other nodes, and hears why they are gone", () => {
+pure("Core finds the actors of other nodes and reports why they were removed", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("b", (core) => core.register("store", "Store", false, nodes.now));
@@ -134,7 +134,7 @@ pure("Core finds the actors of other nodes, and hears why they are gone", () => 
   assertEquals(nodes.get("b").unregister("store", "", nodes.now), []);
 });
 
-pure("Core asks for entries again until somebody answers", () => {
+pure("Core retries a directory request until it is answered", () => {
   const nodes = new Nodes("a", "b");
   nodes.join();
   const requests = () =>
@@ -171,7 +171,7 @@ function newcomer(): { nodes: Nodes; join(): void; told(): string[] } {
   };
 }
 
-pure("Core has caught up when it knows the actors of all members that the seed has told of", () => {
+pure("Core emits caught-up once it has the actors of every member that the seed listed", () => {
   const { nodes, join, told } = newcomer();
   join();
   assertEquals(told(), ["synced", "actor of a on a", "actor of b on b", "actor of c on c", "caught-up"]);
@@ -184,7 +184,7 @@ pure("Core has caught up when it knows the actors of all members that the seed h
   assertEquals(told().slice(-2), ["synced", "caught-up"]);
 });
 
-pure("Core waits only so long for the actors of a member that does not answer", () => {
+pure("Core waits at most CATCH_UP_MAX_MS for the actors of a member that does not answer", () => {
   const { nodes, join, told } = newcomer();
   nodes.deaf.add("b");
   // Nobody can tell of this one.
@@ -200,7 +200,7 @@ pure("Core waits only so long for the actors of a member that does not answer", 
   assertEquals(told().slice(5), ["late on b"]);
 });
 
-pure("Core does not wait for the actors of an earlier start of a member", () => {
+pure("a joining Core does not wait for the old actors of a member that has restarted", () => {
   const { nodes, join, told } = newcomer();
   nodes.deaf.add("b");
   join();
@@ -212,7 +212,7 @@ pure("Core does not wait for the actors of an earlier start of a member", () => 
 });
 
 pure(
-  "Core does not wait for the actors of a member that is gone meanwhile, nor for those of a join that was given up",
+  "Core stops waiting for a member's actors when it leaves or the join is cancelled",
   () => {
     const { nodes, join, told } = newcomer();
     nodes.deaf.add("b");
@@ -229,7 +229,7 @@ pure(
   },
 );
 
-pure("Core loses the actors of a node that goes down, and finds those of its next start", () => {
+pure("Core removes the actors of a down node and finds its new ones after a restart", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("b", (core) => core.register("store", "Store", false, nodes.now));
@@ -248,7 +248,7 @@ pure("Core loses the actors of a node that goes down, and finds those of its nex
   assertEquals([...nodes.get("a").entries()].map(({ name, uid }) => [name, uid]), [["shop", fresh.self.uid]]);
 });
 
-pure("Core takes only pages that it asked for, of the start that it knows", () => {
+pure("Core accepts only requested directory pages from a member's known uid", () => {
   const nodes = new Nodes("a", "b");
   nodes.join();
   const change = { name: "bank", actorType: "Bank", entryUid: 7, reason: "" };
@@ -275,7 +275,7 @@ pure("Core takes only pages that it asked for, of the start that it knows", () =
   assertEquals(nodes.get("a").lookup("bank", ""), undefined);
 });
 
-pure("Core agrees on one owner of a name, and tells the loser once", () => {
+pure("Core agrees on one owner of a name, and notifies the loser once", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.do("a", (core) => core.register("leader", "A", false, 0));
   nodes.do("b", (core) => core.register("leader", "B", false, 0));
@@ -301,7 +301,9 @@ pure("Core agrees on one owner of a name, and tells the loser once", () => {
 
 for (const wakes of [false, true]) {
   pure(
-    `Core reports no name as lost to a node that hangs, ${wakes ? "until it wakes" : "and has them when it is down"}`,
+    `Core reports no lost name conflict against a hung node, ${
+      wakes ? "until it wakes" : "and owns the names once it is down"
+    }`,
     () => {
       const nodes = new Nodes("seed", "old", "new");
       const names = Array.from({ length: 20 }, (_, n) => `service-${n}`);
@@ -335,7 +337,7 @@ pure("Core places the keys of a group in the same way on every node", () => {
   assertEquals(nodes.kinds("a", "name-lost"), []);
 });
 
-pure("Core refuses names that are none, and more actors than it may have, and has changed nothing", () => {
+pure("Core.register throws and changes nothing for an invalid name or beyond maxEntries", () => {
   const nodes = new Nodes();
   const core = nodes.create("a", 1, 1, 1);
   assertThrows(() => core.register("", "A", false, 0), TypeError);
@@ -358,7 +360,7 @@ pure("Core.configure keeps the node, its members and its actors", () => {
   assertEquals(core.lookup("store", "")?.node, "a");
 });
 
-pure("Core says goodbye to everybody, and does nothing afterwards", () => {
+pure("Core.leave notifies every member and then schedules nothing", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("c", (core) => core.leave(nodes.now));
@@ -368,7 +370,7 @@ pure("Core says goodbye to everybody, and does nothing afterwards", () => {
   assertEquals(nodes.get("a").member("c")?.status, "left");
 });
 
-pure("Core hears of the names of a node that it does not reach from one that does, and agrees on their owners", () => {
+pure("Core fetches the names of an unreachable node through a third node, and agrees on their owners", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.parted.add("a b");
@@ -391,7 +393,7 @@ pure("Core hears of the names of a node that it does not reach from one that doe
 });
 
 pure(
-  "Core takes entries of another only from a member that it has asked for them, and none beyond their version",
+  "Core accepts relayed entries only if it requested them, and not beyond the owner's version",
   () => {
     const nodes = new Nodes("a", "b", "c");
     nodes.join();
@@ -417,7 +419,7 @@ pure(
   },
 );
 
-pure("Core fetches any number of names from a node to which only small packets pass", () => {
+pure("Core fetches a large directory over a link that drops large packets", () => {
   const nodes = new Nodes("a", "b");
   for (let i = 0; i < 90; i++) nodes.do("b", (core) => core.register(`a long name of an actor ${i}`, "B", false, 0));
   nodes.narrow.set("b", 1_150);

@@ -6,7 +6,7 @@ import { ManualClock } from "../../../src/testing/mod.ts";
 import { memberOf } from "../../support/members.ts";
 
 Deno.test({
-  name: "a program that may not connect to a node cannot tell whether others can, and asks nobody",
+  name: "the dial-back check of a joining node is skipped without network permission",
   permissions: "none",
   async fn() {
     let asked = 0;
@@ -25,7 +25,7 @@ Deno.test({
   },
 });
 
-Deno.test("a connection that is made while other members vouch for the node is closed", async () => {
+Deno.test("a late dial-back connection is closed once other members have confirmed reachability", async () => {
   const clock = new ManualClock();
   const slow = Promise.withResolvers<Dialled>();
   let [sequence, closed] = [0, 0];

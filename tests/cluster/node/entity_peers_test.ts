@@ -18,7 +18,7 @@ class Counter extends DurableActor<Add, { total: number }> {
   }
 }
 
-Deno.test("the one actor of a key is reached from any node, also after its node has left or was killed", async () => {
+Deno.test("an entity is reached from any node, also after its node has left or was killed", async () => {
   await using cluster = new Cluster();
   const store = new MemoryStore();
   const open = async (node: ClusterNode) => {

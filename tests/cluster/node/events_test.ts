@@ -6,7 +6,7 @@ import { locationOf, recordOf } from "../../support/cluster_records.ts";
 const permissions = "none";
 
 Deno.test({
-  name: "memberOf and actorOf show what users see, and none of the numbers behind it",
+  name: "memberOf() and actorOf() omit internal uids, incarnations and versions",
   permissions,
   fn() {
     assertEquals(memberOf(recordOf({ uid: 9, incarnation: 3, version: 7, status: "suspect" })), {
@@ -19,7 +19,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "eventOf tells each change of a status by its name",
+  name: "eventOf() maps each status change to an event of that name",
   permissions,
   fn() {
     for (const status of ["up", "suspect", "down", "left"] as const) {
@@ -30,7 +30,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "eventOf keeps quiet about a member that was gone before this node came",
+  name: "eventOf() emits nothing for a member that was already gone when first seen",
   permissions,
   fn() {
     for (const status of ["down", "left"] as const) {
@@ -42,7 +42,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "eventOf tells once of a member that was named before it was heard",
+  name: "eventOf() emits no second `up` when a manually added member first responds",
   permissions,
   fn() {
     const before = recordOf({ uid: 0 });
@@ -53,7 +53,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "eventOf tells of actors, names, conflicts and refusals without inner numbers",
+  name: "eventOf() maps actor, name, conflict and refusal events without internal fields",
   permissions,
   fn() {
     const [known, other] = [recordOf(), recordOf({ addr: "elsewhere:1" })];

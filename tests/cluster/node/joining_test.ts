@@ -30,8 +30,7 @@ function handshakeError(code: HandshakeErrorCode): ConnectError {
 }
 
 Deno.test({
-  name:
-    "all seeds are asked at once, then again after ever longer pauses, until one has answered and is caught up with",
+  name: "a join contacts all seeds concurrently with backoff, and finishes once synced and caught up",
   permissions,
   async fn() {
     const { clock, asked, events, joining } = stage();
@@ -56,8 +55,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a seed that cannot be reached is told of with the time until the next attempt; strangers and late failures are not",
+  name: "a join reports an unreachable seed with its retry delay, but not non-seeds or late failures",
   permissions,
   async fn() {
     const { clock, events, joining } = stage();
@@ -82,7 +80,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a seed that turns the node away ends the join, and nobody is asked any more",
+  name: "a seed's refusal rejects the join and stops all retries",
   permissions,
   async fn() {
     const { clock, asked, joining } = stage();
@@ -101,8 +99,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a seed that turns the node away after another has answered is not heard; who gives up then still ends the join",
+  name: "a join ignores a refusal after another seed has answered, but can still be cancelled",
   permissions,
   async fn() {
     const { clock, asked, joining } = stage();
@@ -143,7 +140,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a seed that is the node itself is asked no more, and with no other the node is the first one",
+  name: "a join drops a seed that is the node itself, and starts a new cluster if none remains",
   permissions,
   async fn() {
     const { clock, asked, events, joining } = stage();
@@ -162,7 +159,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "finish ends with the reason of its signal or of who gives up, and leaves no listener behind",
+  name: "a pending join rejects on abort or giveUp(), and leaks no listener",
   permissions,
   async fn() {
     const aborted = stage();
@@ -182,8 +179,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a join waits for the seeds that have not answered yet, and for what they know, but no longer than half a second",
+  name: "after one seed answers, a join waits up to half a second for the others",
   permissions,
   async fn() {
     // Nodes that start together find each other before one that runs has answered.
@@ -214,7 +210,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the last seed that is waited for ends a join, whether it refuses, fails or is the node itself",
+  name: "a synced join finishes as soon as the last pending seed refuses, fails or is the node itself",
   permissions,
   async fn() {
     for (const end of ["refused", "failed", "metSelf"] as const) {
@@ -234,7 +230,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a name that stands for many is asked at all of its addresses, and told of only when none was of use",
+  name: "a join tries every address of a DNS seed, and reports it only if all fail",
   permissions,
   async fn() {
     const found = ["10.0.0.3", "10.0.0.1", "10.0.0.2"];
@@ -268,7 +264,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a node that has found only itself is no first one, and goes on; with firstAfter it is, after that time",
+  name: "a node that finds only itself keeps joining, unless firstAfter lets it start a cluster",
   permissions,
   async fn() {
     for (const firstAfterMs of [undefined, 3_000]) {
@@ -297,7 +293,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a member that shows up by itself is asked at once, and once",
+  name: "a join immediately contacts a newly discovered member, once",
   permissions,
   async fn() {
     const { clock, asked, joining } = stage(["balancer:1"]);
@@ -317,7 +313,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a node that nobody can connect to is turned away only when that has lasted",
+  name: "a join rejects as unreachable only if the refusals persist",
   permissions,
   async fn() {
     const { clock, joining } = stage();
@@ -335,7 +331,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "members that show up together are asked together, and those in the answer of a seed are not asked",
+  name: "a join batches newly discovered members, and skips those from a seed's reply",
   permissions,
   async fn() {
     const { clock, asked, joining } = stage(["a:1"]);

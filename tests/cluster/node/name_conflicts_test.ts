@@ -7,10 +7,10 @@ const NAMES = Array.from({ length: 30 }, (_, i) => `counter-${i}`);
 
 for (
   const [what, skewMs, joinsFirst, winner] of [
-    ["a newcomer leaves an earlier node its names", 0, false, "first"],
-    ["a newcomer whose clock is ahead leaves an earlier node its names", 60_000, false, "first"],
-    ["a newcomer whose clock is behind leaves the names that it knows of", -60_000, true, "first"],
-    ["nodes agree on the winner when a wrong clock favours the newcomer", -60_000, false, "second"],
+    ["the earlier registration wins a name conflict with a joining node", 0, false, "first"],
+    ["the earlier registration wins if the joining node's clock is ahead", 60_000, false, "first"],
+    ["a node whose clock is behind does not win names that it knows are taken", -60_000, true, "first"],
+    ["nodes agree on a name's owner when clock skew favours the joining node", -60_000, false, "second"],
   ] as const
 ) {
   Deno.test(what, { permissions: "none" }, async () => {
@@ -37,7 +37,7 @@ for (
   });
 }
 
-Deno.test("a lost name is logged once, and a group's name is not", { permissions: "none" }, async () => {
+Deno.test("a lost name conflict is logged once, and a shared group name is not", { permissions: "none" }, async () => {
   using log = recordLog();
   await using cluster = new Cluster();
   const [first] = await cluster.start("first");

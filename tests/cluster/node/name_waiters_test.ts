@@ -7,7 +7,7 @@ const permissions = "none";
 const ONE = () => 1;
 
 Deno.test({
-  name: "everybody who waits for a name gets it, and nobody who waits for another",
+  name: "NameWaiters resolves every waiter of a name and no others",
   permissions,
   async fn() {
     const waiters = new NameWaiters<number>();
@@ -25,7 +25,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "who waits for several gets the name when there are so many or more, and nobody is counted where nobody waits",
+  name: "NameWaiters resolves once the count is reached, and does not count without waiters",
   permissions,
   async fn() {
     const waiters = new NameWaiters<string>();
@@ -43,7 +43,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a wait ends with the reason of its signal, and leaves no listener behind",
+  name: "NameWaiters.wait() rejects with the abort reason and leaks no listener",
   permissions,
   async fn() {
     const waiters = new NameWaiters<number>();
@@ -58,7 +58,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "after a close nobody waits: neither who did, nor who comes later",
+  name: "closing NameWaiters rejects current and later waits",
   permissions,
   async fn() {
     const waiters = new NameWaiters<number>();

@@ -25,7 +25,7 @@ function callerOn(cluster: Cluster, node: ClusterNode): () => Promise<unknown> {
   return () => cluster.run(Promise.all(calls.map((call) => call())));
 }
 
-Deno.test("a stopping actor gets no calls of its group, but stays registered until it ends", async () => {
+Deno.test("a stopping group member gets no new calls but stays registered until it ends", async () => {
   await using cluster = new Cluster();
   const [front, a, b] = await cluster.start("front", "a", "b");
   const drain = enter(cluster, a!);
@@ -46,7 +46,7 @@ Deno.test("a stopping actor gets no calls of its group, but stays registered unt
   await cluster.until(() => [...engineOf(front!).core.entries()].length === 1);
 });
 
-Deno.test("the last actor of a group refuses calls while it stops, until another one enters", async () => {
+Deno.test("the last actor of a group refuses calls while it stops, until another one registers", async () => {
   await using cluster = new Cluster();
   const [node] = await cluster.start("a");
   const call = callerOn(cluster, node!);
@@ -56,7 +56,7 @@ Deno.test("the last actor of a group refuses calls while it stops, until another
   await call();
 });
 
-Deno.test("an actor stops although its node has no room for a mark, or has unregistered it", async () => {
+Deno.test("a group member can stop when the directory is full or it is already unregistered", async () => {
   await using cluster = new Cluster();
   const node = cluster.node("a", { maxEntries: 1 });
   cluster.gates.open("end");

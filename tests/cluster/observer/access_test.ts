@@ -32,7 +32,7 @@ async function status(access: Access, asked: Asked): Promise<number> {
 
 const from = (hostname: string): Asked => ({ info: { remoteAddr: { hostname } } });
 
-pure("without a token, Access lets in who sits at this machine, by any of its names", async () => {
+pure("without a token, Access allows loopback requests under any loopback host name", async () => {
   const access = new Access(undefined);
   for (const host of ["localhost", "localhost:8000", "127.0.0.1:8000", "[::1]:8000"]) {
     assertEquals(await status(access, { url: `http://${host}/state`, headers: { host } }), 0, host);
@@ -42,7 +42,7 @@ pure("without a token, Access lets in who sits at this machine, by any of its na
   }
 });
 
-pure("without a token, Access refuses other machines, and whoever it knows nothing of", async () => {
+pure("without a token, Access refuses other machines, and requests with no remote address", async () => {
   const access = new Access(undefined);
   for (const hostname of ["10.0.0.1", "0.0.0.0", "::ffff:10.0.0.1", "192.168.1.2", "localhost"]) {
     assertEquals(await status(access, from(hostname)), 403, hostname);
@@ -53,7 +53,7 @@ pure("without a token, Access refuses other machines, and whoever it knows nothi
   assertMatch(await (await ask(access, { info: undefined }))!.text(), /\(request, info\) => page\(request, info\)/);
 });
 
-pure("without a token, Access refuses requests by another name, as after DNS rebinding", async () => {
+pure("without a token, Access refuses requests with a foreign Host, as after DNS rebinding", async () => {
   const access = new Access(undefined);
   for (const host of ["evil.example", "evil.example:8000", "localhost.evil.example", "127.0.0.1.evil.example"]) {
     assertEquals(await status(access, { url: `http://${host}/state` }), 403, host);
@@ -61,7 +61,7 @@ pure("without a token, Access refuses requests by another name, as after DNS reb
   }
 });
 
-pure("without a token, Access refuses what has passed a proxy, which may stand on this machine", async () => {
+pure("without a token, Access refuses requests with proxy headers", async () => {
   const access = new Access(undefined);
   const standard = [
     "X-Forwarded-For",
@@ -87,7 +87,7 @@ pure("without a token, Access refuses what has passed a proxy, which may stand o
   }
 });
 
-pure("Access refuses what the pages of other sites make a browser ask, and not a link that is followed", async () => {
+pure("Access refuses cross-site frames and subresources but allows navigation", async () => {
   const document = { "sec-fetch-mode": "navigate", "sec-fetch-dest": "document" };
   const frame = { "sec-fetch-mode": "navigate", "sec-fetch-dest": "iframe" };
   const script = { "sec-fetch-mode": "no-cors", "sec-fetch-dest": "script" };
@@ -104,7 +104,7 @@ pure("Access refuses what the pages of other sites make a browser ask, and not a
   }
 });
 
-pure("with a token, Access lets in who shows it in a header, wherever that comes from", async () => {
+pure("Access allows a valid bearer token from any address", async () => {
   const access = new Access(TOKEN);
   for (const authorization of [`Bearer ${TOKEN}`, `bearer ${TOKEN}`, `Bearer  ${TOKEN}`]) {
     const url = "https://example.com/admin/state";
@@ -112,7 +112,7 @@ pure("with a token, Access lets in who shows it in a header, wherever that comes
   }
 });
 
-pure("with a token, Access refuses everybody else, also on this machine, and says nothing but how", async () => {
+pure("Access answers a missing or wrong token with 401, even on loopback, without leaking it", async () => {
   const access = new Access(TOKEN);
   const wrong = [
     {},
@@ -135,7 +135,7 @@ pure("with a token, Access refuses everybody else, also on this machine, and say
 });
 
 pure(
-  "Access takes none of a thousand wrong tokens, which have a byte of their hashes in common now and then",
+  "Access refuses each of 1,000 similar wrong tokens",
   async () => {
     const access = new Access(TOKEN);
     for (let n = 0; n < 1_000; n++) {
@@ -150,7 +150,7 @@ function cookieOf(response: Response): [string, string] {
   return [all.slice(0, all.indexOf(";")), all.slice(all.indexOf(";") + 2)];
 }
 
-pure("Access takes the token of a URL once, and gives a cookie for it that only this page gets", async () => {
+pure("Access exchanges a token in the URL for a cookie scoped to the page", async () => {
   const access = new Access(TOKEN);
   const response = await ask(access, { url: `http://localhost:8000/admin/observer/?token=${TOKEN}`, info: undefined });
   assertEquals([response?.status, response?.headers.get("location")], [303, "./"]);
@@ -169,7 +169,7 @@ pure("Access takes the token of a URL once, and gives a cookie for it that only 
   assertEquals(await status(new Access(`${TOKEN}0`), { headers: { cookie } }), 401);
 });
 
-pure("the cookie of Access is only for TLS where TLS was used, also before a proxy", async () => {
+pure("Access marks its cookie Secure for HTTPS, including behind a proxy", async () => {
   const access = new Access(TOKEN);
   const attributesOf = async (asked: Asked) => cookieOf((await ask(access, asked))!)[1];
   const secure = "Path=/; HttpOnly; SameSite=Strict; Secure";
@@ -180,7 +180,7 @@ pure("the cookie of Access is only for TLS where TLS was used, also before a pro
   }
 });
 
-pure("Access leads to where the URL led, never elsewhere, and no path gets more into the cookie", async () => {
+pure("Access allows neither an open redirect nor cookie injection through the path", async () => {
   const access = new Access(TOKEN);
   const leads = async (path: string) => {
     const response = await ask(access, { url: `http://localhost${path}?token=${TOKEN}` });
@@ -194,7 +194,7 @@ pure("Access leads to where the URL led, never elsewhere, and no path gets more 
 });
 
 pure(
-  "Access goes on by itself where a link of another site led here: a browser keeps the cookie from a redirect",
+  "Access uses a meta refresh after a cross-site link, since a redirect would omit the cookie",
   async () => {
     const access = new Access(TOKEN);
     const headers = { "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate", "sec-fetch-dest": "document" };
@@ -207,7 +207,7 @@ pure(
   },
 );
 
-pure("Access goes on by itself also over plain HTTP, where a browser does not say where the link was", async () => {
+pure("Access uses a meta refresh for browsers on plain HTTP, which send no Sec-Fetch headers", async () => {
   const access = new Access(TOKEN);
   const url = `http://10.0.0.5:8000/?token=${TOKEN}`;
   const browser = await ask(access, { url, headers: { accept: "text/html,application/xhtml+xml,*/*;q=0.8" } });
@@ -215,14 +215,14 @@ pure("Access goes on by itself also over plain HTTP, where a browser does not sa
   assertEquals((await ask(access, { url, headers: { accept: "*/*" } }))?.status, 303);
 });
 
-pure("a token with a plus is found in a URL, where it means a space", async () => {
+pure("Access accepts a URL token with a plus sign, encoded or not", async () => {
   const token = "abc+def/0123456789+=";
   const access = new Access(token);
   assertEquals(await status(access, { url: `http://localhost/?token=${token}` }), 303);
   assertEquals(await status(access, { url: `http://localhost/?token=${encodeURIComponent(token)}` }), 303);
 });
 
-pure("Access refuses a token that can be guessed or that no header could carry", () => {
+pure("new Access() throws for a token that is too short, too long or invalid in a header", () => {
   const short = "Cannot use a token of 15 characters: its length must be 16 to 1000";
   assertThrows(() => new Access("x".repeat(15)), RangeError, short);
   assertThrows(() => new Access(""), RangeError);

@@ -20,7 +20,7 @@ class Worker extends Actor<Message & { type: "work" | "fail" }> {
 const read = (page: Observer, route: string) => page(new Request(`http://localhost/${route}`), HERE);
 const stateOf = async (page: Observer): Promise<ObserverState> => await (await read(page, "state")).json();
 
-Deno.test("busy and troubled actors are shown wherever they are in a large family, until they are quiet", async () => {
+Deno.test("the observer shows busy and failing actors among thousands of siblings until they are idle", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   using page = observer(system, { clock });
@@ -46,7 +46,7 @@ Deno.test("busy and troubled actors are shown wherever they are in a large famil
   assert(later.includes("/4999") && !later.includes("/11999"));
 });
 
-Deno.test("a failing workflow is shown although its actor is idle, and behind many older ones", async () => {
+Deno.test("the observer shows a failing workflow whose actor is idle, despite many older actors", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
@@ -60,7 +60,7 @@ Deno.test("a failing workflow is shown although its actor is idle, and behind ma
   assertEquals((await stateOf(page)).actors.at(-1)!.id, "/job/1");
 });
 
-Deno.test("the state and the metrics count the sockets of a gateway until it closes", async () => {
+Deno.test("the observer's state and metrics count the sockets of a gateway until it closes", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock });
   await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });

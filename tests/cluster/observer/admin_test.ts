@@ -67,7 +67,7 @@ const PAY = { action: "send", kind: "order", key: "1", message: { type: "paid" }
 const ADD = { action: "send", kind: "account", key: "ada", message: { type: "add", cents: 5 } };
 const BACKFILL = { action: "backfill", kind: "report", schedule: "daily", from: "1970-01-01", to: "1970-01-03" };
 
-Deno.test("control and data allow no start, message, backfill or export", async () => {
+Deno.test("the observer refuses start, send, backfill and export without the admin option", async () => {
   for (const options of [{}, { control: true, data: true }]) {
     await using one = await shop(options);
     await one.entities.schedule(Reports, "daily").set({ cron: "0 0 * * *", input: undefined });
@@ -79,7 +79,7 @@ Deno.test("control and data allow no start, message, backfill or export", async 
   }
 });
 
-Deno.test("admin includes control and data, unless they are switched off", async () => {
+Deno.test("the observer's admin option implies control and data unless they are false", async () => {
   for (const isOn of [undefined, false]) {
     await using one = await shop({ admin: true, control: isOn, data: isOn });
     const { admin, control, data } = await one.read("kinds.json");
@@ -89,7 +89,7 @@ Deno.test("admin includes control and data, unless they are switched off", async
   }
 });
 
-Deno.test("a workflow is started once and gets its message, and both are recorded without their data", async () => {
+Deno.test("an admin starts a workflow once and sends it a message, and both are audited without their data", async () => {
   await using one = await shop();
   assertEquals((await one.post(PAY)).status, 404);
   const start = { ...START, input: { total: 7 }, idempotencyKey: "a" };
@@ -123,7 +123,7 @@ Deno.test("an actor handles a message once for each idempotency key, and its rep
   assertEquals((await one.post({ ...ADD, action: "start", message: undefined })).status, 400);
 });
 
-Deno.test("a message whose outcome is unknown says so, and is recorded", async () => {
+Deno.test("an admin's message with an unknown outcome is reported as such and audited", async () => {
   await using one = await shop();
   const answer = one.post({ ...ADD, message: { type: "hang" } });
   let isAnswered = false;
@@ -133,7 +133,7 @@ Deno.test("a message whose outcome is unknown says so, and is recorded", async (
   assertEquals(one.record, [["send account/ada", { type: "hang", outcome: "unknown" }]]);
 });
 
-Deno.test("a start and a backfill whose outcome is unknown are recorded too", async () => {
+Deno.test("an admin's start or backfill with an unknown outcome is audited", async () => {
   await using one = await shop();
   await one.clock.advance(10 * 86_400_000);
   await one.entities.schedule(Reports, "daily").set({ cron: "0 0 * * *", input: undefined });
@@ -154,7 +154,7 @@ Deno.test("a start and a backfill whose outcome is unknown are recorded too", as
   ]);
 });
 
-Deno.test("a reply and an export are withheld when any data is", async () => {
+Deno.test("the observer withholds replies and exports when data is off or any field is hidden", async () => {
   for (const options of [{ data: false }, { hide: ["cents"] }]) {
     await using one = await shop({ admin: true, ...options });
     const { status, body } = await one.post(ADD);
@@ -162,7 +162,7 @@ Deno.test("a reply and an export are withheld when any data is", async () => {
   }
 });
 
-Deno.test("what an operator types stays plain data, and never commands the workflow", async () => {
+Deno.test("admin input is treated as plain data, never as type tags or workflow commands", async () => {
   await using one = await shop();
   const typed = [{ $Date: 0 }, { $Map: [] }, { $Error: { message: "x" } }, '${"$Date":0}', { $$: 1, toJSON: 2 }];
   await one.post({ ...START, input: typed });
@@ -173,7 +173,7 @@ Deno.test("what an operator types stays plain data, and never commands the workf
   assertEquals(await one.entities.at(Accounts, "ada").send({ type: "read" }), { cents: 0, note: typed });
 });
 
-Deno.test("a value that would not arrive as it was typed is refused, and so is a wrong field", async () => {
+Deno.test("the observer answers 400 for admin input that would be altered or has a wrong field", async () => {
   await using one = await shop();
   const deep = `${"[".repeat(100)}${"]".repeat(100)}`;
   for (
@@ -199,7 +199,7 @@ Deno.test("a value that would not arrive as it was typed is refused, and so is a
   assertEquals([await one.entities.count(Orders), one.record], [0, []]);
 });
 
-Deno.test("an input that would hold its workflow is refused, and leaves the key free", async () => {
+Deno.test("an admin's start is refused if its input would put the workflow on hold, and the key stays free", async () => {
   await using one = await shop();
   one.entities.host(workflow<string, void>("tagged"), async () => {}, { strict: true, tags: (name) => ({ name }) });
   const start = async (input: unknown) => (await one.post({ ...START, kind: "tagged", input })).status;
@@ -224,7 +224,7 @@ Deno.test("a backfill runs the scheduled times of a range, and refuses a range w
   }
 });
 
-Deno.test("a history says which messages a workflow waits for, and hides their fields like other data", async () => {
+Deno.test("the observer shows which messages a workflow awaits, and redacts hidden match fields", async () => {
   for (const [hide, pin] of [[[], 7], [["pin"], "[hidden]"]] as const) {
     await using one = await shop({ admin: true, hide });
     const Reviews = workflow<void, unknown, { type: "yes" | "no"; pin: number }>("review");
@@ -239,7 +239,7 @@ Deno.test("a history says which messages a workflow waits for, and hides their f
   }
 });
 
-Deno.test("each failing step says when it is attempted next, after a short or a long backoff", async () => {
+Deno.test("the observer shows each failing step's next attempt, for short and long backoffs", async () => {
   await using one = await shop();
   const Jobs = workflow<number[], unknown>("job");
   const attempts: Record<string, number[]> = {};

@@ -95,7 +95,7 @@ const manual = await Deno.readTextFile(
 const rules = manual.match(/^groups:[^`]+/m)![0];
 const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
 
-Deno.test("examples/service has the rules of the manual, each with annotations", async () => {
+Deno.test("examples/service has the alert rules of the manual, each with annotations", async () => {
   const copy = await Deno.readTextFile(new URL("../../../examples/service/alerts.yaml", import.meta.url));
   const annotations = / +annotations:\n +summary: .+\n +description: .+\n/g;
   assertEquals(copy.match(annotations)!.length, copy.match(/alert: /g)!.length);
@@ -104,7 +104,7 @@ Deno.test("examples/service has the rules of the manual, each with annotations",
   await assertPromtoolPasses(copy, []);
 });
 
-Deno.test("each alert of the manual fires on its bad day, and on no other", async () => {
+Deno.test("each alert in the manual fires in its own failure scenario and in no other", async () => {
   const tested = [...DAYS.flatMap(([, alert]) => alert ?? []), ...Object.values(BAD_DAYS).flatMap((day) => day.alerts)];
   assertEquals(new Set(tested), new Set(rules.match(/(?<=alert: )\w+/g)));
   const healthy = await healthyValues();

@@ -28,7 +28,7 @@ function pure(name: string, fn: () => Promise<void>): void {
   Deno.test({ name, permissions: "none", fn });
 }
 
-pure("Broadcast sends a state at once, and one each second to everybody, made once", async () => {
+pure("Broadcast sends a state immediately and then every second, computed once for all readers", async () => {
   const { broadcast, clock, watched, made } = make();
   assertEquals(broadcast.latest, undefined);
   const [one, two] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
@@ -45,7 +45,7 @@ pure("Broadcast sends a state at once, and one each second to everybody, made on
   await two.cancel();
 });
 
-pure("Broadcast makes nothing and has no timer while nobody looks", async () => {
+pure("Broadcast computes no state and holds no timer without readers", async () => {
   const { broadcast, clock, watched, made } = make();
   await clock.advance(10_000);
   const reader = broadcast.open()!.getReader();
@@ -57,7 +57,7 @@ pure("Broadcast makes nothing and has no timer while nobody looks", async () => 
   await next.cancel();
 });
 
-pure("Broadcast gives a slow reader the newest state, and none of those that it was too slow for", async () => {
+pure("Broadcast skips to the newest state for a slow reader", async () => {
   const { broadcast, clock } = make();
   const [slow, fast] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
   assertEquals([await read(slow), await read(fast)].length, 2);
@@ -72,7 +72,7 @@ pure("Broadcast gives a slow reader the newest state, and none of those that it 
   await fast.cancel();
 });
 
-pure("Broadcast gives up who reads nothing for long, and keeps who reads slowly", async () => {
+pure("Broadcast drops a stalled reader and keeps a slow one", async () => {
   const { broadcast, clock, watched } = make();
   const gone = broadcast.open()!;
   const slow = broadcast.open()!.getReader();
@@ -89,7 +89,7 @@ pure("Broadcast gives up who reads nothing for long, and keeps who reads slowly"
   assertEquals(watched, [true, false]);
 });
 
-pure("Broadcast makes nothing more once the only one who looked was given up, and hears a late goodbye", async () => {
+pure("Broadcast stops after dropping its only reader, and tolerates a late cancel", async () => {
   const { broadcast, clock, watched, made } = make();
   const gone = broadcast.open()!;
   await clock.advance(STUCK_MS + 10_000);
@@ -100,7 +100,7 @@ pure("Broadcast makes nothing more once the only one who looked was given up, an
   assertEquals([watched, made(), before], [[true, false], before, STUCK_MS / 1_000]);
 });
 
-pure("Broadcast has so many streams and no more, and takes the next one when one has gone", async () => {
+pure("Broadcast allows at most STREAMS_MAX streams, and a cancel frees a slot", async () => {
   const { broadcast } = make();
   const streams = Array.from({ length: STREAMS_MAX }, () => broadcast.open()!);
   assertEquals(broadcast.open(), undefined);
@@ -110,7 +110,7 @@ pure("Broadcast has so many streams and no more, and takes the next one when one
   for (const stream of streams) await stream.cancel();
 });
 
-pure("Broadcast.end sends the state as it is then and why, to slow readers too, and ends all streams", async () => {
+pure("Broadcast.end sends the final state and the reason to every reader, then closes the streams", async () => {
   const { broadcast, clock, watched } = make();
   const [slow, fast] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
   await read(fast);
@@ -125,7 +125,7 @@ pure("Broadcast.end sends the state as it is then and why, to slow readers too, 
 });
 
 pure(
-  "Broadcast whose state cannot be made breaks its streams off with the reason, and goes on with new ones",
+  "Broadcast errors its streams if computing the state throws, and new streams still work",
   async () => {
     const { broadcast, clock, watched } = make((n) => {
       if (n === 2) throw new Error("boom");
@@ -144,7 +144,7 @@ pure(
 );
 
 pure(
-  "Broadcast lets the oldest stream make room after its time, because a connection may take what nobody reads",
+  "a full Broadcast evicts its oldest stream for a new one once that is old enough",
   async () => {
     const { broadcast, clock } = make();
     // As a connection does it: everything is taken at once, and nobody knows whether somebody is there.

@@ -5,7 +5,7 @@ import { observer } from "../../../cluster/observer/mod.ts";
 import { stateOf } from "../../support/observer.ts";
 import { act, Stage } from "../../support/scripted.ts";
 
-Deno.test("a rare failure stays in sight beside hundreds that differ only in an id", async () => {
+Deno.test("the observer groups failures that differ only in an id, so a rare one stays visible", async () => {
   await using stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   const texts = ["The disk is full", ...Array.from({ length: 150 }, () => `No order ${crypto.randomUUID()}`)];
@@ -19,7 +19,7 @@ Deno.test("a rare failure stays in sight beside hundreds that differ only in an 
   assertEquals(deadLetterCauses.map(({ cause, count }) => [cause, count]), [["failed do", 151]]);
 });
 
-Deno.test("beyond the limit, the cause that has not occurred for the longest time is forgotten", () => {
+Deno.test("Causes evicts the least recently seen cause at its limit", () => {
   const causes = new Causes();
   for (let at = 0; at < CAUSES_MAX; at++) causes.add(`${at}`, { at });
   causes.add("0", { at: 100 });
@@ -28,7 +28,7 @@ Deno.test("beyond the limit, the cause that has not occurred for the longest tim
   assertEquals([names.length, names[0], ...names.slice(-2)], [CAUSES_MAX, "new", "2", "0"]);
 });
 
-Deno.test("a cause keeps the code of an error, and no id that looks like one", () => {
+Deno.test("causeOf() keeps error codes and masks ids that resemble them", () => {
   const causes = {
     "HTTP 402 for order 503": "HTTP 402 for order #",
     "HTTP/1.1 503 at 10:15": "HTTP/#.# 503 at #:#",

@@ -14,7 +14,7 @@ function viewOf(members: readonly ClusterMember[], actors: readonly ActorLocatio
   );
 }
 
-Deno.test("ClusterView shows the nodes, how long they took to answer, and who has which name", async () => {
+Deno.test("ClusterView shows the nodes, their round-trip times and the owners of names", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
   b!.register("desk", cluster.desk(), DeskProtocol, { actorType: "Desk" });
@@ -34,7 +34,7 @@ Deno.test("ClusterView shows the nodes, how long they took to answer, and who ha
   assertEquals(members.map(({ id, status, isSelf }) => [id, status, isSelf]), [["a", "up", true], ["b", "up", false]]);
 });
 
-Deno.test("ClusterView goes on to show a node that has left, as left", async () => {
+Deno.test("ClusterView shows the local node as `left` after leave()", async () => {
   await using cluster = new Cluster();
   const [a] = await cluster.start("a", "b");
   const view = new ClusterView(a!, cluster.clock);
@@ -43,7 +43,7 @@ Deno.test("ClusterView goes on to show a node that has left, as left", async () 
 });
 
 Deno.test({
-  name: "ClusterView shows so many members, this node and those that are not well before others, in their order",
+  name: "ClusterView caps its member list, preferring the local node and unhealthy ones",
   permissions: "none",
   fn() {
     const member = (id: string, status: ClusterMember["status"]) => ({ id, addr: `${id}:1`, status });
@@ -60,7 +60,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterView shows so many names of a directory, and counts the others",
+  name: "ClusterView caps its directory list and counts the omitted names",
   permissions: "none",
   fn() {
     const actors = Array.from(
@@ -73,7 +73,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterView reads lists that are dear to make now and then, and others at each look",
+  name: "ClusterView caches expensive lists and rereads cheap ones every time",
   permissions: "none",
   fn() {
     let now = 0;
@@ -102,7 +102,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterView tells since when a member is what it is, and forgets the oldest of many changes",
+  name: "ClusterView shows when a member's status changed, and keeps a bounded number of changes",
   permissions: "none",
   fn() {
     const start = Date.now();

@@ -20,7 +20,7 @@ const Notes = entity<Note>("note");
 const exportRequest = () =>
   new Request("http://localhost/export.jsonl", { headers: { authorization: `Bearer ${TOKEN}` } });
 
-Deno.test("the export of a running store can be imported, and is recorded", async () => {
+Deno.test("the export of a running store can be imported, and emits an audit event", async () => {
   const folder = await Deno.makeTempDir();
   try {
     await using entities = await Entities.open(`${folder}/a.db`);

@@ -7,7 +7,7 @@ import { act, boom, Stage } from "../../support/scripted.ts";
 
 needs("run");
 
-Deno.test("the last two minutes are there at the first look, and end with the system", async () => {
+Deno.test("the observer's history has the last two minutes on the first request, and ends with the system", async () => {
   const stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock, history: true });
   const addr = await stage.spawn("a");

@@ -16,7 +16,7 @@ async function withCarts(options: object, act: (list: Client["ask"]) => Promise<
   await act((query) => client(page, (promise) => promise).ask(`actors.json?kind=cart&index=${query}`));
 }
 
-Deno.test("actors are filtered and sorted by an index, with texts read as the types of its fields", () =>
+Deno.test("the observer filters and sorts actors by an index, parsing parameters as the field types", () =>
   withCarts({ data: true }, async (list) => {
     const { body: first } = await list("byCents&reverse=true&limit=1");
     assertEquals(first.actors, [{ key: "c", fields: { "paid.isDone": false, "cents": "Infinity" } }]);
@@ -38,7 +38,7 @@ Deno.test("actors are filtered and sorted by an index, with texts read as the ty
     assertEquals((await list("other")).status, 404);
   }));
 
-Deno.test("an index is refused without data, or if it has a hidden field", async () => {
+Deno.test("the observer refuses an index query without the data option or with a hidden field", async () => {
   await withCarts({ control: true }, async (list) => assertEquals((await list("byCents")).status, 403));
   for (const hidden of ["paid", "isDone", /cent/]) {
     await withCarts({ data: true, hide: [hidden] }, async (list) => {

@@ -37,7 +37,7 @@ function setUp() {
   return { sim, start };
 }
 
-Deno.test("jobs that wait for their first slot or for another are listed as that, and keep their status", async () => {
+Deno.test("the observer lists jobs that wait for a queue slot as waiting, and keeps their status", async () => {
   const { sim, start } = setUp();
   const { run, read } = await start("a");
   for (const [key, way] of [["retry", "flaky"], ["works", "slow"], ["new", "slow"]] as const) await run(key, way);
@@ -73,7 +73,7 @@ Deno.test("the jobs of all nodes that have failed or timed out are counted, and 
   assertEquals((await read("workflow.json?kind=mail&key=bad 0")).failedStep, "send");
 });
 
-Deno.test("a list that asks what its jobs wait for is complete while their node is away", async () => {
+Deno.test("listing workflows with waits=true returns all of them while a node is down", async () => {
   const { sim, start } = setUp();
   const [{ run, read }] = [await start("a"), await start("b")];
   await sim.advance(5_000);

@@ -25,12 +25,12 @@ const ELSEWHERE = [
   "2001:db8::127.0.0.1",
 ];
 
-pure("isLoopbackAddress knows this machine, however its address is written, and nobody else", () => {
+pure("isLoopbackAddress() accepts every form of loopback address and nothing else", () => {
   assertEquals(HERE.filter((address) => !isLoopbackAddress(address)), []);
   assertEquals(ELSEWHERE.filter(isLoopbackAddress), []);
 });
 
-pure("isLoopbackName takes no name that a name server could lead here", () => {
+pure("isLoopbackName() refuses names that DNS could point at this machine", () => {
   assertEquals(
     ["localhost", "LocalHost", "127.0.0.1", "127.9.9.9", "[::1]"].filter((name) => !isLoopbackName(name)),
     [],

@@ -63,7 +63,7 @@ async function moved(page: Observer, from: string, to: string): Promise<readonly
   return moves.flatMap(({ shards }) => shards).sort((a, b) => a - b);
 }
 
-Deno.test("shards that go to a new node are moves, also between other nodes and while nobody looks", async () => {
+Deno.test("the observer records shard moves between other nodes, even with no client connected", async () => {
   for (const isStored of [true, false]) {
     const { sim, start, visitMany } = setUp({ isStored });
     const a = await start("a");
@@ -102,7 +102,7 @@ Deno.test("a node that is down is shown with its shards and names, until others 
   assertEquals((await stateOf(page)).cluster!.lostNames, undefined);
 });
 
-Deno.test("while the store does not answer, the shards are shown as they were, with the error", async () => {
+Deno.test("the observer shows the last known shards and the error during a store outage", async () => {
   const { sim, start, visitMany } = setUp();
   const a = await start("a");
   using page = a.observe();

@@ -27,7 +27,7 @@ async function* eventsOf({ body }: Response): AsyncGenerator<[string, unknown]> 
 
 const systemOf = (data: unknown) => (data as ObserverState).system;
 
-Deno.test("observer serves the page, what belongs to it, and its state, at any prefix", async () => {
+Deno.test("observer serves the page, its assets, and its state, at any prefix", async () => {
   await using stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   for (const prefix of ["", "/admin/observer"]) {
@@ -47,7 +47,7 @@ Deno.test("observer serves the page, what belongs to it, and its state, at any p
   }
 });
 
-Deno.test("observer adds a slash that is missing, and has nothing else", async () => {
+Deno.test("observer redirects to add a trailing slash and returns 404 for unknown files", async () => {
   await using stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   const response = await get(page, "/admin/observer?a=b");
@@ -59,7 +59,7 @@ Deno.test("observer adds a slash that is missing, and has nothing else", async (
   }
 });
 
-Deno.test("observer lets a browser do nothing but show the page, and keep nothing", async () => {
+Deno.test("observer sets a strict CSP and no-store on every response", async () => {
   await using stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   const refused = await page(new Request("http://evil.example/"), HERE);
@@ -91,7 +91,7 @@ Deno.test("observer answers GET and HEAD and nothing else", async () => {
   }
 });
 
-Deno.test("observer refuses a URL that is none or too long, and says nothing of the system to strangers", async () => {
+Deno.test("observer refuses an invalid or overlong URL, and reveals nothing to unauthenticated requests", async () => {
   await using stage = new Stage();
   await stage.spawn("secret-name");
   using page = observer(stage.system, { clock: stage.clock, name: "secret-name", token: "0123456789abcdef" });
@@ -106,7 +106,7 @@ Deno.test("observer refuses a URL that is none or too long, and says nothing of 
   }
 });
 
-Deno.test("observer shows what went wrong since it was made, also while nobody looked", async () => {
+Deno.test("observer shows failures and dead letters from before the first request", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a");
   addr.trySend(act(boom));
@@ -126,7 +126,7 @@ Deno.test("observer shows what went wrong since it was made, also while nobody l
   assertEquals(stage.unobserved.map(({ addr }) => addr.id), ["/a", "/b"]);
 });
 
-Deno.test("observer keeps a system neither from ending nor alive, and shows afterwards how it was", async () => {
+Deno.test("observer does not block shutdown, and serves the final state afterwards", async () => {
   const stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   (await stage.spawn("a")).trySend(act(boom));
@@ -147,7 +147,7 @@ Deno.test("observer keeps a system neither from ending nor alive, and shows afte
   assertEquals([system.actors, failures.length, (await get(page, "/")).status], [0, 1, 200]);
 });
 
-Deno.test("observer of a system that has ended shows that", async () => {
+Deno.test("observer of an ended system sends one state and an end event", async () => {
   const system = new ActorSystem();
   await system.shutdown();
   using page = observer(system);
@@ -155,7 +155,7 @@ Deno.test("observer of a system that has ended shows that", async () => {
   assertEquals(events.map(([name]) => name), ["state", "end"]);
 });
 
-Deno.test("a disposed observer ends its streams and hears nothing any more", async () => {
+Deno.test("a disposed observer ends its streams and answers 503", async () => {
   await using stage = new Stage();
   const page = observer(stage.system, { clock: stage.clock });
   const events = eventsOf(await get(page, "/events"));
@@ -169,7 +169,7 @@ Deno.test("a disposed observer ends its streams and hears nothing any more", asy
   await stage.clock.advance(10_000);
 });
 
-Deno.test("a disposed observer gives up what it had of the system and of the node", async () => {
+Deno.test("a disposed observer unsubscribes from the system and the node", async () => {
   await using stage = new Stage();
   let isRead = true;
   const events = new ReadableStream({
@@ -186,7 +186,7 @@ Deno.test("a disposed observer gives up what it had of the system and of the nod
   assertEquals([isRead, runtime.events.isTroubleHeard], [false, false]);
 });
 
-Deno.test("observer shows one state to all: those who ask for it do not disturb the figures of those who look on", async () => {
+Deno.test("polling /state does not change the rates that /events streams", async () => {
   await using stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   const addr = await stage.spawn("a");
@@ -202,7 +202,7 @@ Deno.test("observer shows one state to all: those who ask for it do not disturb 
   await events.return(undefined);
 });
 
-Deno.test("observer has 32 streams at a time, and says when to come again", async () => {
+Deno.test("observer answers 503 with Retry-After beyond 32 event streams", async () => {
   await using stage = new Stage();
   using page = observer(stage.system, { clock: stage.clock });
   const streams = await Promise.all(Array.from({ length: 32 }, () => get(page, "/events")));
@@ -240,7 +240,7 @@ Deno.test("observer shows the cluster, and messages to other nodes that were los
   assertEquals((await stateOf(page)).cluster?.members[0]?.status, "left");
 });
 
-Deno.test("observer refuses a token that is too short, and what is no system", () => {
+Deno.test("observer() throws for a short token or an object that is not an ActorSystem", () => {
   const system = new ActorSystem();
   assertThrows(() => observer(system, { token: "short" }), RangeError, "Cannot use a token of 5 characters");
   assertThrows(() => observer({} as ActorSystem), TypeError);
@@ -271,7 +271,7 @@ Deno.test("observer is a handler for Deno.serve, with streams that end with thei
   await events.return(undefined);
 });
 
-Deno.test("observer refuses another name for this machine over a real connection, and lives with a broken one", async () => {
+Deno.test("observer refuses foreign Host headers and malformed requests over a real connection", async () => {
   await using system = new ActorSystem();
   const page = observer(system);
   await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, page);
@@ -292,7 +292,7 @@ Deno.test("observer refuses another name for this machine over a real connection
   assertMatch((await statusOf(["GET /state HTTP/1.1", "Host: a b"]))!, /^40[03]$/);
 });
 
-Deno.test("a browser reaches the page and the form without a trailing slash, which frameworks remove", async () => {
+Deno.test("a browser reaches the observer and its sign-in form without a trailing slash, which frameworks remove", async () => {
   await using stage = new Stage();
   const token = "0123456789abcdef";
   using page = observer(stage.system, { clock: stage.clock, token });

@@ -4,7 +4,7 @@ import { Paced } from "../../../cluster/observer/paced.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 
 Deno.test({
-  name: "Paced makes what is cheap for each who asks, and what took long only after a pause as much longer",
+  name: "Paced recomputes a cheap value every time, and caches a slow one in proportion to its cost",
   permissions: "none",
   fn() {
     let now = 1_000;

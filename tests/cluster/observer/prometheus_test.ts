@@ -36,7 +36,7 @@ Deno.test("/metrics counts all mailboxes, also those that the page leaves out", 
   await Promise.all(tells);
 });
 
-Deno.test("/metrics has members and durable actors, each series once, and names stay within their quotes", async () => {
+Deno.test("/metrics has each member and durable series once, with escaped label values", async () => {
   interface Visit extends Message {
     type: "visit";
   }

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { Recent } from "../../../cluster/observer/recent.ts";
 
 Deno.test({
-  name: "Recent keeps the latest, no more than its bound, and counts all",
+  name: "Recent keeps the latest items up to its limit and counts all",
   permissions: "none",
   fn() {
     const recent = new Recent<number>(3);

@@ -19,13 +19,13 @@ pure("routeOf looks only at the end of a path, so that any prefix will do", () =
   assertEquals(split("http://localhost//evil.example"), "//|evil.example");
 });
 
-pure("routeOf has taken out what leads upwards", () => {
+pure("routeOf() resolves dot segments in the path", () => {
   assertEquals(split("http://localhost/a/../../etc/passwd"), "/etc/|passwd");
   assertEquals(split("http://localhost/a/%2e%2e/state"), "/|state");
   assertEquals(split("http://localhost/..%2fetc%2fpasswd"), "/|..%2fetc%2fpasswd");
 });
 
-pure("routeOf is undefined where a server has made a request without a URL", () => {
+pure("routeOf() returns undefined for a request without a valid URL", () => {
   assertEquals([split(""), split("http://a b/"), split("/state")], [undefined, undefined, undefined]);
   const broken = {
     get url(): string {
@@ -35,7 +35,7 @@ pure("routeOf is undefined where a server has made a request without a URL", () 
   assertEquals(routeOf(broken as Request), undefined);
 });
 
-pure("isMountPoint takes plain names", () => {
+pure("isMountPoint() accepts only plain path segments", () => {
   assertEquals(["observer", "my-observer_2"].filter((segment) => !isMountPoint(segment)), []);
   assertEquals(["", "favicon.ico", "a%2fb", "..%2f", "javascript:x", "a;b"].filter(isMountPoint), []);
 });

@@ -21,7 +21,7 @@ function make({ system, clock }: Stage): { look: () => ObserverState; glance: ()
   return { look: () => JSON.parse(sampler.look()), glance: () => JSON.parse(sampler.glance()), lag };
 }
 
-Deno.test("Sampler.look tells of the system, its actors and its troubles", async () => {
+Deno.test("Sampler.look reports the system, its actors, dead letters and failures", async () => {
   await using stage = new Stage();
   const { look } = make(stage);
   const addr = await stage.spawn("a", {}, { strategy: SupervisorStrategy.restart(3, 1_000) });
@@ -46,7 +46,7 @@ Deno.test("Sampler.look tells of the system, its actors and its troubles", async
   assertEquals(failures.map(({ id, error }) => [id, error]), [["/a", "Error: boom"]]);
 });
 
-Deno.test("Sampler.look measures what was handled since the last look, of each actor and of all", async () => {
+Deno.test("Sampler.look computes per-actor and total message rates since the last sample", async () => {
   await using stage = new Stage();
   const { look } = make(stage);
   const rates = () => {
@@ -64,7 +64,7 @@ Deno.test("Sampler.look measures what was handled since the last look, of each a
   assertEquals(rates(), [1_000, 0, 0, 0]);
 });
 
-Deno.test("Sampler.look gives no rate after a few ms, and none of an actor that it did not see at the last look", async () => {
+Deno.test("Sampler.look reports a zero rate for a very short interval or a newly seen actor", async () => {
   await using stage = new Stage();
   const { look } = make(stage);
   const a = await stage.spawn("a");
@@ -81,7 +81,7 @@ Deno.test("Sampler.look gives no rate after a few ms, and none of an actor that 
   assertEquals(look().actors.map(({ handledPerSecond }) => handledPerSecond), [0, 1]);
 });
 
-Deno.test("Sampler.look gives no rate of an actor that was left out at the last look", () => {
+Deno.test("Sampler.look reports a zero rate for an actor omitted from the previous sample", () => {
   const clock = new ManualClock();
   const addr = { id: "/a" };
   const view = { addr, label: "a", className: "A", status: "idle", queued: 0, capacity: 1, restarts: 0, childCount: 0 };
@@ -109,7 +109,7 @@ Deno.test("Sampler.look gives no rate of an actor that was left out at the last 
   assertEquals(rates, [0, 10, undefined, 0, 10]);
 });
 
-Deno.test("Sampler.glance gives the last state again while that is new", async () => {
+Deno.test("Sampler.glance reuses the last state for 250 ms", async () => {
   await using stage = new Stage();
   const { look, glance } = make(stage);
   const first = glance();
@@ -122,7 +122,7 @@ Deno.test("Sampler.glance gives the last state again while that is new", async (
   assertEquals([glance().system.actors, look().system.actors, glance().system.actors], [1, 2, 2]);
 });
 
-Deno.test("Sampler.look shows how late timers were since the last look", async () => {
+Deno.test("Sampler.look reports the event loop lag since the last sample", async () => {
   await using stage = new Stage();
   const { look, lag } = make(stage);
   let isBlocked = false;

@@ -20,7 +20,7 @@ async function serve(...args: Parameters<typeof serveObserver>) {
   return { ...served, printed, origin, port: +port, headers: { authorization: `Bearer ${searchParams.get("token")}` } };
 }
 
-Deno.test("it prints a URL with which the command line reads and repairs, and closes with the entities", async () => {
+Deno.test("the observer's server prints a URL that the CLI can use, and closes with its Entities", async () => {
   await using entities = await Entities.open();
   hostShop(entities);
   await entities.at(Orders, "1").start({ does: "wait", echo: "tea" });
@@ -36,13 +36,13 @@ Deno.test("it prints a URL with which the command line reads and repairs, and cl
   await assertRejects(() => Deno.connect({ hostname: "127.0.0.1", port: served.port }));
 });
 
-Deno.test("a test that has used it, and closes only the entities, leaks nothing", async () => {
+Deno.test("closing Entities releases all resources of the observer's server", async () => {
   await using entities = await Entities.open();
   const { origin, headers } = await serve(entities);
   await (await fetch(`${origin}/state`, { headers })).json();
 });
 
-Deno.test("it refuses a request without the token, for another host, or from another origin", async () => {
+Deno.test("the observer's server refuses a request without the token, for another host, or from another origin", async () => {
   await using system = new ActorSystem();
   await using served = await serve(system);
   const status = (route: string, headers: Record<string, string>, method = "GET") =>
@@ -59,7 +59,7 @@ Deno.test("it refuses a request without the token, for another host, or from ano
   await assertRejects(() => Deno.connect({ hostname: "127.0.0.1", port: served.port }));
 });
 
-Deno.test("with a port and a token its URL outlasts a hot reload, and the token is not printed", async () => {
+Deno.test("with a fixed port and token, the observer's URL survives a hot reload and omits the token", async () => {
   await using folder = await tempFolder();
   const old = await Entities.open(`${folder.path}/shop.db`);
   await using first = await serve(old, { token: TOKEN });

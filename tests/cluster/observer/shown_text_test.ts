@@ -12,7 +12,7 @@ pure("errorText shows whatever was thrown", () => {
   assertEquals(thrown.map(errorText), shown);
 });
 
-pure("errorText of what has no text says so", () => {
+pure("errorText() returns a placeholder for a value that cannot be converted to a string", () => {
   const hostile = {
     toString(): string {
       throw new Error("no");
@@ -26,20 +26,20 @@ pure("errorText of what has no text says so", () => {
   ]);
 });
 
-pure("errorText cuts what is long, and only that", () => {
+pure("errorText() truncates only text beyond its limit", () => {
   assertEquals(errorText("x".repeat(ERROR_CHARS_MAX)), "x".repeat(ERROR_CHARS_MAX));
   const cut = errorText("x".repeat(ERROR_CHARS_MAX + 1));
   assertEquals([cut.length, cut.endsWith("x…")], [ERROR_CHARS_MAX, true]);
 });
 
-pure("nameText keeps the start of a long name, and takes the name of a class that is no text", () => {
+pure("nameText() keeps the start of a long name and accepts a non-string", () => {
   assertEquals([nameText("Store"), nameText({ a: 1 }), nameText(undefined)], ["Store", "object", "undefined"]);
   const cut = nameText(`A${"x".repeat(NAME_CHARS_MAX)}`);
   assertEquals([cut.length, cut.startsWith("Axx"), cut.endsWith("x…")], [NAME_CHARS_MAX, true, true]);
   assertEquals(nameText("x".repeat(NAME_CHARS_MAX)).length, NAME_CHARS_MAX);
 });
 
-pure("idText keeps the end of a long id, and two that differ anywhere stay two", () => {
+pure("idText() keeps the end of a long id, and distinct ids stay distinct", () => {
   const long = "x".repeat(NAME_CHARS_MAX);
   const ids = [`/${long}/one`, `/${long}/two`, `/a${long}/one`, `/b${long}/one`, `/${long}a${long}/one`];
   const texts = ids.map(idText);

@@ -116,7 +116,7 @@ async function shop(options: object = OPEN) {
 
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 
-Deno.test("the list of keys says which actors keep failing", async () => {
+Deno.test("keys.json lists the actors that keep failing", async () => {
   await using at = await shop();
   for (const key of ["ada", "bob"]) await at.entities.at(Carts, key).send({ type: "add", item: 1 });
   await at.entities.at(Carts, "ada").send({ type: "pass", to: "bob" });
@@ -124,7 +124,7 @@ Deno.test("the list of keys says which actors keep failing", async () => {
   assertEquals((await at.read("keys.json?kind=cart&troubled=true")).troubled, [{ key: "bob", status: "failing" }]);
 });
 
-Deno.test("the page's own polls are no throughput", async () => {
+Deno.test("the observer's own polling does not count as message throughput", async () => {
   await using at = await shop();
   for (const way of ["holds", "sleeps", "ends"]) await at.start(way, way);
   await at.entities.schedule(Orders, "yearly").set({ cron: "0 0 1 6 *", input: {} });
@@ -143,7 +143,7 @@ Deno.test("the page's own polls are no throughput", async () => {
   assertEquals(await poll(), 2);
 });
 
-Deno.test("admin, control and data each need a token, and must be booleans", async () => {
+Deno.test("the observer's admin, control and data options each need a token, and must be booleans", async () => {
   await using system = new ActorSystem();
   for (const name of ["admin", "control", "data"]) {
     assertThrows(() => observer(system, { [name]: true }), TypeError, `${name} without a token`);
@@ -154,7 +154,7 @@ Deno.test("admin, control and data each need a token, and must be booleans", asy
   assertThrows(() => observer(system, { ...OPEN, hide: ["payment.card"] }), TypeError, "no paths");
 });
 
-Deno.test("nothing changes without control, without the token, or at the request of another site", async () => {
+Deno.test("the observer refuses a repair without control, without the token, or from another site", async () => {
   const cancel = { action: "cancel", kind: "order", key: "1" };
   for (const options of [{}, { token: TOKEN, data: true }]) {
     await using closed = await shop(options);
@@ -185,7 +185,7 @@ Deno.test("nothing changes without control, without the token, or at the request
   assertEquals([await open.statusOf("1"), open.repairs], ["undone", ["cancel order/1"]]);
 });
 
-Deno.test("no route gives stored data away that is switched off or hidden", async () => {
+Deno.test("no observer route leaks stored data that is disabled or hidden", async () => {
   const hide = ["Password", /^(pin|vault)$/g];
   for (
     const [options, isShown] of [[{}, false], [{ ...OPEN, data: false }, false], [{ ...OPEN, hide }, false], [
@@ -234,7 +234,7 @@ Deno.test("no route gives stored data away that is switched off or hidden", asyn
   }
 });
 
-Deno.test("values that JSON lacks are shown with their types, can be read in parts, and keep their secrets", async () => {
+Deno.test("the observer shows non-JSON values with their types, paginates them and redacts hidden fields", async () => {
   await using one = await shop({ ...OPEN, hide: ["password"] });
   const secret = { [SECRET]: new Date(0) };
   const item = {
@@ -298,7 +298,7 @@ Deno.test("workflows are listed in pages and counted, by status, tag and error",
   }
 });
 
-Deno.test("a wrong request is refused with its reason, and changes nothing", async () => {
+Deno.test("an invalid observer request is refused with its reason, and changes nothing", async () => {
   await using one = await shop();
   await one.start("sleeps", "1");
   const reads = {
@@ -376,7 +376,7 @@ Deno.test("a workflow shows its steps and whole errors, and each repair works an
   assertEquals((await one.read("queues.json")).queues[0].runningKeys, ["4"]);
 });
 
-Deno.test("all workflows of one cause are repaired once their number is confirmed, with progress", async () => {
+Deno.test("a bulk repair by failure cause needs a confirmed count and reports progress", async () => {
   await using one = await shop();
   await one.start("holds", ...keysOf(20));
   await one.start("breaks", "other");
@@ -399,7 +399,7 @@ Deno.test("all workflows of one cause are repaired once their number is confirme
   assertEquals([again.body.changed, again.body.failed], [0, 40]);
 });
 
-Deno.test("a skip that applies to none of many has failed, and an undo is not its step", async () => {
+Deno.test("a bulk skip counts as failed if the step name or isUndo does not match", async () => {
   await using one = await shop();
   await one.start("fails", "1", "2");
   const skip = { action: "skip", kind: "order", filter: { isFailing: true }, count: 2 };
@@ -413,7 +413,7 @@ Deno.test("a skip that applies to none of many has failed, and an undo is not it
   }
 });
 
-Deno.test("a skip or a retry of many spares healthy steps, and a skip names the step that is stuck", async () => {
+Deno.test("a bulk skip or retry leaves healthy steps alone, and a failed skip names the stuck step", async () => {
   await using one = await shop();
   const Payments = workflow<number, unknown>("payment");
   let tries = 0;
@@ -434,7 +434,7 @@ Deno.test("a skip or a retry of many spares healthy steps, and a skip names the 
   assertMatch((await one.post({ ...skip, kind: "payment", key: "2", step: "py" })).body.error, /is at "pay#2"/);
 });
 
-Deno.test("a cancel or a terminate of many sets none of them going", async () => {
+Deno.test("a bulk cancel or terminate starts none of the waiting workflows", async () => {
   for (const action of ["cancel", "terminate"]) {
     await using one = await shop();
     const [Mails, Lists] = [workflow<number, void>("mail"), workflow<string, void>("list")];
@@ -469,7 +469,7 @@ Deno.test("a cancel or a terminate of many sets none of them going", async () =>
   }
 });
 
-Deno.test("all that match a filter can be paused, resumed and cancelled", async () => {
+Deno.test("all workflows that match a filter can be paused, resumed and cancelled", async () => {
   await using one = await shop();
   await one.start("sleeps", "1", "2");
   await one.start("holds", "other");
@@ -480,7 +480,7 @@ Deno.test("all that match a filter can be paused, resumed and cancelled", async 
   assertEquals(await Promise.all(["1", "2", "other"].map(one.statusOf)), ["undone", "undone", "held"]);
 });
 
-Deno.test("an actor that is not loaded shows its events, rows, timers and tells, and a drop emits an event", async () => {
+Deno.test("the observer shows an unloaded actor's events, rows, timers and tells, and audits a drop", async () => {
   await using one = await shop();
   await one.entities.at(Carts, "ada").send({ type: "add", item: "egg" });
   await one.clock.advance(3_600_000);
@@ -499,7 +499,7 @@ Deno.test("an actor that is not loaded shows its events, rows, timers and tells,
   assertEquals(one.repairs, ["drop cart/bob"]);
 });
 
-Deno.test("errors that all differ do not push other troubles off the page", async () => {
+Deno.test("many distinct errors do not crowd other problems out of troubles.json", async () => {
   await using one = await shop();
   await one.start("holds", ..."abcdefgh", "鍵".repeat(1_000));
   await one.start("fails", "last");
@@ -508,7 +508,7 @@ Deno.test("errors that all differ do not push other troubles off the page", asyn
   assertEquals((await one.read(`workflow.json?kind=order&key=${"鍵".repeat(1_000)}`)).status, "held");
 });
 
-Deno.test("a repair of many leaves those alone that no longer match, and stops when its client is gone", async () => {
+Deno.test("a bulk repair skips workflows that no longer match, and stops when its client disconnects", async () => {
   await using one = await shop();
   await one.start("holds", ...keysOf(100));
   const body = JSON.stringify({ action: "terminate", kind: "order", filter: { status: "held" }, count: 100 });
@@ -531,7 +531,7 @@ Deno.test("a repair of many leaves those alone that no longer match, and stops w
   assertEquals((await one.entities.at(Orders, "late").status()).isTerminated, undefined);
 });
 
-Deno.test("a large value comes in parts that add up to it", async () => {
+Deno.test("the observer paginates a large value without losing items", async () => {
   await using one = await shop();
   const item = Array.from({ length: 3_000 }, (_, i) => `item ${i}`);
   await one.entities.at(Carts, "ada").send({ type: "add", item });
@@ -547,7 +547,7 @@ Deno.test("a large value comes in parts that add up to it", async () => {
   assertEquals([items.length, items.at(-1)], [item.length, item.at(-1)]);
 });
 
-Deno.test("a node that hosts nothing shows and repairs the troubles of another, and says whom it cannot ask", async () => {
+Deno.test("a node that hosts nothing shows and repairs another's workflows, and lists unreachable nodes", async () => {
   const sim = new Simulation({ seed: 3 });
   const database = new MemoryStore({ forgets: false });
   const world = { isBroken: true };
@@ -603,7 +603,7 @@ Deno.test("a node that hosts nothing shows and repairs the troubles of another, 
   assertEquals(fieldsOf((await read("troubles.json")).groups, "source", "kind", "count"), ["unhosted order 1"]);
 });
 
-Deno.test("the unfinished workflows of a kind that is no longer hosted are in trouble", async () => {
+Deno.test("troubles.json lists the unfinished workflows of a kind that is no longer hosted", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock });
   const store = new MemoryStore();
@@ -622,7 +622,7 @@ Deno.test("the unfinished workflows of a kind that is no longer hosted are in tr
   assertEquals((await read("troubles.json")).total, 0);
 });
 
-Deno.test("a cancel by tag reaches what waits in a queue, or says how many have no tags yet", async () => {
+Deno.test("a cancel by tag includes queued workflows, or reports how many have no tags yet", async () => {
   await using one = await shop();
   const mailed: string[] = [];
   const options = { early: { tags: (to: string) => ({ to }) }, late: {} };
@@ -680,7 +680,7 @@ Deno.test("a workflow is found and repaired by the error of each of its failing 
   assertEquals(await counts(), [0, 1, 1]);
 });
 
-Deno.test("times may have spaces, a carriage return and any letter case", () => {
+Deno.test("time filters accept spaces, a carriage return and any letter case", () => {
   const now = Date.parse("2026-12-25T12:00Z");
   const timeOf = (since: string) => new RequestFields(new URLSearchParams({ since }), ["since"]).time("since", now);
   const tenOClock = [" 2h\r", "2 H", "120  m", "120 MIN", "7200S", `${now - 7_200_000}\r\n`, "2026-12-25t10:00z "];
@@ -690,7 +690,7 @@ Deno.test("times may have spaces, a carriage return and any letter case", () => 
   for (const text of ["6M", " ", "2 constructor", "1 2h"]) assertThrows(() => timeOf(text), Error, "must be an age");
 });
 
-Deno.test("texts match exactly, and an empty result points out a stray space or a since after its until", async () => {
+Deno.test("filters match exactly, and an empty result hints at a stray space or a reversed time range", async () => {
   await using one = await shop();
   await one.entities.at(Orders, "1").start({ way: "breaks", tags: { customer: "ada", note: "kept " } });
   await one.clock.advance(1_500);

@@ -66,13 +66,13 @@ Deno.test("treeOf shows each actor with all that is known of it", async () => {
   ] as unknown as ActorState[]);
 });
 
-Deno.test("treeOf shows a mailbox without a bound as one without capacity", async () => {
+Deno.test("treeOf() shows a null capacity for an unbounded mailbox", async () => {
   await using stage = new Stage();
   await stage.spawn("a", {}, { capacity: Infinity });
   assertEquals(look(stage).actors[0]!.capacity, null);
 });
 
-Deno.test("treeOf shows so many children of one parent and so many top-level actors, and counts the others", async () => {
+Deno.test("treeOf() caps children per parent and top-level actors, and counts the rest", async () => {
   await using stage = new Stage();
   stage.system.spawn(() => new Node([CHILDREN_MAX + 7]), { name: "many" });
   for (let n = 1; n < CHILDREN_MAX + 3; n++) stage.system.spawn(() => new Node([]), { name: `top-${n}` });
@@ -83,7 +83,7 @@ Deno.test("treeOf shows so many children of one parent and so many top-level act
   assertEquals([actors[1]!.id, actors[0]!.children.at(-1)!.id], ["/top-1", `/many/${CHILDREN_MAX - 1}`]);
 });
 
-Deno.test("treeOf shows so many actors in all, the levels above first, and counts the others where they are", async () => {
+Deno.test("treeOf() caps the total breadth-first, and counts omitted actors at their parent", async () => {
   await using stage = new Stage();
   for (let n = 0; n < 50; n++) stage.system.spawn(() => new Node([10, 10]), { name: `${n}` });
   await stage.clock.settle();
@@ -95,7 +95,7 @@ Deno.test("treeOf shows so many actors in all, the levels above first, and count
   assertEquals(countOf(middle) - 500, ACTORS_MAX - 550);
 });
 
-Deno.test("treeOf goes so many levels down, and counts what is below", async () => {
+Deno.test("treeOf() stops at DEPTH_MAX and counts the omitted children", async () => {
   await using stage = new Stage();
   stage.system.spawn(() => new Node(Array.from({ length: DEPTH_MAX + 3 }, () => 1)));
   await stage.clock.settle();
@@ -105,7 +105,7 @@ Deno.test("treeOf goes so many levels down, and counts what is below", async () 
   assertEquals([depth, actor.omitted], [DEPTH_MAX, 1]);
 });
 
-Deno.test("treeOf takes a class whose name is no text, and names of any length", async () => {
+Deno.test("treeOf() handles a non-string class name and truncates long names", async () => {
   await using stage = new Stage();
   class Odd extends Node {
     static override readonly name = { toJSON: boom } as never;

@@ -16,7 +16,7 @@ const unused = (): never => {
   throw new Error("it has not ended");
 };
 
-pure("Troubles keeps of a dead letter for whom it was, its type and why, and never what is in it", () => {
+pure("the observer records a dead letter's target, type and reason, but never its content", () => {
   const troubles = new Troubles(unused);
   const message = { type: "login", password: "secret" } as AnyMessage;
   troubles.heard({ kind: "dead-letter", addr: at("/a"), message, reason: "closed" });
@@ -26,7 +26,7 @@ pure("Troubles keeps of a dead letter for whom it was, its type and why, and nev
   assert(!JSON.stringify(troubles.deadLetters.list()).includes("secret"));
 });
 
-pure("Troubles keeps what was thrown, as text, and the last of it for each actor", () => {
+pure("the observer records each failure as text, and the latest for each actor", () => {
   const troubles = new Troubles(unused);
   for (const [id, error] of [["/a", "one"], ["/b", "two"], ["/a", "three"]] as const) {
     troubles.heard({ kind: "failed", addr: at(id), error: new Error(error) });
@@ -40,14 +40,14 @@ pure("Troubles keeps what was thrown, as text, and the last of it for each actor
   assertEquals(troubles.lastFailureOf("/c"), undefined);
 });
 
-pure("Troubles counts restarts, and passes over senders that wait", () => {
+pure("the observer's failure log counts restarts and ignores blocked events", () => {
   const troubles = new Troubles(unused);
   troubles.heard({ kind: "restarted", addr: at("/a") });
   troubles.heard({ kind: "blocked", from: undefined, to: at("/a"), waitedMs: 5_000 });
   assertEquals([troubles.restarts, troubles.failures.total, troubles.deadLetters.total], [1, 0, 0]);
 });
 
-pure("Troubles throws at nobody, whatever is thrown or sent", () => {
+pure("the observer's failure log never throws for an unreadable error or message", () => {
   const troubles = new Troubles(unused);
   const hostile = {
     get type(): string {
@@ -62,7 +62,7 @@ pure("Troubles throws at nobody, whatever is thrown or sent", () => {
   assertEquals(troubles.failures.list().map(({ error }) => error), ["(the thrown value cannot be shown)"]);
 });
 
-pure("Troubles keeps no more than its bounds, and counts all", () => {
+pure("the observer's failure log keeps a bounded number of entries and counts all", () => {
   const troubles = new Troubles(unused);
   const count = FAILED_ACTORS_MAX + 1;
   const long = "x".repeat(10_000);
@@ -81,14 +81,14 @@ pure("Troubles keeps no more than its bounds, and counts all", () => {
   assertEquals(troubles.lastFailureOf("/2")?.error.slice(0, 2), "2 ");
 });
 
-pure("Troubles passes on that the system has ended", () => {
+pure("the observer's failure log calls its callback when the system ends", () => {
   let ends = 0;
   const troubles = new Troubles(() => ends++);
   troubles.closed();
   assertEquals(ends, 1);
 });
 
-Deno.test("Troubles keeps no large text alive of which it shows a part, or which a short one was cut out of", () => {
+Deno.test("the observer's failure log does not retain the large strings that it has truncated", () => {
   setFlagsFromString("--expose-gc");
   const collect: () => void = runInNewContext("gc");
   const heapBytes = () => {

@@ -41,7 +41,7 @@ class Replicas extends AsyncDisposableStack {
   }
 }
 
-Deno.test("Replicas that all have a port use TCP, and send no statement", async () => {
+Deno.test("Replicas that all have a port use TCP, and send no SQL statement", async () => {
   await using replicas = new Replicas();
   const [client, server] = [replicas.add(true), replicas.add(true)];
   for (const _port of ["of the node", "of a bridge"]) {
@@ -73,7 +73,7 @@ Deno.test("A replica without a port reaches the latest holder of an address thro
   assertEquals((await listener.accept())!.remote.hostname, client.self);
 });
 
-Deno.test("A connection to a replica without a lease costs no statement until it has one", async () => {
+Deno.test("A connection to a replica without a lease runs no SQL statement until it has one", async () => {
   await using replicas = new Replicas();
   const address = { hostname: newReplicaName({ hasPort: false }), port: 1 };
   const connecting = replicas.add(true).connect(address);
@@ -83,7 +83,7 @@ Deno.test("A connection to a replica without a lease costs no statement until it
   assertEquals((await connecting).remote.hostname, address.hostname);
 });
 
-Deno.test("An attempt to connect can be aborted while the database is away", async () => {
+Deno.test("An attempt to connect can be aborted while the database is unavailable", async () => {
   await using replicas = new Replicas();
   replicas.holders = new Promise(() => {});
   const stop = new AbortController();

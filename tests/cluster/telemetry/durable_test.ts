@@ -50,7 +50,7 @@ Deno.test("an ask of a durable actor has a span for the time until its change wa
   assertEquals(otel.unbalanced, []);
 });
 
-Deno.test("a change that is not stored is an error of its span, and of the commit", async () => {
+Deno.test("a failed commit marks the store span as an error and is counted in the commit metrics", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   const store = new FaultyStore(new MemoryStore());
@@ -68,7 +68,7 @@ Deno.test("a change that is not stored is an error of its span, and of the commi
   assertEquals(otel.unbalanced, []);
 });
 
-Deno.test("metrics say what durable actors do, by kind, and nothing of a store that was closed", async () => {
+Deno.test("durable actor metrics are reported by kind, and stop when the store closes", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   const store = new MemoryStore();
@@ -91,7 +91,7 @@ Deno.test("metrics say what durable actors do, by kind, and nothing of a store t
   assertEquals(otel.metric("cinema.durable.pending_turns"), {});
 });
 
-Deno.test("the steps of a workflow are one trace, in each process that works on it, with a link to whoever began it", async () => {
+Deno.test("a workflow's steps share one trace across processes, linked to the span that started it", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   const store = new MemoryStore();
@@ -150,7 +150,7 @@ Deno.test("the steps of a workflow are one trace, in each process that works on 
   assertEquals(otel.unbalanced, []);
 });
 
-Deno.test("what a step asks for is below its span, and a workflow that is held is counted", async () => {
+Deno.test("calls from a step are children of its span, and held workflows are counted", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using system = new ActorSystem({ clock: new ManualClock() });
@@ -177,7 +177,7 @@ Deno.test("what a step asks for is below its span, and a workflow that is held i
   assertEquals(Object.values(otel.metric("cinema.workflow.ended")).flat(), [2]);
 });
 
-Deno.test("the spans of children stand under their parent's", async () => {
+Deno.test("a child workflow's span is a child of its parent workflow's span", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await run(async (n, { call, start, step }) => {
@@ -216,7 +216,7 @@ Deno.test("a workflow that a durable actor starts in its turn is linked with the
   assertEquals([otel.span("workflow order").links, otel.span("step ship").links], [[traceId], [traceId]]);
 });
 
-Deno.test("an SDK that throws keeps no change from being stored, and no workflow from its end", async () => {
+Deno.test("a throwing telemetry SDK does not prevent commits or workflows from finishing", async () => {
   using otel = new MemoryTelemetry((what) => {
     throw new Error(`No ${what}`);
   });
@@ -242,7 +242,7 @@ Deno.test("the length and the oldest age of a queue are metrics", async () => {
   assertEquals(await otel.awaitedMetric("cinema.queue.oldest_age"), { order: [30] });
 });
 
-Deno.test("stores with the same kind have one series of its queue and schedule, which hides none of them", async () => {
+Deno.test("queue and schedule metrics of one kind are aggregated across stores", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   const clock = new ManualClock();
@@ -260,7 +260,7 @@ Deno.test("stores with the same kind have one series of its queue and schedule, 
   assertEquals(Object.values(await otel.awaitedMetric("cinema.schedule.next_run")), [[3_600]]);
 });
 
-Deno.test("a queue that has left the process is reported as empty, because an SDK may repeat its last value", async () => {
+Deno.test("metrics report a closed queue as empty, since an SDK may repeat its last value", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   const waiting = async () => Object.values(await otel.awaitedMetric("cinema.queue.waiting"));
@@ -277,7 +277,7 @@ Deno.test("a queue that has left the process is reported as empty, because an SD
   assertEquals(await waiting(), [[0]]);
 });
 
-Deno.test("both exporters report the earliest time of a schedule that two stores have", async () => {
+Deno.test("both metric exporters report the earliest next run of a schedule that exists in two stores", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using system = new ActorSystem({ clock: new ManualClock() });

@@ -7,7 +7,7 @@ import { MemoryTelemetry } from "../../support/otel.ts";
 import { boom } from "../../support/scripted.ts";
 
 Deno.test({
-  name: "Guard gives what it is asked for, or something else where that throws, and tells of the first failure",
+  name: "the telemetry Guard returns a fallback when a call throws, and logs only the first error",
   permissions: "none",
   fn() {
     using otel = new MemoryTelemetry();
@@ -25,7 +25,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Guard calls in a context exactly once, and what is called decides what comes of it",
+  name: "Guard.within() calls its function exactly once and propagates the result or error",
   permissions: "none",
   fn() {
     let calls = 0;
@@ -46,7 +46,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Guard calls exactly once also where a context manager calls twice, or not at all",
+  name: "Guard.within() calls its function once, even if the context manager calls it twice or never",
   permissions: "none",
   fn() {
     for (const times of [0, 2]) {

@@ -2,7 +2,7 @@ import { assertEquals, assertStrictEquals } from "@std/assert";
 import { idText, Labels, NAME_CHARS_MAX, nameText } from "../../../cluster/telemetry/labels.ts";
 
 Deno.test({
-  name: "Labels keeps one thing for each of the first labels, and one for all others",
+  name: "Labels keeps distinct labels up to its limit and maps the rest to `other`",
   permissions: "none",
   fn() {
     const labels = new Labels(2, (label) => ({ label }));
@@ -19,7 +19,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a long name is told from its start, and a long id by its end",
+  name: "telemetry keeps the start of a long name and the end of a long id",
   permissions: "none",
   fn() {
     const fits = "x".repeat(NAME_CHARS_MAX);

@@ -59,7 +59,7 @@ class Monitors implements Disposable {
 
 const sleep = (clock: Clock, ms: number) => new Promise<void>((resolve) => clock.schedule(ms, resolve));
 
-Deno.test("an operator sees a backlog, what of it is parked, and its end", async () => {
+Deno.test("metrics count backlogged and parked workflows, and return to zero afterwards", async () => {
   using monitors = new Monitors();
   using stack = new DisposableStack();
   stack.defer(() => void (WorkflowBacklog.isForced = false));
@@ -77,7 +77,7 @@ Deno.test("an operator sees a backlog, what of it is parked, and its end", async
   assertEquals(await read(), [0, 0]);
 });
 
-longTest("an operator sees calls wait for a slow store, and the count of refusals outlasts it", async () => {
+longTest("metrics count calls waiting for a slow store, and keep the refusal count after it closes", async () => {
   using monitors = new Monitors();
   const clock = new ManualClock();
   const store = new FaultyStore(new MemoryStore(), clock, new SeededRandom(1));
@@ -100,7 +100,7 @@ longTest("an operator sees calls wait for a slow store, and the count of refusal
   assertEquals(monitors.otel.metric("cinema.durable.refused_calls"), { "": [refused] });
 });
 
-Deno.test("an operator sees the steps that a lost store has aborted", async () => {
+Deno.test("metrics count steps that were aborted by the loss of the store", async () => {
   using monitors = new Monitors();
   using _log = recordLog();
   const store = new MemoryStore();
@@ -115,7 +115,7 @@ Deno.test("an operator sees the steps that a lost store has aborted", async () =
   assertEquals(monitors.otel.metric("cinema.workflow.aborted_steps"), { "": [1] });
 });
 
-Deno.test("an operator sees a timer that is being delivered", async () => {
+Deno.test("metrics count a timer delivery in progress", async () => {
   using monitors = new Monitors();
   await using process = await Process.start(new MemoryStore());
   const { entities, clock } = process;
@@ -125,7 +125,7 @@ Deno.test("an operator sees a timer that is being delivered", async () => {
   assertEquals(await monitors.read(entities, "deliveries"), 1);
 });
 
-Deno.test("an operator sees a blocked event loop for a while, and a shard that cannot move", async () => {
+Deno.test("metrics report recent event loop lag and a shard that cannot move", async () => {
   using monitors = new Monitors();
   using _log = recordLog();
   const [sim, store] = [new Simulation({ seed: 7 }), new MemoryStore({ shards: 4 })];

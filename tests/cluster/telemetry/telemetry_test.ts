@@ -15,7 +15,7 @@ const activeName = (otel: MemoryTelemetry): string | undefined => {
   return otel.spans.find((span) => span.id === id)?.name;
 };
 
-Deno.test("an ask is a span, its handler is one below it, and so is what the handler sends", async () => {
+Deno.test("an ask's span is the parent of its handler's span and of the messages that the handler sends", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -43,7 +43,7 @@ Deno.test("an ask is a span, its handler is one below it, and so is what the han
   });
 });
 
-Deno.test("a message is handled in the trace of its own sender, not of whoever launched an actor in the same microtask", async () => {
+Deno.test("a message is handled in its sender's trace, even when several sends share a microtask", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -64,7 +64,7 @@ Deno.test("a message is handled in the trace of its own sender, not of whoever l
   assertEquals(otel.tree, ["first", "  handle do", "second", "  handle do", "handle do"]);
 });
 
-Deno.test("hooks, streams and notices are a part of no trace, and the tick of a timer begins its own", async () => {
+Deno.test("hooks, streams and termination notices are untraced, and a timer tick starts its own trace", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -97,7 +97,7 @@ Deno.test("hooks, streams and notices are a part of no trace, and the tick of a 
   assertEquals(otel.unbalanced, []);
 });
 
-Deno.test("a failure is recorded in the span of the ask and in that of the handler; a rejection is none of the handler", async () => {
+Deno.test("a failure marks the ask and handler spans as errors, and a Rejection only the ask span", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -163,7 +163,7 @@ Deno.test("metrics say what happened to messages and actors, by class", async ()
   assertEquals(otel.metric("cinema.handler.duration")["Scripted abandoned"]?.length, 1);
 });
 
-Deno.test("an ask that was given up before its turn is not handled, and its span has ended", async () => {
+Deno.test("an ask that times out in the mailbox is not handled, and its span ends", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage({ askTimeout: 50 });
@@ -180,7 +180,7 @@ Deno.test("an ask that was given up before its turn is not handled, and its span
   assertEquals([otel.unbalanced, otel.metric("cinema.mailbox.depth")], [[], { Scripted: [0] }]);
 });
 
-Deno.test("the duration of a handler says how it ended", async () => {
+Deno.test("the handler duration metric is labelled with the outcome", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -202,7 +202,7 @@ Deno.test("the duration of a handler says how it ended", async () => {
   });
 });
 
-Deno.test("metrics have units, and at most a hundred classes of their own", async () => {
+Deno.test("metrics have units and at most 100 distinct class labels", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -264,7 +264,7 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
   });
 });
 
-Deno.test("however long and many types, ids and classes are, spans and metrics have short ones, and few series", async () => {
+Deno.test("telemetry truncates long types, ids and class names, and bounds the number of series", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -296,7 +296,7 @@ Deno.test("however long and many types, ids and classes are, spans and metrics h
   }
 });
 
-Deno.test("telemetry that throws fails no actor, and is told of once", async () => {
+Deno.test("telemetry that throws fails no actor, and is reported once", async () => {
   for (const part of ["span", "metric", "context"]) {
     using otel = new MemoryTelemetry((what) => {
       if (what === part) throw new Error(`no ${part}`);
@@ -314,7 +314,7 @@ Deno.test("telemetry that throws fails no actor, and is told of once", async () 
   }
 });
 
-Deno.test("spans and metrics can be left out", async () => {
+Deno.test("spans and metrics can be disabled separately", async () => {
   using otel = new MemoryTelemetry();
   {
     using _telemetry = startTelemetry({ spans: false });
@@ -332,7 +332,7 @@ Deno.test("spans and metrics can be left out", async () => {
   assertEquals(otel.metric("cinema.mailbox.wait"), { Scripted: [0] });
 });
 
-Deno.test("startTelemetry() holds for what is created while it is on, and cannot be called twice", async () => {
+Deno.test("startTelemetry() applies to systems created while it is on, and cannot be called twice", async () => {
   using otel = new MemoryTelemetry();
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
@@ -352,7 +352,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   assertThrows(() => startTelemetry(), CinemaError);
 });
 
-Deno.test("an ask that is refused, turned away or taken back ends its span, and so does one to an actor that has ended", async () => {
+Deno.test("an ask's span ends when it is refused, aborted or sent to a full or ended actor", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -375,7 +375,7 @@ Deno.test("an ask that is refused, turned away or taken back ends its span, and 
   assertEquals(otel.metric("cinema.mailbox.depth"), { Scripted: [0] });
 });
 
-Deno.test("what is thrown may be anything: the span of the handler says that it failed, and no telemetry did", async () => {
+Deno.test("any thrown value marks the handler's span as failed without breaking telemetry", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -409,7 +409,7 @@ Deno.test("what is thrown may be anything: the span of the handler says that it 
   assertEquals(otel.metric("cinema.handler.duration")["Scripted failed"]?.length, thrown.length);
 });
 
-Deno.test("an ask may be given up for any reason: it rejects with that, and its span says that it failed", async () => {
+Deno.test("an ask aborted with any reason rejects with it and marks its span as failed", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -428,7 +428,7 @@ Deno.test("an ask may be given up for any reason: it rejects with that, and its 
   assertEquals([ask!.status.code, otel.errors], [SpanStatusCode.ERROR, []]);
 });
 
-Deno.test("a class whose `name` is no text is counted as one without a name", async () => {
+Deno.test("telemetry labels a class with a non-string name as Actor", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -440,7 +440,7 @@ Deno.test("a class whose `name` is no text is counted as one without a name", as
   assertEquals(new Set(otel.spans.map(({ attributes }) => attributes["cinema.actor.class"])), new Set(["Actor"]));
 });
 
-Deno.test("nothing of what is in a message, in a reply or in the detail of a rejection is told", async () => {
+Deno.test("telemetry never exports message contents, replies or Rejection details", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage({ askTimeout: 50 });
@@ -469,7 +469,7 @@ Deno.test("nothing of what is in a message, in a reply or in the detail of a rej
   assert(!told.includes(secret), told);
 });
 
-Deno.test("of a long error a span has the start of its text and the end of its stack", async () => {
+Deno.test("a span keeps the start of a long error message and the end of its stack", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -492,7 +492,7 @@ Deno.test("of a long error a span has the start of its text and the end of its s
   assertEquals(error!.stacks[0]!.length, 4_000);
 });
 
-Deno.test("the type of an exception is the name of the error, whatever code it has", async () => {
+Deno.test("a span's exception type is the error's name, not its code", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
@@ -505,7 +505,7 @@ Deno.test("the type of an exception is the name of the error, whatever code it h
 });
 
 Deno.test({
-  name: "the text of an error is made only for a span that is recorded",
+  name: "an error is converted to text only for a recording span",
   permissions: "none",
   fn() {
     let looks = 0;

@@ -5,7 +5,7 @@ const traceId = "0af7651916cd43dd8448eb211c80319c";
 const spanId = "b7ad6b7169203331";
 
 Deno.test({
-  name: "formatTraceparent() says what parseTraceparent() reads",
+  name: "formatTraceparent() and parseTraceparent() round-trip",
   permissions: "none",
   fn() {
     for (const traceFlags of [0, 1]) {
@@ -19,7 +19,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "parseTraceparent() takes no text that W3C does not, reads later versions, and knows one flag",
+  name: "parseTraceparent() refuses invalid W3C headers, accepts later versions and keeps only the sampled flag",
   permissions: "none",
   fn() {
     const wrong = [

@@ -18,7 +18,7 @@ const GAUGES = {
 
 for (const [alert, [series, metric]] of Object.entries(GAUGES)) {
   const [name, day] = Object.entries(BAD_DAYS).find(([, { alerts }]) => alerts.includes(alert))!;
-  Deno.test(`Prometheus and OpenTelemetry show that ${name}, until that is mended`, async () => {
+  Deno.test(`Prometheus and OpenTelemetry show that ${name}, until that is fixed`, async () => {
     using _log = recordLog();
     using otel = new MemoryTelemetry();
     using _telemetry = startTelemetry({ spans: false });

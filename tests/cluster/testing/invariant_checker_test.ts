@@ -40,7 +40,7 @@ function court(options: Partial<InvariantCheckerOptions> = {}) {
 }
 
 Deno.test({
-  name: "Judge objects to a healthy member that is taken for down, and not to one that has died",
+  name: "the invariant checker throws when a healthy member is declared down, but not a dead one",
   permissions: "none",
   fn() {
     const { a, b, c, says } = court();
@@ -51,7 +51,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Judge lets a member that was stopped or cut off be taken for down for a while",
+  name: "the invariant checker allows a recently paused or partitioned member to be declared down",
   permissions: "none",
   fn() {
     const { a, b, c, time, network, checker, says } = court({ countsFalseDowns: true });
@@ -75,7 +75,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Judge counts on no way through a host that is stopped, where two hosts have no direct one",
+  name: "the invariant checker does not count an indirect path through a paused host",
   permissions: "none",
   fn() {
     const { a, b, c, time, network, checker, says } = court({ countsFalseDowns: true });
@@ -105,7 +105,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Judge lets a process that runs again read first what a dead one had said before",
+  name: "the invariant checker lets a resumed process read stale packets from a dead one",
   permissions: "none",
   fn() {
     const { a, b, c, time, says } = court();
@@ -122,7 +122,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Judge objects to a member that is back after all had given it up, and to a start that never was",
+  name: "the invariant checker throws for a resurrected member or a uid that never existed",
   permissions: "none",
   fn() {
     const { a, b, c, says } = court();
@@ -135,7 +135,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Judge ends the simulation of a cluster whose knobs make it take healthy members for down",
+  name: "a simulation fails if its tuning makes nodes declare healthy members down",
   permissions: "none",
   fn() {
     // An answer takes longer than a probe waits.

@@ -33,7 +33,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SimulatedNetwork loses, doubles and reorders as often as it is told, in the direction that it is told",
+  name: "SimulatedNetwork drops, duplicates and reorders at the configured rates and direction",
   permissions: "none",
   fn() {
     const net = network();
@@ -48,7 +48,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "SimulatedNetwork loses all through a cut and keeps all in a clog, one way, until it is healed",
+  name: "SimulatedNetwork drops packets on a cut link and buffers them on a clogged one until healed",
   permissions: "none",
   fn() {
     let now = 0;

@@ -95,7 +95,7 @@ async function story(seed: number): Promise<Bank> {
   return bank;
 }
 
-Deno.test("entities keep what they have answered, and do nothing twice, whatever happens to their hosts", async () => {
+Deno.test("entities keep acknowledged changes and apply none twice under simulated host faults", async () => {
   for (let seed = 1; seed <= shortened(3); seed++) {
     const bank = await story(seed);
     for (const key of KEYS) {

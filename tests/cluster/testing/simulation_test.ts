@@ -45,7 +45,7 @@ function ask(sim: Simulation, node: ClusterNode, name: string, timeout = 5_000):
   );
 }
 
-Deno.test("a program runs on several hosts as it is; one that dies is found out, and starts again", async () => {
+Deno.test("Simulation runs a cluster in which a crashed host is detected and can restart", async () => {
   const { sim, nodes: [a] } = await cluster(1);
   await sim.run(a!.waitForActor("b"));
   assertEquals(await ask(sim, a!, "b"), "b");
@@ -60,7 +60,7 @@ Deno.test("a program runs on several hosts as it is; one that dies is found out,
   assert(sim.trace().includes("b dies"));
 });
 
-Deno.test("a cut network makes two sides, a stopped process none, and all are one again", async () => {
+Deno.test("a simulated partition splits a cluster, a short pause does not, and both heal", async () => {
   const { sim, nodes: [a, b, c] } = await cluster(2);
   const fault = sim.partition(["a"], ["b", "c"]);
   await sim.until(() => membersOf(a!).join() === "a up,b down,c down");
@@ -82,7 +82,7 @@ Deno.test("a cut network makes two sides, a stopped process none, and all are on
   await sim.until(() => membersOf(a!).includes("c down"));
 });
 
-Deno.test("the same seed gives the same run, and what does not come ends it with the seed", async () => {
+Deno.test("Simulation is deterministic per seed, and a timed-out until() reports the seed", async () => {
   const times = async (seed: number) => {
     const { sim, nodes } = await cluster(seed);
     sim.crash("c");
@@ -103,7 +103,7 @@ class Counter extends DurableActor<Add, { total: number }> {
   }
 }
 
-Deno.test("durable actors go on from their store when their process has died, and a store can be out of reach", async () => {
+Deno.test("simulated durable actors recover after a crash, and their store can be partitioned", async () => {
   const sim = new Simulation({ seed: 6 });
   const store = new MemoryStore();
   const count = async (process: SimulatedProcess) => {
@@ -126,7 +126,7 @@ Deno.test("durable actors go on from their store when their process has died, an
   assertEquals(outcome, "unknown");
 });
 
-Deno.test("a timer that was due while its process was stopped can be cancelled when that runs again", async () => {
+Deno.test("a timer that fell due during a simulated pause can still be cancelled on resume", async () => {
   const sim = new Simulation();
   const fired: string[] = [];
   await sim.start("one", ({ clock }) => {
@@ -141,7 +141,7 @@ Deno.test("a timer that was due while its process was stopped can be cancelled w
   assertEquals(fired, ["first"]);
 });
 
-Deno.test("a simulation refuses text as a time", async () => {
+Deno.test("Simulation throws RangeError for a duration given as a string", async () => {
   const sim = new Simulation();
   await assertRejects(() => sim.advance("100" as never), RangeError, "not a string");
   await assertRejects(() => sim.until(() => false, "100" as never), RangeError, "not a string");

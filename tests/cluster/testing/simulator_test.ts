@@ -34,7 +34,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterSimulator fails with its seed and the last of the trace",
+  name: "a ClusterSimulator error includes the seed and the end of the trace",
   permissions: "none",
   fn() {
     const sim = new ClusterSimulator({ nodes: 3, seed: 4711 });
@@ -48,7 +48,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterSimulator tells those who were connected that a process has died, and nobody that a host has",
+  name: "ClusterSimulator closes connections when a process crashes, but not when a host vanishes",
   permissions: "none",
   fn() {
     const sim = new ClusterSimulator({ nodes: 4, seed: 1, traceMax: 1e5 });
@@ -67,7 +67,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterSimulator keeps what is sent to a process that is stopped, and delivers it in a burst",
+  name: "ClusterSimulator buffers packets for a paused process and delivers them on resume",
   permissions: "none",
   fn() {
     const sim = new ClusterSimulator({ nodes: 3, seed: 5, traceMax: 1e5 });
@@ -84,7 +84,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "ClusterSimulator cuts one direction, or both",
+  name: "ClusterSimulator.partition() blocks one direction or both",
   permissions: "none",
   fn() {
     const sim = new ClusterSimulator({ nodes: 2, seed: 6, traceMax: 1e5 });
@@ -163,7 +163,7 @@ Deno.test({
   },
 });
 
-Deno.test("the simulator refuses text as a time", () => {
+Deno.test("ClusterSimulator throws RangeError for a duration given as a string", () => {
   const sim = new ClusterSimulator({ nodes: 1, seed: 1 });
   const text = "100" as never;
   assertThrows(() => sim.run(text), RangeError, "not a string");

@@ -2,7 +2,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { SimulationError, Trace } from "../../../cluster/testing/trace.ts";
 
 Deno.test({
-  name: "Trace keeps the last lines, and puts into words only those that are read",
+  name: "Trace keeps the last lines and formats them lazily",
   permissions: "none",
   fn() {
     const trace = new Trace(3);

@@ -4,8 +4,7 @@ import { updatesMax } from "../../../cluster/testing/views.ts";
 import { memberOf } from "../../support/members.ts";
 
 Deno.test({
-  name:
-    "updatesMax allows one piece of news about each node, and more about one that is suspected: each who says so is one",
+  name: "updatesMax() allows one update per node, and more for a suspect member's confirmations",
   permissions: "none",
   fn() {
     const [b, c] = [memberOf("b"), memberOf("c")];

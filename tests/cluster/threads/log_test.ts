@@ -6,7 +6,7 @@ import { ask, Clerks } from "./clerks.ts";
 
 needs("read");
 
-Deno.test("the logger of the main thread gets the records of the others, up to their final counts", async () => {
+Deno.test("the main thread's logger gets the log records of worker threads, including final repeat counts", async () => {
   using log = recordLog();
   await using threads = await Threads.start(Clerks, { count: 1, data: {} });
   for (let i = 0; i < 3; i++) await assertRejects(() => ask(threads, "thread-1", "bug"));

@@ -19,7 +19,7 @@ Deno.test("64 threads start, know each other and shut down, however few the core
   assertEquals(data.flags[FLAG.stopped], 64);
 });
 
-Deno.test("a thread that is silent for longer than any time-out between machines stays up, and answers", async () => {
+Deno.test("a thread blocked for longer than the failure detector's timeouts stays up and answers afterwards", async () => {
   const data = new Flags();
   await using threads = await Threads.start(Clerks, { count: 2, data });
   const blocked = ask(threads, "thread-1", "block");

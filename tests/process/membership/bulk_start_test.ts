@@ -11,7 +11,7 @@ needs("run");
 /** Several rounds of probing: each node probes one other per second. */
 const QUIET_MS = 3_000;
 
-Deno.test("ClusterNode of which 12 start at once against one seed find each other, and nobody is ever doubted", async () => {
+Deno.test("12 nodes that start concurrently with one seed find each other, and none is suspected", async () => {
   await among(startCluster(12, { options: { preset: "local" } }), async (nodes) => {
     const view = nodes.map(({ id }) => `${id} up`).sort();
     for (const node of nodes) assertEquals(await node.view(), view);

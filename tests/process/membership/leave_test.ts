@@ -8,7 +8,7 @@ needs("run");
 
 const LOCAL = { options: { preset: "local" } } as const;
 
-Deno.test("ClusterNode.leave is no failure to anybody: the others see it left, and the process ends by itself", async () => {
+Deno.test("after ClusterNode.leave(), peers see `left` rather than a failure, and the process exits", async () => {
   await among(startCluster(3, LOCAL), async (nodes) => {
     const [one, two, leaver] = [nodes[0]!, nodes[1]!, nodes[2]!];
     await leaver.ask({ kind: "register", name: "store" });
@@ -36,7 +36,7 @@ Deno.test("ClusterNode.leave is no failure to anybody: the others see it left, a
   });
 });
 
-Deno.test("ClusterNode.leave of every member, one after the other, ends every process with nothing to complain about", async () => {
+Deno.test("every process exits cleanly when the members leave one by one", async () => {
   await among(startCluster(3, LOCAL), async (nodes) => {
     for (const node of nodes) {
       await node.ask({ kind: "leave" });

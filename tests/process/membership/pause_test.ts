@@ -22,7 +22,7 @@ function taken(statuses: RegExp, node: NodeProcess, from = 0): string[] {
   return [...new Set(ids)].sort();
 }
 
-Deno.test("ClusterNode sees a stopped process suspect, then down, and up again by itself when it goes on", async () => {
+Deno.test("ClusterNode sees a suspended process suspect, then down, and up again by itself when it resumes", async () => {
   await among(startCluster(3, FAST), async (nodes) => {
     const [one, two, stopped] = [nodes[0]!, nodes[1]!, nodes[2]!];
     await stopped.ask({ kind: "register", name: "store" });
@@ -73,7 +73,7 @@ Deno.test("ClusterNode finds a killed process as usual while another one hangs",
   });
 });
 
-Deno.test("ClusterNode knows that a killed process is down before it gives up one that hangs since earlier", async () => {
+Deno.test("ClusterNode marks a killed process down sooner than one that hung earlier", async () => {
   await among(startCluster(5, { options: { preset: "lan" } }), async (nodes) => {
     nodes[3]!.signal("SIGSTOP");
     await nodes[4]!.kill();
@@ -84,7 +84,7 @@ Deno.test("ClusterNode knows that a killed process is down before it gives up on
   });
 });
 
-Deno.test("ClusterNode accuses nobody while its own event loop is blocked again and again", async () => {
+Deno.test("ClusterNode suspects no peer while its own event loop is blocked again and again", async () => {
   await among(startCluster(3, STEADY), async (nodes) => {
     const from = nodes[2]!.mark;
     await nodes[2]!.ask({ kind: "block", ms: 700, times: 4 });
@@ -94,7 +94,7 @@ Deno.test("ClusterNode accuses nobody while its own event loop is blocked again 
   });
 });
 
-Deno.test("ClusterNode accuses nobody after its own event loop was blocked, and is up again for everybody", async () => {
+Deno.test("ClusterNode suspects no peer after its own event loop was blocked, and is up again for everybody", async () => {
   await among(startCluster(3, STEADY), async (nodes) => {
     const [one, two, blocked] = [nodes[0]!, nodes[1]!, nodes[2]!];
     const from = blocked.mark;
@@ -108,7 +108,7 @@ Deno.test("ClusterNode accuses nobody after its own event loop was blocked, and 
   });
 });
 
-Deno.test("ClusterNode takes no member down whose event loop is blocked for 3 s, with the preset lan", async () => {
+Deno.test("ClusterNode marks no member down whose event loop is blocked for 3 s, with the preset lan", async () => {
   await among(startCluster(3, { options: { preset: "lan" } }), async (nodes) => {
     const from = nodes[2]!.mark;
     await nodes[2]!.ask({ kind: "block", ms: 3_000 });

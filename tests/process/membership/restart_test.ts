@@ -11,9 +11,9 @@ const LOCAL = { options: { preset: "local" } } as const;
 // Each start draws a number. Whether the second is higher than the first, or must make itself heard, is chance, and so
 // both are tried.
 for (const [isNoticed, draw] of [[true, 1], [true, 0], [false, 1], [false, 0]] as const) {
-  const when = isNoticed ? "after the others took the first one down" : "before anybody noticed";
+  const when = isNoticed ? "after being marked down" : "before its death is detected";
   const which = draw === 1 ? "higher" : "lower";
-  Deno.test(`ClusterNode that starts anew on its address ${when} is another to everybody, with a ${which} number`, async () => {
+  Deno.test(`a node restarted on its address ${when} is a new member to all, with a ${which} uid`, async () => {
     await among(startCluster(3, { ...LOCAL, draw: 0.5 }), async (nodes) => {
       const [one, two, first] = [nodes[0]!, nodes[1]!, nodes[2]!];
       await first.ask({ kind: "register", name: "store" });

@@ -16,7 +16,7 @@ simulation("a firewall that forgets all connections makes nobody suspect, whatev
   }
 });
 
-simulation("names that are registered while connections are forgotten are found within 5 s", () => {
+simulation("names that are registered after a firewall silently drops all connections are found within 5 s", () => {
   for (const seed of seeds(20)) {
     const sim = settled(3, seed);
     sim.forgetConnections(sim.hosts, sim.hosts);
@@ -43,7 +43,7 @@ simulation("a partition heals within 5 s, ten of ten times, beside 300 members t
   }
 });
 
-simulation("a node with a new id at the address of a dead one proves that one gone, within a second", () => {
+simulation("a dead node is marked down within a second when a new node takes its address", () => {
   for (const isFast of [true, false]) {
     for (const seed of seeds(10)) {
       const sim = settled(5, seed);
@@ -57,7 +57,7 @@ simulation("a node with a new id at the address of a dead one proves that one go
   }
 });
 
-simulation("a node that nobody can connect to is told once and rests, and is back within 10 s when they can", () => {
+simulation("a node without inbound connections reports that once, does not flap, and recovers within 10 s", () => {
   for (const seed of seeds(5)) {
     const sim = settled(4, seed);
     const others = hosts(1, 3);

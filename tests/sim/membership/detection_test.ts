@@ -13,7 +13,7 @@ function all(
   return upTo(seeds).flatMap((seed) => detection(nodes, seed, ...more)[status]);
 }
 
-simulation("a host that is gone is found by probes alone: in lan within 7 s in the median, 11 s among 100", () => {
+simulation("probes detect a vanished host in a median of 7 s with the lan preset, or 11 s among 100 nodes", () => {
   for (
     const [nodes, seeds, limitMs] of [[2, 40, 7_000], [3, 40, 7_000], [5, 40, 7_000], [10, 40, 7_000], [
       100,
@@ -27,7 +27,7 @@ simulation("a host that is gone is found by probes alone: in lan within 7 s in t
   }
 });
 
-simulation("a fast profile, probes of 200 ms and suspicions of 1 s, finds it within 1.5 s in the median", () => {
+simulation("200 ms probes and 1 s suspicions detect a vanished host in a median of 1.5 s", () => {
   for (const nodes of [3, 5, 10]) {
     const times = all("down", nodes, 40, false, { probeIntervalMs: 200, probeTimeoutMs: 100, suspicionMs: 1_000 });
     assertLessOrEqual(quantile(times, 0.5), 1_500, `${nodes} nodes, median`);
@@ -35,7 +35,7 @@ simulation("a fast profile, probes of 200 ms and suspicions of 1 s, finds it wit
   }
 });
 
-simulation("with the two figures of Cinema-rs, 50 and 100 ms, a silent one of three is suspect within 309 ms", () => {
+simulation("with Cinema-rs settings of 50 and 100 ms, a silent node among three is suspect within 309 ms", () => {
   const times = all("suspect", 3, 25, false, configOf(PRESETS.lan, 50, 100));
   assertLessOrEqual(Math.max(...times), 309);
   assertLessOrEqual(Math.max(...all("down", 3, 25, false, configOf(PRESETS.lan, 50, 100))), 409);
@@ -55,7 +55,7 @@ simulation("a hung peer changes nobody else's detection time by more than a tent
   }
 });
 
-simulation("most of a cluster that is gone at once is found, and those who are left stay together", () => {
+simulation("the survivors converge when most of a cluster vanishes simultaneously", () => {
   for (const seed of upTo(5)) {
     const sim = settled(10, seed);
     for (const host of hosts(1, 6)) sim.crash(host, { isFast: false });
@@ -64,7 +64,7 @@ simulation("most of a cluster that is gone at once is found, and those who are l
   }
 });
 
-simulation("a process that dies while the network loses packets is found as well", () => {
+simulation("a dead process is detected despite packet loss", () => {
   for (const seed of upTo(10)) {
     const sim = settled(8, seed, { network: { loss: 0.1 } });
     sim.crash("node-5");

@@ -14,7 +14,7 @@ simulation("two halves of a cluster agree within 30 s of healing, however long t
   }
 });
 
-simulation("two halves each take the other for down, and their own members never", () => {
+simulation("each side of a partition marks only the other side down", () => {
   const sim = settled(6, 1);
   sim.partition(hosts(1, 3), hosts(4, 6));
   sim.run(MINUTE_MS);
@@ -23,7 +23,7 @@ simulation("two halves each take the other for down, and their own members never
   assertEquals(seen("node-6"), ["down", "down", "down", "up", "up", "up"]);
 });
 
-simulation("three islands find each other again", () => {
+simulation("a three-way partition heals", () => {
   for (const seed of seeds(3)) {
     healed(9, seed, 2 * MINUTE_MS, (sim) => [
       sim.partition(hosts(1, 3), hosts(4, 9)),
@@ -32,7 +32,7 @@ simulation("three islands find each other again", () => {
   }
 });
 
-simulation("a broken pair costs nobody its place: others reach both", () => {
+simulation("a broken link between two nodes marks neither down while others reach both", () => {
   for (const nodes of [4, 10]) {
     for (const seed of seeds(5)) {
       const sim = settled(nodes, seed);
@@ -46,13 +46,13 @@ simulation("a broken pair costs nobody its place: others reach both", () => {
   }
 });
 
-simulation("a node that is cut off alone comes back as who it was, and takes nobody with it", () => {
+simulation("a single isolated node rejoins, and no other node is marked down", () => {
   for (const seed of seeds(10)) {
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(["node-1"], hosts(2, 10))]);
   }
 });
 
-simulation("a node that hears nothing, or is not heard, harms nobody else and comes back", () => {
+simulation("a one-way partition heals without healthy nodes being marked down", () => {
   for (const seed of seeds(5)) {
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(hosts(2, 10), ["node-1"], { isOneWay: true })]);
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(["node-1"], hosts(2, 10), { isOneWay: true })]);
@@ -60,7 +60,7 @@ simulation("a node that hears nothing, or is not heard, harms nobody else and co
   }
 });
 
-simulation("one direction between two nodes that is dead costs nobody its place", () => {
+simulation("a one-way link failure between two nodes marks neither down", () => {
   for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     sim.partition(["node-1"], ["node-2"], { isOneWay: true });
@@ -89,7 +89,7 @@ simulation(
   },
 );
 
-simulation("members that come, go and restart while the cluster is parted are settled after it", () => {
+simulation("joins, leaves and restarts during a partition converge after it heals", () => {
   for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     // Whoever starts later is in a half as well.
@@ -136,7 +136,7 @@ simulation("links that are clogged one by one and released in another order leav
   }
 });
 
-simulation("a path that is clogged and bursts takes nobody down", () => {
+simulation("a link that stalls and then delivers in a burst marks no node down", () => {
   for (const seed of seeds(10)) {
     const sim = settled(6, seed);
     for (let i = 0; i < 5; i++) {

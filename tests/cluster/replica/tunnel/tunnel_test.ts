@@ -61,7 +61,7 @@ const DAMAGES: Record<string, (row: StoredRow) => Partial<StoredRow>> = {
 };
 
 for (const [what, damage] of Object.entries(DAMAGES)) {
-  test(`A row with ${what} closes its connection, and no other`, async (pair) => {
+  test(`A tunnel row with ${what} closes its connection, and no other`, async (pair) => {
     const [[client, server], other] = [await pair.connect(), await pair.connect()];
     pair.table.replaceNext = (row) => [{ ...row, ...damage(row) }];
     await client.write(Uint8Array.of(1, 2, 3));
@@ -73,7 +73,7 @@ for (const [what, damage] of Object.entries(DAMAGES)) {
   });
 }
 
-test("Nothing that follows a lost packet is read", async (pair) => {
+test("A tunnel read fails after a lost packet instead of returning later data", async (pair) => {
   const [[client, server], other] = [await pair.connect(), await pair.connect()];
   pair.table.replaceNext = () => [];
   await client.write(Uint8Array.of(1));
@@ -83,7 +83,7 @@ test("Nothing that follows a lost packet is read", async (pair) => {
   await assertCarries(other);
 });
 
-test("A row that a repeated statement stores again is not read twice", async (pair) => {
+test("A tunnel row duplicated by a retried statement is read only once", async (pair) => {
   const ends = await pair.connect();
   const copies: StoredRow[] = [];
   pair.table.replaceNext = (row) => (copies.push(row), [row]);
@@ -92,7 +92,7 @@ test("A row that a repeated statement stores again is not read twice", async (pa
   await assertCarries(ends);
 });
 
-test("A writer learns of a close whose packet was lost", async (pair) => {
+test("A tunnel writer gets a reset if the peer's close packet was lost", async (pair) => {
   const [client, server] = await pair.connect();
   pair.table.replaceNext = () => [];
   server.close();
@@ -101,8 +101,8 @@ test("A writer learns of a close whose packet was lost", async (pair) => {
   await assertRejects(() => client.read(), Error, "the other end has reset it");
 });
 
-for (const [what, stalled] of [["the reader is frozen", "b"], ["the database is away", "ab"]] as const) {
-  test(`While ${what}, a writer gets one window ahead, and then all arrives`, async (pair) => {
+for (const [what, stalled] of [["the reader is frozen", "b"], ["the database is down", "ab"]] as const) {
+  test(`While ${what}, a tunnel writer blocks after one window, and all data arrives later`, async (pair) => {
     const [client, server] = await pair.connect();
     const back = Promise.withResolvers<void>();
     pair.table.before = (self) => stalled.includes(self) && back.promise;
@@ -124,7 +124,7 @@ for (const [what, stalled] of [["the reader is frozen", "b"], ["the database is 
 }
 
 for (const [reason, codes] of [["unreachable", []], ["damaged", ["replica-unreachable"]]] as const) {
-  test(`Statements that fail as "${reason}" break only the connections whose packets they had`, async (pair) => {
+  test(`Tunnel statements that fail as "${reason}" break only the connections whose packets they carried`, async (pair) => {
     const logged: string[] = [];
     setLogger(({ code }) => logged.push(code));
     pair.defer(() => setLogger(undefined));
@@ -139,7 +139,7 @@ for (const [reason, codes] of [["unreachable", []], ["damaged", ["replica-unreac
   });
 }
 
-test("A replica polls from when a packet comes unannounced until notifications are back", async (pair) => {
+test("The tunnel falls back to polling after a missed notification, until notifications resume", async (pair) => {
   const ends = await pair.connect();
   assertEquals(await pair.statementsIn(5_000), 5_000 / NOTIFIED_POLL_MS);
   const notified = pair.table.listeners.get("a")!;
@@ -159,7 +159,7 @@ test("Without notifications, only a busy connection is polled more often", async
   assertEquals(await pair.statementsIn(POLL_MS.max), 12);
 });
 
-test("Old rows are swept now and then, and a subscription that has failed is tried again", async (pair) => {
+test("The tunnel purges old rows periodically and retries a failed subscription", async (pair) => {
   let attempts = 0;
   pair.table.subscribe = () => ++attempts === 1 ? Promise.reject(new Error("Too many clients")) : Promise.resolve();
   pair.a.expect(["b"]);
@@ -167,7 +167,7 @@ test("Old rows are swept now and then, and a subscription that has failed is tri
   assertEquals([pair.table.sweeps, attempts], [3, 2]);
 });
 
-test("A replica is heard after its lease has ended, until its last words have arrived", async (pair) => {
+test("The tunnel delivers a replica's final packets after its lease has ended", async (pair) => {
   const [client, server] = await pair.connect();
   pair.b.expect([]);
   await client.write(Uint8Array.of(7));
