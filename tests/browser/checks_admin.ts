@@ -60,7 +60,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "jobs that wait for the queue are counted and listed as that, and so are those that have failed",
+    name: "queued and failed jobs are counted and listed with those states",
     observer: { token: TOKEN, admin: true, data: true },
     async run(world) {
       await using entities = await openEntities(world);
@@ -154,7 +154,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a message that is confirmed again after a lost response arrives once",
+    name: "a message resubmitted after a lost response is delivered once",
     observer: { token: TOKEN, admin: true },
     async run(world) {
       await using entities = await openEntities(world);
@@ -194,7 +194,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "without admin, a timeline has its axis and its next attempt, but nothing can be started or sent",
+    name: "without admin, the timeline is shown but the start and send controls are not",
     observer: { token: TOKEN, control: true, data: true },
     async run(world) {
       await using entities = await openEntities(world);
@@ -219,7 +219,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the overview begins with troubled and busy actors, folds the idle ones, and has the gateway's sockets",
+    name: "the overview lists failing and busy actors first, collapses idle ones and shows gateway sockets",
     async run(world) {
       await using entities = await openEntities(world);
       await using _api = gateway(entities, { origins: [], authenticate: () => null, kinds: () => ({}) });

@@ -62,7 +62,7 @@ async function openShop({ system }: World): Promise<Entities> {
 /** Checks of the panels for durable actors and workflows. */
 export const DURABLE_CHECKS: readonly Check[] = [
   {
-    name: "durable actors are there by themselves, by kind and key, and what is in a key stays text",
+    name: "durable actors appear automatically by kind and key, and markup in a key is escaped",
     async run(world) {
       const page = await world.look();
       assertEquals(await page.getByRole("region", { name: "Durable actors" }).count(), 0);
@@ -79,7 +79,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "workflows are there with the step that each is at, held ones first, and their timeline needs an option",
+    name: "workflows are listed with their current step, held ones first, and the timeline needs an option",
     async run(world) {
       await using shop = await openShop(world);
       const page = await world.look();
@@ -112,7 +112,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a projection that fails says on what, and troubles of the store are kept; all of it can be read",
+    name: "a failing projection and store errors are shown, with enough contrast in both themes",
     hasCluster: true,
     async run(world) {
       await using _shop = await openShop(world);

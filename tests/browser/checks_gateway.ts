@@ -57,21 +57,21 @@ export const GATEWAY_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "gateway: eight tabs type through a kill and a shutdown on PostgreSQL, and show what was stored",
+    name: "gateway: eight typing tabs show the stored text after a kill and a shutdown on PostgreSQL",
     async run({ page }) {
       const why = whyNoServer();
       console.log(why === undefined ? await typeThroughFaults(page.context().browser()!, true) : `skipped: ${why}`);
     },
   },
   {
-    name: "gateway: a moderator stays through a kill and a deployment, and is replaced after closing the tab",
+    name: "gateway: a moderator keeps the role across a kill and a deployment, and loses it on closing the tab",
     async run({ page }) {
       const why = whyNoServer();
       console.log(why === undefined ? await moderateThroughFaults(page.context().browser()!) : `skipped: ${why}`);
     },
   },
   ...(["socket", "http"] as const).map((transport) => ({
-    name: `gateway: a page on ${transport} leaves its room by a link, and comes back to life by the Back button`,
+    name: `gateway: a page on ${transport} leaves its room by a link, and reconnects after the Back button`,
     run: async () => console.log(await leaveAndReturn(transport)),
   })),
 ];

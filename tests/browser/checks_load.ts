@@ -87,7 +87,7 @@ function withStatus(status: MemberState["status"], count: number): ObserverState
 /** Checks of the page under load, with a clock that jumps, and without a server. */
 export const LOAD_CHECKS: readonly Check[] = [
   {
-    name: "of a thousand rows those in sight follow each state, and the others take turns",
+    name: "with 1,000 rows, visible ones update on every state and the others in rotation",
     async run({ page, url }) {
       await open(page, url);
       await feed(page, thousand(1));
@@ -116,7 +116,7 @@ export const LOAD_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "rows in order of a figure keep their places for five seconds, and then go by the most it was meanwhile",
+    name: "rows sorted by a metric keep their order for five seconds, then sort by its peak",
     async run({ page, url }) {
       await open(page, url);
       const at = (seconds: number, left: number, right: number): ObserverState => {
@@ -143,7 +143,7 @@ export const LOAD_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "nodes are announced by name, and many at once by their number",
+    name: "node status changes are announced by name, or as a count if there are many",
     async run({ page, url }) {
       await open(page, url);
       const news = async () => (await page.locator("#news").textContent())!.trim();
@@ -155,7 +155,7 @@ export const LOAD_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "failures are announced also when the clock of the server was set back, and of a long one only the start",
+    name: "failures are announced even after the server's clock is set back, and long ones are truncated",
     async run({ page, url }) {
       await page.clock.install();
       await open(page, url);
@@ -173,7 +173,7 @@ export const LOAD_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a page whose question why there is no stream is never answered tries again all the same",
+    name: "the page retries the event stream even if its diagnostic request hangs",
     async run(world) {
       const { page, url } = world;
       await page.route("**/events", (route) => route.fulfill({ status: 503, body: "" }));
@@ -185,7 +185,7 @@ export const LOAD_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the curves of the details go on while the page is paused",
+    name: "the sparklines in the details keep collecting data while the page is paused",
     async run({ page, url }) {
       await open(page, url);
       await feed(page, SAMPLE);

@@ -28,7 +28,7 @@ class Counter extends DurableActor<Visit, { visits: number }> {
 /** Checks that the page shows a failure's history, cause and node. */
 export const OPERATOR_CHECKS: readonly Check[] = [
   {
-    name: "the curves have their two minutes when the page opens",
+    name: "the sparklines show two minutes of history when the page opens",
     async run(world) {
       const json = sampleStates().map(({ at, system }) => ({ ...system, at, nodesUp: null, queued: 777 }));
       await world.page.route("**/history", (route) => route.fulfill({ json }));
@@ -62,7 +62,7 @@ export const OPERATOR_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a mailbox that makes senders wait has a full bar, also on a phone and while it holds less than fits",
+    name: "a mailbox with blocked senders shows a full bar, even on a phone or below capacity",
     async run(world) {
       const state = sampleStates().at(-1)!;
       const full = { ...state.actors[1]!, queued: 40, used: 40, capacity: 64, waiting: 183 };
@@ -77,7 +77,7 @@ export const OPERATOR_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a click on a node shows its actors; when it is down, they stay, and so do its shards until they have moved",
+    name: "clicking a node shows its actors, which stay listed with its shards when it goes down",
     hasCluster: true,
     async run(world) {
       const [first, , third] = world.cluster!.nodes;

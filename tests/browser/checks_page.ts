@@ -29,7 +29,7 @@ const DARK = "rgb(14, 16, 21)";
 /** Checks of freshness, theme, access and layout. */
 export const PAGE_CHECKS: readonly Check[] = [
   {
-    name: "P, the space bar and the button pause the page and let it go on; other keys and fields do not",
+    name: "P, the space bar and the button pause and resume the page; other keys and fields do not",
     async run(world) {
       const page = await world.look();
       const actors = page.locator(".figure:not([hidden]) .figure-value").first();
@@ -74,7 +74,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "everything has a role and a name for those who do not see it",
+    name: "every region and control has an accessible role and name",
     hasCluster: true,
     async run(world) {
       await fill(world);
@@ -133,7 +133,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the page says that too many look already, and comes in as soon as there is room",
+    name: "the page reports too many viewers and connects once a slot is free",
     async run(world) {
       const others = new AbortController();
       const taken = Array.from({ length: 32 }, () => fetch(`${world.url}events`, { signal: others.signal }));
@@ -153,7 +153,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the page says that the system has ended, and stays with that",
+    name: "the page reports that the system has ended and does not reconnect",
     async run(world) {
       world.spawn("last");
       const page = await world.look();
@@ -210,7 +210,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a failure leads to its actor in the tree, also into a closed branch",
+    name: "clicking a failure selects its actor in the tree, even in a collapsed branch",
     async run(world) {
       const [fragile] = await world.spawnTeam("team", ["fragile"]);
       const page = await world.look();
@@ -223,7 +223,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "an empty system says what will appear, and takes little room for a cluster that there is not",
+    name: "an empty system shows placeholders and only a small cluster panel",
     async run(world) {
       const page = await world.look();
       assertMatch(await page.locator("#tree-empty").innerText(), /^No actors\. /);
@@ -238,7 +238,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "nothing is cut off sideways, on a phone and at twice the size",
+    name: "the page does not overflow horizontally on a phone or at 200% zoom",
     hasCluster: true,
     async run(world) {
       await fill(world);
@@ -268,7 +268,7 @@ export const PAGE_CHECKS: readonly Check[] = [
     },
   })),
   {
-    name: "nothing moves for those who do not want it",
+    name: "the page has no animations with prefers-reduced-motion",
     context: { reducedMotion: "reduce" },
     async run(world) {
       const page = await world.look();

@@ -32,7 +32,7 @@ function manyMembers(count: number, now: number): readonly MemberState[] {
 /** Checks that the essentials are visible in every window size and theme. */
 export const SIGHT_CHECKS: readonly Check[] = [
   {
-    name: "among hundreds of members those that are not well come first, and have names in the picture",
+    name: "among hundreds of members, unhealthy ones are listed first and labelled in the diagram",
     async run(world) {
       const state = sampleStates().at(-1)!;
       await show(world, { ...state, cluster: { ...state.cluster!, members: manyMembers(300, state.at) } });
@@ -51,7 +51,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "what was long ago has its day and no alarming colour, and who has left is not counted as missing",
+    name: "an old failure shows its age in a neutral colour, and a node that left is not counted as missing",
     async run(world) {
       const state = sampleStates().at(-1)!;
       const old = { at: state.at - 3 * 86_400_000, id: "/customers", error: "Error: long ago" };
@@ -74,7 +74,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "numbers and names are whole on a phone, also far down in the tree and where hundreds of senders wait",
+    name: "numbers and names are not clipped on a phone, even deep in the tree",
     context: { viewport: { width: 360, height: 1_600 } },
     async run(world) {
       const state = sampleStates().at(-1)!;
@@ -101,7 +101,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "what was thrown is the first of the details, and seen without scrolling",
+    name: "an actor's error comes first in its details and is visible without scrolling",
     async run(world) {
       const [fragile] = await world.spawnTeam("team", ["fragile"]);
       const page = await world.look();
@@ -115,7 +115,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the filter tells of the actors that it has not searched",
+    name: "the filter shows how many actors it has not searched",
     async run(world) {
       for (let i = 0; i < 205; i++) world.spawn(`actor-${i}`);
       const page = await world.look();
@@ -125,7 +125,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "each figure is explained where the pointer rests, and in the help",
+    name: "each metric is explained in a tooltip and in the help",
     hasCluster: true,
     async run(world) {
       world.spawn("one");
@@ -153,7 +153,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "with the colours of the reader, bars, pressed buttons and the selected row are told apart",
+    name: "bars, pressed buttons and the selected row stay distinguishable in forced-colors mode",
     context: { forcedColors: "active" },
     async run(world) {
       await show(world, sampleStates().at(-1)!);
@@ -171,7 +171,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "a print is dark on light, and has all rows and no buttons",
+    name: "the print view is dark on light, and has all rows and no buttons",
     context: { colorScheme: "dark" },
     async run(world) {
       await show(world, sampleStates().at(-1)!);

@@ -51,7 +51,7 @@ export const TREE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "figures change while one looks, and the rows stay the same elements",
+    name: "live metrics update without recreating the row elements",
     async run(world) {
       const counter = world.spawn("counter");
       await world.look();
@@ -125,7 +125,7 @@ export const TREE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the filter shows what fits and what is above it, says so where nothing does, and Escape clears it",
+    name: "the filter shows matches with their ancestors or an empty notice, and Escape clears it",
     async run(world) {
       await world.spawnTeam("orders", ["apple", "pear"]);
       world.spawn("other");
@@ -161,7 +161,7 @@ export const TREE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the focus, the scroll position and marked text stay while figures change and rows move",
+    name: "the focus, the scroll position and selected text stay while figures change and rows move",
     async run(world) {
       const team = await world.spawnTeam("team", Array.from({ length: 24 }, (_, i) => `member-${i + 1}`));
       for (let i = 0; i < 30; i++) world.spawn(`other-${i}`);
