@@ -24,7 +24,7 @@ async function approveRefund(entities: Entities) {
   return { chat, answer, ended };
 }
 
-Deno.test("a stopped answer leaves its refund in the chat", async () => {
+Deno.test("a completed refund stays in the chat when the agent's answer is cancelled", async () => {
   shop.refund = () => Promise.resolve("Paid.");
   await using entities = await Entities.open();
   const { answer, ended } = await approveRefund(entities);
@@ -33,7 +33,7 @@ Deno.test("a stopped answer leaves its refund in the chat", async () => {
   assert.equal((await ended()).lines.at(-1), "tool: Paid.");
 });
 
-Deno.test("a stop waits for no tool, and the tool's late end does not disturb the next answer", async () => {
+Deno.test("cancelling an answer does not wait for its tool, whose late result does not affect the next answer", async () => {
   const [begun, paid] = [Promise.withResolvers<AbortSignal>(), Promise.withResolvers<string>()];
   shop.refund = (_, { signal }) => (begun.resolve(signal), paid.promise);
   await using entities = await Entities.open();

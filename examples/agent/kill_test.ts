@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { launchBrowser, Server } from "./testing.ts";
 
-Deno.test("each tool runs once through kills, and none after a denial or a stop", async () => {
+Deno.test("each tool runs once despite server kills, and none after a denial or a stop", async () => {
   await using stack = new AsyncDisposableStack();
   const folder = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
   const server = stack.use(new Server(`${folder}/agent.db`));

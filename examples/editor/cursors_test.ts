@@ -7,7 +7,7 @@ import { Server, until } from "./testing.ts";
 const CLIENTS = 30;
 process.setMaxListeners(2 * CLIENTS); // each client listens for the exit
 
-Deno.test("a cursor move costs one frame for each client, and a cursor goes with its socket", async () => {
+Deno.test("a cursor move costs one frame for each client, and a cursor is removed when its socket closes", async () => {
   await using stack = new AsyncDisposableStack();
   const folder = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
   const server = stack.use(new Server(`${folder}/editor.db`));

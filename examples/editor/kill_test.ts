@@ -22,7 +22,7 @@ Deno.test("no edit is lost or doubled when replicas are killed", { ignore: !data
   await Promise.all([restart(0), restart(1)]);
   let whole = "";
 
-  await t.step("two clients type through a kill of each replica, and paste more than can be published", async () => {
+  await t.step("two clients stay in sync across replica kills and a paste above the publish limit", async () => {
     using ada = connect(ports[0]);
     using bob = connect(ports[1]);
     let typed = 0;
@@ -41,14 +41,14 @@ Deno.test("no edit is lost or doubled when replicas are killed", { ignore: !data
     await until(() => bob.text.toString() === whole);
   });
 
-  await t.step("the store alone has the whole text", async () => {
+  await t.step("the document is restored from the store after all replicas restart", async () => {
     await Promise.all([restart(0), restart(1)]);
     using reader = connect(ports[0]);
     await until(() => reader.text.length > 0);
     assert.deepEqual(reader.text.toString(), whole);
   });
 
-  await t.step("pages in Chromium share their text and cursors, through a kill", async () => {
+  await t.step("pages in Chromium share their text and cursors across a server kill", async () => {
     await using browser = await launchBrowser();
     const [ada, bob] = [await browser.newPage(), await browser.newPage()];
     await ada.goto(`http://127.0.0.1:${ports[0]}/?document=${key}-pages&name=Ada`);

@@ -93,7 +93,7 @@ Deno.test("when a node dies, the other one finishes its transfers", async () => 
   assertEquals(await two("GET /wallets/bob"), [200, { cents: 100 }]);
 });
 
-Deno.test("while the database is away, clients are told to send again, and the health check fails", async () => {
+Deno.test("while the database is down, clients are told to send again, and the health check fails", async () => {
   const { sim, one } = await setUp(["one:7000"]);
   assertEquals(await one("GET /health"), [204, null]);
   const outage = sim.partition(["one"], ["store"]);

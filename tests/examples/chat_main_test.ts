@@ -90,7 +90,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "cleanText() leaves text as it is and nothing that a terminal would obey",
+  name: "cleanText() keeps ordinary text and replaces terminal control characters",
   permissions: "none",
   fn() {
     for (const text of ["plain", "Grüße, 世界", "👩‍👩‍👧 🍑", "{}<>&'\"\\"]) assertEquals(cleanText(text), text);
@@ -100,7 +100,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "LineLimit breaks before more than the limit of one line has passed, however it is cut",
+  name: "LineLimit errors before passing an overlong line, however it is chunked",
   permissions: "none",
   async fn() {
     const passed = async (text: string, chunkBytes: number): Promise<string> => {

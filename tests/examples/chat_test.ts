@@ -154,7 +154,7 @@ Deno.test("chat: ten clients that talk at once all see the same lines in the sam
   for (const client of clients) client[Symbol.dispose]();
 });
 
-Deno.test("chat: a client that pastes thousands of lines at once costs nobody who reads a line", async () => {
+Deno.test("chat: pasting thousands of lines loses none for any reading client", async () => {
   await using chat = startChat();
   const [ann, bob] = await joinAll(chat, ["ann", "bob"]) as [Client, Client];
   const lines = Array.from({ length: 5_000 }, (_, i) => `${i}`);
@@ -207,7 +207,7 @@ Deno.test("chat: a client that never reads slows nobody, holds a bounded queue a
   assertLessOrEqual(queued, OUTGOING_MAX);
 });
 
-Deno.test("chat: a line of 10 MiB without an end is refused, and its client only", async () => {
+Deno.test("chat: an unterminated 10 MiB line disconnects only its sender", async () => {
   await using chat = startChat();
   const [ann, bob, long] = await joinAll(chat, ["ann", "bob", "long"]) as [Client, Client, Client];
   // It is cut off while it writes, or has written when it is.
@@ -225,7 +225,7 @@ Deno.test("chat: a line of 10 MiB without an end is refused, and its client only
   for (const client of [ann, bob, long]) client[Symbol.dispose]();
 });
 
-Deno.test("chat: garbage bytes are harmless to those who see them", async () => {
+Deno.test("chat: garbage bytes are sanitized before other clients see them", async () => {
   await using chat = startChat();
   using ann = await join(chat, "ann");
   // Before it has a name, after it has one, and with an unfinished character at the end.
@@ -247,7 +247,7 @@ Deno.test("chat: garbage bytes are harmless to those who see them", async () => 
   await expectAll([ann], "<ann> still here");
 });
 
-Deno.test("chat: a connection that is reset leaves, and the others go on", async () => {
+Deno.test("chat: a reset connection removes its user and does not affect the others", async () => {
   const chat = startChat();
   const events = chat.events;
   using ann = await join(chat, "ann");
@@ -269,7 +269,7 @@ Deno.test("chat: a connection that is reset leaves, and the others go on", async
   for await (const event of events) assertNotEquals(event.kind, "failed");
 });
 
-Deno.test("chat: a client that closes its half is heard to the end and answered", async () => {
+Deno.test("chat: a half-closed client's remaining lines are processed and answered", async () => {
   await using chat = startChat();
   using ann = await join(chat, "ann");
   const piped = await connectRaw(chat, "bob\nfirst\nlast, without an end");
@@ -301,7 +301,7 @@ Deno.test("chat: a session that crashes is restarted and keeps its name, and the
   assertEquals(kinds, ["failed", "restarted", "failed", "restarted", "failed", "restarted", "failed"]);
 });
 
-Deno.test("chat: who comes when the server is full is told, and there is room again when somebody left", async () => {
+Deno.test("chat: a full server refuses a client with a message, and accepts one after another leaves", async () => {
   await using chat = startChat(2);
   const [ann, bob] = await joinAll(chat, ["ann", "bob"]) as [Client, Client];
   for (let i = 0; i < 10; i++) {

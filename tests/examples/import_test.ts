@@ -9,7 +9,7 @@ import { Program, runProgram } from "../support/program.ts";
 
 needs("read", "run", "write");
 
-Deno.test("import/: it goes on where it was killed, and every product is there once", async () => {
+Deno.test("import/: a killed import resumes and stores every product once", async () => {
   const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
   try {
     const [file, path] = [`${folder}/products.csv`, `${folder}/import.db`];
@@ -49,7 +49,7 @@ async function listWith(content: string | Uint8Array) {
   return { folder, path, [Symbol.asyncDispose]: () => Deno.remove(folder, { recursive: true }) };
 }
 
-longTest("import/: a new list under the same path is imported, and an unchanged one is not", async () => {
+longTest("import/: a changed file under the same path is imported, and an unchanged one is not", async () => {
   await using list = await listWith("tea,green,450\n");
   const { folder, path } = list;
   const args = [`--allow-read=${folder}`, `--allow-write=${folder}`, "examples/import/main.ts", path, `${folder}/a.db`];
@@ -59,7 +59,7 @@ longTest("import/: a new list under the same path is imported, and an unchanged 
   assertMatch((await runProgram(...args)).stdout, /^2 products were imported/m);
 });
 
-Deno.test("import/: a line as a spreadsheet saves it is read whole, or skipped with the reason", async () => {
+Deno.test("import/: a spreadsheet's CSV line is parsed correctly or skipped with the reason", async () => {
   const tea = (name: string) => ({ category: "tea", name, cents: 450 });
   for (
     const [content, lines] of [
@@ -79,7 +79,7 @@ Deno.test("import/: a line as a spreadsheet saves it is read whole, or skipped w
   }
 });
 
-Deno.test("import/: a list that changes meanwhile, is UTF-16 or has an endless line is refused", async () => {
+Deno.test("import/: a file that changes during the import, is UTF-16 or has an overlong line is refused", async () => {
   await using list = await listWith("tea,green,450\n");
   const { source } = await readPage(list.path, 0);
   for (

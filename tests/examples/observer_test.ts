@@ -97,7 +97,7 @@ Deno.test("observer/main.ts --empty shows a system without actors, and says when
   );
 });
 
-Deno.test("observer/main.ts --help shows how to use it, and a wrong argument is told", async () => {
+Deno.test("observer/main.ts --help shows how to use it, and a wrong argument is reported", async () => {
   assertEquals(await runProgram(...MAIN, "--help"), { code: 0, stdout: `${USAGE}\n`, stderr: "" });
   const { code, stderr } = await runProgram(...MAIN, "--prot", "1");
   assertEquals({ code, stderr }, { code: 2, stderr: `Unknown argument: --prot\n\n${USAGE}\n` });
@@ -120,7 +120,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a Cable that is cut breaks what is connected, lets nothing through, and can be mended",
+  name: "Cable.cut() breaks connections and blocks new ones until mend()",
   permissions: "none",
   async fn() {
     const network = new MemoryNetwork();

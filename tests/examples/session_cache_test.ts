@@ -8,7 +8,7 @@ import { VirtualSystem } from "../support/virtual.ts";
 
 const sessionOf = (user: string): Session => ({ user, cart: [] });
 
-Deno.test("a session ends with its time, unless it is touched or put again", { permissions: "none" }, async () => {
+Deno.test("a session expires after its TTL unless touched or put again", { permissions: "none" }, async () => {
   await using system = new VirtualSystem();
   await using entities = await Entities.open(system, { store: new MemoryStore() });
   entities.host(Sessions, () => new UserSession({ session: null }));

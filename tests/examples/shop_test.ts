@@ -5,7 +5,7 @@ import { commandOf } from "./pages.ts";
 
 needs("read", "run");
 
-Deno.test("shop/: it is killed between charging and shipping, and each order ends shipped or refunded", async () => {
+Deno.test("shop/: each order ends shipped or refunded despite kills between charging and shipping", async () => {
   const { code, stdout, stderr } = await runProgram(...await commandOf("shop/demo.ts"));
   assertEquals([code, stderr], [0, ""]);
   assertEquals(stdout.match(/^kill -9/gm)?.length, 3);

@@ -28,7 +28,7 @@ async function live(store: MemoryStore, clock: ManualClock, mails: string[], day
   await assertRejects(() => signUp.result(), Rejection, "Nobody has confirmed ada@example.com");
 }
 
-Deno.test("signup/: it asks three times, a day apart, also when the server was off, and then gives up", async () => {
+Deno.test("signup/: three confirmation emails are sent a day apart, even across a restart", async () => {
   const mails: string[] = [];
   await live(new MemoryStore(), new ManualClock(), mails, 4);
   const expected = [
@@ -44,7 +44,7 @@ Deno.test("signup/: it asks three times, a day apart, also when the server was o
   assertEquals(mails, expected);
 });
 
-Deno.test("signup/: a click on the second day ends it", async () => {
+Deno.test("signup/: confirming on the second day stops the reminders", async () => {
   const [store, clock, mails] = [new MemoryStore(), new ManualClock(), [] as string[]];
   await live(store, clock, mails, 1);
   await live(store, clock, mails, 0);
