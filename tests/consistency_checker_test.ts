@@ -18,7 +18,7 @@ function problemsOf(history: Operation[], log: number[]): string {
   return check(history, [{ ...counter, contents: { value: 100 + log.length, log } }]).join();
 }
 
-Deno.test("the checker accepts overlapping operations in any order, and unknown ones late or never", () => {
+Deno.test("the consistency checker accepts overlapping operations in any order, and unknown outcomes either way", () => {
   assertEquals(problemsOf([add(ADDED), read(12, 0), read(14, 1)], [1]), "");
   assertEquals(problemsOf([add("unknown"), read(30, 0)], [1]), "");
   assertEquals(problemsOf([add("unknown")], []), "");

@@ -20,7 +20,7 @@ import { storm } from "./support/storm.ts";
 import { act, boom, Scripted, Stage } from "./support/scripted.ts";
 import "./support/quiet.ts";
 
-Deno.test("A tell that was sent is on its way: whether it is handled, nobody says.", async () => {
+Deno.test("A tell that returns `sent` is not guaranteed to be handled.", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const local = await stage.spawn("a");
@@ -37,7 +37,7 @@ Deno.test("A tell that was sent is on its way: whether it is handled, nobody say
   assertEquals(letters.map((event) => event.kind === "dead-letter" && event.outcome), ["not-delivered"]);
 });
 
-Deno.test("An ask that was answered was handled, and everything its sender had sent to that actor before it.", async () => {
+Deno.test("A reply implies that the ask and its sender's earlier messages to that actor were handled.", async () => {
   const random = new SeededRandom(3);
   await using office = await Office.open({ transport: new MemoryNetwork({ random, faults: { split: true } }) });
   const desk = await office.desk();
@@ -60,7 +60,7 @@ Deno.test("Messages of two senders to one actor may be handled in another order 
   assertEquals(office.notes, [2, 1]);
 });
 
-Deno.test("What waits in a mailbox is in memory: when its system ends, each of it is a dead letter or an error.", async () => {
+Deno.test("At shutdown, each queued tell becomes a dead letter and each queued ask rejects.", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a");
@@ -87,7 +87,7 @@ const CounterProtocol = protocol<Count | Crash>({
   crash: { name: "Crash", request: json() },
 });
 
-Deno.test("A restart is not seen from another process: address and order stay, and what had been sent is handled with fresh state.", async () => {
+Deno.test("A restart is transparent to remote senders: address and order stay, and the state is fresh.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   class Counter extends Actor<Count | Crash> {
     #n = 0;
@@ -111,7 +111,7 @@ Deno.test("A restart is not seen from another process: address and order stay, a
   assertEquals([(await crashed).outcome, client.isConnected, letters], ["handled", true, []]);
 });
 
-Deno.test("`unknown` means both: of what was lost so, some was handled and some was not.", async () => {
+Deno.test("A message with the outcome `unknown` may or may not have been handled.", async () => {
   const [handled, not] = [new Set<string>(), new Set<string>()];
   for (const seed of [1, 2, 3, 4, 5]) {
     const wreckage = await storm(seed, 100);
@@ -125,7 +125,7 @@ Deno.test("`unknown` means both: of what was lost so, some was handled and some 
   }
 });
 
-Deno.test("`not-delivered` means never: it is not handled later either, when the connection or the actor is back.", async () => {
+Deno.test("A message with the outcome `not-delivered` is never handled, even after a reconnect.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const client = await office.connect({ outageTimeout: 20 });
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -149,7 +149,7 @@ Deno.test("`not-delivered` means never: it is not handled later either, when the
   assertEquals([office.notes, outcomes], [[0, 99], Array(20).fill("not-delivered")]);
 });
 
-Deno.test("An ask whose time is over is unknown once it has left, and not delivered where it still waited.", async () => {
+Deno.test("A timed-out remote ask is `unknown` if it was sent, and `not-delivered` if it was still queued.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const client = await office.connect({ maxAsks: 1 });
   const desk = client.remoteAddr("desk", DeskProtocol);
@@ -193,7 +193,7 @@ class Ledger extends Actor<Note> {
   }
 }
 
-Deno.test("Whoever sends again what is unknown, to a receiver that knows the numbers it has seen, has each handled exactly once.", async () => {
+Deno.test("Retrying failed asks against a deduplicating receiver handles each exactly once.", async () => {
   const transport = new MemoryNetwork({ random: new SeededRandom(11), faults: { reset: 0.2 } });
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const entries: number[] = [];
@@ -291,7 +291,7 @@ Deno.test("In a cluster the notice that an actor has ended may overtake the last
   assertEquals(log.toSpliced(at, 1), Array.from({ length: 40 }, (_, n) => `note ${n}`));
 });
 
-Deno.test("Nothing is kept for an actor that is not there yet: whoever calls a name too early is told.", async () => {
+Deno.test("A tell to a name without a route is a dead letter, and is not delivered once the route exists.", async () => {
   await using system = new ActorSystem();
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const client = await office.connect();
@@ -304,7 +304,7 @@ Deno.test("Nothing is kept for an actor that is not there yet: whoever calls a n
   assertEquals([office.notes, letters.length, system.actors], [[2], 1, []]);
 });
 
-Deno.test("A reply that is larger than its asker takes is lost, and the asker is told that the message was handled.", async () => {
+Deno.test("A reply above the caller's frame limit rejects the ask with the outcome `handled`.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const desk = await office.desk({ frameBytesMax: 4_096 });
   const error = await assertRejects(() => desk.send({ type: "echo", text: "x".repeat(5_000) }), ReplyLostError);
@@ -312,7 +312,7 @@ Deno.test("A reply that is larger than its asker takes is lost, and the asker is
   assertEquals(await desk.send({ type: "echo", text: "on" }), "on");
 });
 
-Deno.test("A tell to an actor that has ended in another process is a dead letter there, and not delivered.", async () => {
+Deno.test("A tell to an ended remote actor is a dead letter with the outcome `not-delivered`.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const addr = office.addDesk("short-lived");
   const client = await office.connect();
@@ -327,7 +327,7 @@ Deno.test("A tell to an actor that has ended in another process is a dead letter
   assertEquals([office.notes, outcomes], [[1], ["not-delivered"]]);
 });
 
-Deno.test("What a process passes on to an actor of a third one keeps its order, its replies and its time-outs.", async () => {
+Deno.test("Messages relayed to a third process keep their order, replies and timeouts.", async () => {
   const transport = new MemoryNetwork();
   await using back = await Office.open({ transport });
   const behind = await back.desk();
@@ -360,7 +360,7 @@ Deno.test("A failure that nobody observes is one line on the console, so that it
   assertEquals(lines.map((line) => `${line}`.split("\n")[0]), ["Actor /lonely ended (failed): Error: boom"]);
 });
 
-Deno.test("What was aborted before it was sent is not sent to another process either, and neither is what has a wrong time-out.", async () => {
+Deno.test("A remote message with an aborted signal or an invalid timeout is not sent.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const desk = await office.desk();
   const signal = AbortSignal.abort(new Error("enough"));
@@ -371,7 +371,7 @@ Deno.test("What was aborted before it was sent is not sent to another process ei
   assertEquals(office.notes, [4]);
 });
 
-Deno.test("Where too many wait for one mailbox, or it refuses a message, a remote sender is told, and its message was not delivered.", async () => {
+Deno.test("A message that a remote mailbox refuses or has no capacity for is reported as not delivered.", async () => {
   await using office = await Office.open({ transport: new MemoryNetwork() });
   office.addDesk("tight", { capacity: 1, maxWaiting: 1 });
   const size = (message: DeskMessage) => message.type === "echo" ? NaN : 1;
@@ -396,7 +396,7 @@ Deno.test("Where too many wait for one mailbox, or it refuses a message, a remot
   assertEquals(office.notes.length + outcomes.length, 6);
 });
 
-Deno.test("A network that cuts and joins what is sent keeps every byte and its order, and does join.", async () => {
+Deno.test("MemoryNetwork splits and coalesces writes without losing or reordering bytes.", async () => {
   let joined = 0;
   for (const seed of [1, 2, 3, 4, 5]) {
     const network = new MemoryNetwork({ random: new SeededRandom(seed), faults: { split: true } });

@@ -16,7 +16,7 @@ class Room extends DurableMethodActor<object> {
   say(): void {}
 }
 
-Deno.test("options for ask() or tell() are reported, but not the index that map() passes", async () => {
+Deno.test("passing options to ask() or tell() logs a warning, but the index from map() does not", async () => {
   using log = recordLog();
   await using system = new ActorSystem();
   const idle = system.spawn(() => new Idle());
@@ -29,7 +29,7 @@ Deno.test("options for ask() or tell() are reported, but not the index that map(
   assertStringIncludes(log.records[1]!.message, "use tell(address).method(fields, { signal })");
 });
 
-Deno.test("a call that was meant for Cinema and not for the actor says what to write", async () => {
+Deno.test("calling a library operation as an actor method throws an error that names the right API", async () => {
   using _log = recordLog();
   await using system = new ActorSystem();
   await using entities = await Entities.open();
@@ -59,7 +59,7 @@ const GUESSES = {
   "order.send('paid', 900)": "write send({ type: name, ...fields })",
 };
 
-longTest("the compiler names the fix for each guess", () =>
+longTest("compiler errors name the fix for common API mistakes", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/guesses.ts`, PROGRAM + Object.keys(GUESSES).join(";\n"));
     const args = ["check", "--config=deno.json", `${folder}/guesses.ts`];

@@ -64,7 +64,7 @@ Deno.test("Messages of one sender to one actor are handled in the order sent, wh
   });
 });
 
-Deno.test("A mailbox passes its bound by one message at most: who sends to a full one waits for room, or is told.", async () => {
+Deno.test("A mailbox exceeds its bound by at most one message: further senders wait or get `full`.", async () => {
   await forSeeds(20, async (random) => {
     await using stage = new Stage();
     const capacity = 1 + random.below(8);
@@ -144,7 +144,7 @@ Deno.test("A message is never handled twice, and an accepted one is handled unle
   });
 });
 
-Deno.test("Every ask settles when its time-out is over at the latest: with the reply, or with an error that says why.", async () => {
+Deno.test("Every ask settles by its timeout, with the reply or an error that says why.", async () => {
   await forSeeds(20, async (random) => {
     const stage = new Stage();
     const addr = await stage.spawn("a", {}, { capacity: 2, maxWaiting: 30, strategy, stopTimeout: 30 });
@@ -256,7 +256,7 @@ Deno.test("A drain handles all that is queued, first of the actor and then of it
   });
 });
 
-Deno.test("What gives up because it is to end has not failed: the actor ends as it was asked to, and an asker is told.", async () => {
+Deno.test("A handler aborted by a stop is not a failure: the stop reason is kept, and its ask rejects.", async () => {
   for (const how of ["stop", "shutdown", "parent"] as const) {
     await using stage = new Stage();
     const addrs = new Map<string, Addr<Do>>();
@@ -271,7 +271,7 @@ Deno.test("What gives up because it is to end has not failed: the actor ends as 
   }
 });
 
-Deno.test("An ask that is answered in a later turn gets its answer, or is told as soon as nobody can give it any more.", async () => {
+Deno.test("An ask answered by a LateReply gets its reply, or rejects as soon as the actor ends or restarts.", async () => {
   await forSeeds(20, async (random) => {
     await using stage = new Stage();
     const addr = await stage.spawn("a", {}, { strategy });
@@ -348,7 +348,7 @@ Deno.test("A watcher gets exactly one notice of each actor it watches and of eac
   });
 });
 
-Deno.test("A notice comes after everything that the ended actor had sent to the watcher, also when that waited for room.", async () => {
+Deno.test("A termination notice arrives after all messages from the ended actor, including blocked ones.", async () => {
   for (const capacity of [1, 2, 256]) {
     await using stage = new Stage();
     const boss = await stage.spawn("boss", {}, { capacity });
@@ -440,7 +440,7 @@ Deno.test("An interval never has more than one tick waiting, however slow its ac
   assertEquals(ticks, 1);
 });
 
-Deno.test("Busy actors leave the event loop its turn: timers and sockets are served while two of them talk without end.", async () => {
+Deno.test("Busy actors do not starve the event loop: timers and sockets still run.", async () => {
   const system = new ActorSystem();
   const [ping, pong] = [0, 1].map(() => system.spawn(() => new Scripted()));
   let turns = 0;

@@ -32,7 +32,7 @@ class Visits extends DurableMethodActor<{ total: number }> {
 }
 const Pages = entity<Visits>("page");
 
-Deno.test("methods are called remotely, as far as the protocol lists them, and in a cluster", async () => {
+Deno.test("ask() calls the methods that a protocol lists on remote and cluster addresses", async () => {
   await using system = new ActorSystem();
   const addr = system.spawn(() => new Counter());
   const router = new MessageRouter().route(Adding, new LocalNode("server").handler(addr, { name: "counter" }));
@@ -50,12 +50,12 @@ Deno.test("methods are called remotely, as far as the protocol lists them, and i
   assertEquals(await ask(new ClusterClient(b).remoteAddr("counter", Adding)).add({ n: 1 }), 2);
 });
 
-Deno.test("methods are called on a thread", async () => {
+Deno.test("ask() calls the methods of an actor on another thread", async () => {
   await using threads = await Threads.start(Counters, { count: 1 });
   assertEquals(await ask(threads.client.pool("counters", Adding)).add({ n: 2 }), 2);
 });
 
-Deno.test("methods of a durable actor are called with a key, by timers and tells, from a step, and in given()", async () => {
+Deno.test("durable actor methods can be called with an idempotency key, by timers, tells, steps and given()", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock });
   await using entities = await Entities.open(system, { store: new MemoryStore() });

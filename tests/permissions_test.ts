@@ -108,7 +108,7 @@ const remote = (port: number, more = ""): string => `
   await client?.close();
   await server?.shutdown();`;
 
-Deno.test("a server and a client need the permission for their one address, and say so where they do not have it", async () => {
+Deno.test("a server and a client need --allow-net only for their address, and fail clearly without it", async () => {
   const port = freePort();
   const allowed = await runText([`--allow-net=127.0.0.1:${port}`], remote(port));
   assertEquals(allowed, { code: 0, stdout: "true\n", stderr: "" });
@@ -177,7 +177,7 @@ async function serves(permission: string, says: string, ...args: string[]): Prom
   assert(/net access|NotCapable/.test(stdout + stderr), `it ran without ${permission}: ${stdout}${stderr}`);
 }
 
-longTest("the servers among the examples need their own address, and no other", async () => {
+longTest("the example servers need --allow-net only for their own address", async () => {
   const port = freePort();
   const net = `--allow-net=127.0.0.1:${port}`;
   await serves(net, "Listening", "examples/chat/main.ts", "--hostname", "127.0.0.1", "--port", `${port}`);
@@ -187,7 +187,7 @@ longTest("the servers among the examples need their own address, and no other", 
 });
 
 longTest(
-  "the clients among the examples need the address of their server, and a node of a cluster its own as well",
+  "the example clients need --allow-net for their server, and a cluster node also for its own address",
   async () => {
     const [port, any] = [freePort(), "127.0.0.1:0"];
     for (const [folder, net] of [["remote_calculator", []], ["cluster_pingpong", [any]]] as const) {
@@ -203,7 +203,7 @@ longTest(
 );
 
 longTest(
-  "the programs that play a story by themselves need this machine alone, and deno where they start processes",
+  "the self-running demos need only loopback access, and permission to run deno if they spawn it",
   async () => {
     const demos = [
       ["examples/chat/demo.ts", HERE],

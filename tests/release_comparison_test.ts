@@ -24,12 +24,12 @@ const OUTCOME = outcomeOf(
   60_000,
 );
 
-Deno.test("the outcome of a scenario counts waits without sleeps, repeats and moves", PURE, () => {
+Deno.test("a release scenario measures waits, repeated steps and moved jobs", PURE, () => {
   const counts = { failedCalls: 7, lostJobs: 1, repeatedSteps: 1, movedJobs: 1, downgradedJobs: 1 };
   assertEquals(OUTCOME, { newWait: 2, begunWait: 2, finish: 9, ...counts });
 });
 
-Deno.test("a figure fails if it is clearly worse than on either release, unless a trade-off covers it", PURE, () => {
+Deno.test("the release comparison fails on a clear regression, unless it is an accepted trade-off", PURE, () => {
   const verdicts = (scenario: string, newWait: number) =>
     lossesOf(scenario, { ...OUTCOME, newWait }, [{ ...OUTCOME, newWait: 100 }, OUTCOME])
       .map(({ against, accepted }) => `${against} ${accepted ? "accepted" : "failed"}`);

@@ -58,7 +58,7 @@ loop.self = loop;
 const sameLoop: { self?: unknown } = {};
 sameLoop.self = sameLoop;
 
-Deno.test("equal() compares in depth", () => {
+Deno.test("equal() is true for deeply equal values", () => {
   const pairs: [unknown, unknown][] = [
     [NaN, NaN],
     [0, -0],
@@ -82,7 +82,7 @@ Deno.test("equal() compares in depth", () => {
   for (const [a, b] of pairs) assertStrictEquals(equal(a, b), true, Deno.inspect([a, b]));
 });
 
-Deno.test("equal() tells apart what differs", () => {
+Deno.test("equal() is false for values that differ", () => {
   const pairs: unknown[][] = [
     [1, "1"],
     [1, 1n],

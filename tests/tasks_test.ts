@@ -9,13 +9,13 @@ import { isThere } from "../.tools/lint/source_tree.ts";
 
 needs("read", "run");
 
-Deno.test("the files that the choices of the tasks run are there", () => {
+Deno.test("every file that a task's subcommand refers to exists", () => {
   const choices = [BENCHMARKS, GENERATORS, SLOW_TESTS, SOAKS].flatMap((task) => Object.values(task));
   const words = choices.flatMap(({ commands }) => commands).flatMap((command) => command.split(" "));
   assertEquals(words.filter((word) => !word.startsWith("-") && word.includes("/") && !isThere(word)), []);
 });
 
-Deno.test("a task lists its choices when it gets none or a wrong one, and passes the rest on to a right one", async () => {
+Deno.test("a task lists its subcommands for a missing or unknown one, and forwards arguments to a valid one", async () => {
   const run = (...args: string[]) => runProgram("--allow-run", ".tools/tasks/main.ts", ...args);
   for (const args of [["soak"], ["soak", "constructor"]]) {
     const { code, stderr } = await run(...args);

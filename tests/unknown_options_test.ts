@@ -21,7 +21,7 @@ function warns(name: string, texts: readonly string[], run: (cluster: Cluster) =
 }
 
 warns(
-  "each wrong option of spawn is named once",
+  "spawn() warns once about each unknown option",
   ["{ strategy }", "{ capacity }", "{ name }", "use strategy"],
   ({ system }) => {
     const strategy = SupervisorStrategy.resume;
@@ -31,12 +31,12 @@ warns(
 );
 
 warns(
-  "wrong options of a system are named",
+  "ActorSystem and shutdown() warn about unknown options",
   ["use askTimeout", '"graceful"'],
   () => new ActorSystem({ askTimeoutMs: 5 } as never).shutdown({ graceful: true } as never),
 );
 
-warns("a stream without a handler names the fix", ["addStream(stream, { item"], ({ system }) => {
+warns("addStream() without a handler logs a warning that names the fix", ["addStream(stream, { item"], ({ system }) => {
   class Reader extends MethodActor {
     override started(ctx: ContextOf<Reader>): void {
       ctx.addStream(new ReadableStream(), undefined as never);
@@ -45,7 +45,7 @@ warns("a stream without a handler names the fix", ["addStream(stream, { item"], 
   system.spawn(() => new Reader());
 });
 
-warns("both ends name a wrong option, and may share the right ones", [
+warns("server and client warn about an unknown option but accept each other's options", [
   'bind() has no option "secret": use key',
   'connect() has no option "secret": use key',
 ], async ({ clock, hosts }) => {
@@ -56,7 +56,7 @@ warns("both ends name a wrong option, and may share the right ones", [
   await pool.connect("a:1");
 });
 
-warns("a handler in place of a router names the fix", ["route(protocol, handler)"], async (cluster) => {
+warns("bind() warns when given a handler instead of a router", ["route(protocol, handler)"], async (cluster) => {
   const handler = new LocalNode("a").handler(cluster.desk(), { name: "desk" });
   await assertRejects(
     () => RemoteServer.bind("a:1", { transport: cluster.hosts.of("a") }, handler as never),
@@ -65,7 +65,7 @@ warns("a handler in place of a router names the fix", ["route(protocol, handler)
 });
 
 warns(
-  "wrong options of a node are named",
+  "ClusterNode and its methods warn about unknown options",
   ["use key", "join()", "use group", "AbortSignal.timeout"],
   async (cluster) => {
     const node = cluster.node("a", { secret: "" } as never);
@@ -76,7 +76,7 @@ warns(
 );
 
 Deno.test(
-  "a lookup without a class, and a send to an unknown name, name the fix",
+  "the errors for lookup() without a class and for a send to an unknown name suggest the fix",
   { permissions: "none" },
   async () => {
     await using cluster = new Cluster();
@@ -93,7 +93,7 @@ Deno.test(
   },
 );
 
-Deno.test("a simulated process serves as options without a warning", { permissions: "none" }, async () => {
+Deno.test("passing a SimulatedProcess as options logs no unknown-option warning", { permissions: "none" }, async () => {
   using log = recordLog();
   await new Simulation({ seed: 1 }).start("a", async (process) => {
     await using _system = new ActorSystem(process);

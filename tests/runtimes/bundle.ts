@@ -30,7 +30,7 @@ export async function testBundle(t: Deno.TestContext, project: Project, archive:
   const installed = `${project.folder}/node_modules/@cinema/cinema`;
   const entries = Object.entries<string>(JSON.parse(await read("deno.json")).exports);
 
-  await t.step("each entry point has the exports of its source, with their names, and each class once", async () => {
+  await t.step("each bundled entry point has the same exports as its source, with no duplicated class", async () => {
     const imports = entries.map(([entry]) => `await import("@cinema/cinema${entry.slice(1)}")`);
     await project.write({ "exports.js": `console.log((${describe})([${imports}]).join("\\n"));` });
     const sources = await Promise.all(entries.map(([, path]) => import(new URL(path, ROOT).href)));
@@ -62,7 +62,7 @@ export async function testBundle(t: Deno.TestContext, project: Project, archive:
     assertMatch(await Deno.readTextFile(`${installed}/src/durable/entities.d.ts`), /^ \* @example/m);
   });
 
-  await t.step("it is small, and holds no source map and no path of the machine that made it", async () => {
+  await t.step("the archive is small, and holds no source map and no path of the machine that made it", async () => {
     assertLess((await Deno.stat(archive)).size, ARCHIVE_BYTES_MAX);
     const patterns = ["sourceMappingURL", `${fileURLToPath(ROOT)}src/`, HOME].map((text) => `-e "${text}"`);
     assertEquals(await project.sh(`grep -rlF ${patterns.join(" ")} "${installed}" || [ $? = 1 ]`), "");

@@ -88,7 +88,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     });
   await project.sh("mkdir -p src/lib/server; cp api.ts login.ts src/lib/server");
 
-  await t.step("types", async () => {
+  await t.step("the framework examples pass tsc", async () => {
     await project.sh(
       `${TSC} ${Object.keys(files).filter((name) => /\.tsx?$/.test(name)).map((name) => `'${name}'`).join(" ")}`,
     );
@@ -106,18 +106,18 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
       await approves(...["none", "httpTransport", "fallbackTransport"].map((transport) => `${transport} ${mode}`));
     });
   }
-  await t.step("Express with the usual middleware, and the observer", async () => {
+  await t.step("Express serves the gateway and the observer behind common middleware", async () => {
     const code = files["express.ts"]!.replace("express.json()", "express.json({ strict: false })");
     await project.write({ "wrapped.ts": code.replace("const app = express();", MIDDLEWARE) });
     for (const transport of ["none", "httpTransport"]) await serves("node wrapped.ts", transport);
   });
-  await t.step("Hono with the observer", () => serves("node hono.ts", "none", "INT"));
-  await t.step("deno serve", () => serves(`deno serve -A --host 127.0.0.1 --port ${port} serve.ts`, "none"));
-  await t.step("NestJS", async () => {
+  await t.step("Hono serves the gateway and the observer", () => serves("node hono.ts", "none", "INT"));
+  await t.step("deno serve works", () => serves(`deno serve -A --host 127.0.0.1 --port ${port} serve.ts`, "none"));
+  await t.step("the NestJS example builds and serves", async () => {
     await builds(`${TSC.replace("--noEmit", "--outDir dist --rewriteRelativeImportExtensions")} nest.ts`);
     await serves("node dist/nest.js", "none");
   });
-  await t.step("SvelteKit", async () => {
+  await t.step("the SvelteKit example builds and serves", async () => {
     await addOpsRoute("src/routes/api/[...path]/+server.ts");
     await builds("npx vite build");
     await serves(`HOST=127.0.0.1 ORIGIN=http://127.0.0.1:${port} node build`, "httpTransport browser");
@@ -128,7 +128,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
       assertEquals(await project.run(`components.js ${framework}`), "approved");
     });
   }
-  await t.step("Next.js", async () => {
+  await t.step("the Next.js example builds and serves", async () => {
     await addOpsRoute("app/api/[[...path]]/route.ts");
     await project.write({ "next.config.ts": files["next.config.ts"]!.replace("{", QUICK_NEXT) });
     await builds("npx next build");

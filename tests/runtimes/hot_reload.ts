@@ -266,14 +266,14 @@ export async function testHotReload(t: Deno.TestContext, project: Project, datab
     for (const [store, where] of Object.entries(stores)) {
       project.env["WHERE"] = where;
       await project.write(counter("one"));
-      await t.step(`${tool}, on ${store}`, test);
+      await t.step(`hot reload works with ${tool} on ${store}`, test);
     }
   }
   const reloaders = { "Node.js": ["node vite.js", "npx next dev --hostname 127.0.0.1"], "Bun": ["bun --hot serve.js"] };
   for (const command of name === "Deno" ? [] : reloaders[name]) {
     for (const [what, keep] of Object.entries(KEPT)) {
-      await t.step(`${command} warns of ${what} on globalThis`, () => testKept(project, command, keep));
+      await t.step(`${command} warns about caching ${what} on globalThis`, () => testKept(project, command, keep));
     }
   }
-  if (name === "Bun") await t.step("a store that the program has opened", () => testOwnStore(project));
+  if (name === "Bun") await t.step("reopening a store on hot reload fails clearly", () => testOwnStore(project));
 }

@@ -136,20 +136,26 @@ export async function testTools(t: Deno.TestContext, project: Project, database?
     project.env["DATABASE_URL"] = database;
     for (const [name, command] of Object.entries(BUNDLES_WITH_URL)) {
       await t.step(
-        `${name}, with a URL`,
+        `${name} works with a PostgreSQL URL`,
         async () => assertEquals((await project.sh(command)).split("\n").at(-1), "0"),
       );
     }
   }
-  await t.step("Sinon", async () => void await project.sh("node sinon.js before && node sinon.js after"));
+  await t.step(
+    "Sinon's fake timers work",
+    async () => void await project.sh("node sinon.js before && node sinon.js after"),
+  );
   // The name of a test file is a pattern, which also matches the tests of fake timers and of jsdom.
-  await t.step("Jest", async () => {
+  await t.step("the package works under Jest", async () => {
     await project.sh("NODE_OPTIONS=--experimental-vm-modules npx jest --transform={} jest.test.js");
   });
   for (const pool of ["forks", "threads", "vmThreads"]) {
-    await t.step(`vitest, ${pool}`, async () => void await project.sh(`npx vitest run --pool=${pool} vitest.test.js`));
+    await t.step(
+      `vitest works with ${pool}`,
+      async () => void await project.sh(`npx vitest run --pool=${pool} vitest.test.js`),
+    );
   }
-  await t.step("--watch with a preload", async () => {
+  await t.step("the package works under --watch with a preload", async () => {
     await using running = await project.start("--watch --require ./preload.cjs main.js");
     assertEquals(running.line, RESULT);
   });

@@ -37,10 +37,10 @@ tidy("files and folders are named in snake_case", sources, checkName);
 tidy("entry files list the names they export, and nothing else", sources, checkEntry);
 tidy("every library file starts with documentation", sources, checkFirstDoc);
 tidy("no test is switched off", sources.filter(({ path }) => !speaksOfRules(path)), checkSwitchedOff);
-tidy("work that is put off names its issue", [...sources, ...texts].filter((f) => !speaksOfRules(f.path)), checkPutOff);
+tidy("notes on deferred work name an issue", [...sources, ...texts].filter((f) => !speaksOfRules(f.path)), checkPutOff);
 tidy(`no comment and no prose is wider than ${LINE_CHARS_MAX}`, [...sources, ...scripts, ...texts], checkWidth);
-tidy("links between files lead somewhere", texts, (file) => checkLinks(file, isThere));
-tidy("links to headings lead somewhere", texts, (file) => checkAnchors(file, texts));
+tidy("links between files are not broken", texts, (file) => checkLinks(file, isThere));
+tidy("links to headings are not broken", texts, (file) => checkAnchors(file, texts));
 
 Deno.test("tidy: the reference lists the codes of the log, and the library uses each", async () => {
   const found = async (path: string, pattern: RegExp) => (await readText(path)).match(pattern)!.toSorted();
@@ -50,7 +50,7 @@ Deno.test("tidy: the reference lists the codes of the log, and the library uses 
   assertEquals(codes.filter((code) => !library.some(({ text }) => text.includes(`"${code}"`))), []);
 });
 
-Deno.test("tidy: the layers know every name that deno.json exports", async () => {
+Deno.test("tidy: the layer rules cover every export of deno.json", async () => {
   const { name, exports } = JSON.parse(await readText("deno.json"));
   for (const [entry, file] of Object.entries<string>(exports)) {
     const path = file.slice("./".length);
@@ -64,7 +64,7 @@ Deno.test("tidy: the layers know every name that deno.json exports", async () =>
 /** Registers a test that `check` objects to each of `bad`, at the line given, and to none of `good`. */
 function rule(name: string, check: (file: SourceFile) => string[], bad: SourceFile[], good: SourceFile[]): void {
   Deno.test({
-    name: `${name} finds what it should and nothing else`,
+    name: `${name} flags the invalid samples and accepts the valid ones`,
     permissions: "none",
     fn() {
       for (const file of bad) assertNotEquals(check(file), [], `let through: ${JSON.stringify(file)}`);

@@ -57,7 +57,7 @@ declare const ctx: Context<Protocol>;
 /** Compiles only for what may stand where a `T` is wanted. */
 function wants<T>(_value: T): void {}
 
-types("an address that takes more may stand where fewer are sent, not the other way round", () => {
+types("an address is assignable to one with fewer message types, but not the reverse", () => {
   wants<Addr<Greet>>(greeter);
   wants<Addr<Reset>>(greeter);
   wants<ActorRef<Greet>>(greeter);
@@ -75,7 +75,7 @@ types("an address that takes more may stand where fewer are sent, not the other 
   wants<Addr<Protocol>>({} as ActorRef<Protocol>);
 });
 
-types("an address may stand where more replies are reckoned with, not where fewer are", (
+types("an address is assignable to one with a wider reply type, but not a narrower one", (
   certain = {} as Addr<Get<number>>,
   perhaps = {} as Addr<Get<number | undefined>>,
 ) => {
@@ -92,7 +92,7 @@ interface Get<R> extends Message<R> {
   readonly type: "get";
 }
 
-types("a function that does not know the message names what it needs of an address, and knows the reply", () => {
+types("a function that is generic in the message can call send() and infer the reply", () => {
   const ask = <M extends AnyMessage>(to: { send(msg: M): Promise<Reply<M>> }, msg: M) => to.send(msg);
   const reply = ask<Greet>(greeter, { type: "greet", name: "World" });
   same<typeof reply, Promise<string>>(true);
@@ -102,7 +102,7 @@ types("a function that does not know the message names what it needs of an addre
   ask<Get<string>>({} as Addr<Get<number>>, { type: "get" });
 });
 
-types("a function may stand in for send(), and must give the reply", () => {
+types("a test double for send() must return the right reply type", () => {
   const double: Pick<ActorRef<Greet>, "send"> = { send: (({ name }: Greet) => Promise.resolve(name)) as Send<Greet> };
   // @ts-expect-error -- The reply is a string.
   return [double, (() => Promise.resolve(5)) as Send<Greet>];
@@ -124,7 +124,7 @@ types("any address is an AnyAddr, to which nothing can be sent", () => {
   nobody.doSend({} as AnyMessage);
 });
 
-types("the members of an address cannot be assigned, and have the types they have", () => {
+types("the properties of Addr are read-only and correctly typed", () => {
   same<typeof greeter.desiredSize, number | null>(true);
   same<typeof greeter.closed, Promise<Terminated>>(true);
   same<ReturnType<typeof greeter.writable>, WritableStream<Protocol>>(true);
@@ -158,7 +158,7 @@ types("a stream is piped only into an actor that handles its items", (messages =
   (messages as unknown as ReadableStream<string>).pipeTo(greeter.writable());
 });
 
-types("the options of spawn() are those of its actor, and no others", () => {
+types("spawn() options are typed by the actor's messages, and unknown ones are refused", () => {
   const byName: QueuingStrategy<Protocol> = { highWaterMark: 9, size: (msg) => msg.type === "greet" ? 2 : 1 };
   system.spawn(() => new Greeter(), { mailbox: byName });
   system.spawn(() => new Greeter(), { mailbox: { highWaterMark: 9, size: (msg) => msg.type.length } });
@@ -201,7 +201,7 @@ types("lookup() gives an address of the class it was asked for, or undefined", (
   return system.lookup("greeter", Base);
 });
 
-types("what was left out may be handed on as undefined", (
+types("optional actor options accept an explicit undefined", (
   timeout: number | undefined,
   signal: AbortSignal | undefined,
   probe: TestProbe<Greet>,
@@ -230,7 +230,7 @@ types("register(), stop(), watch() and stopChild() take any address, and nothing
   ctx.stopChild({} as ActorRef<Greet>);
 });
 
-types("a context belongs to its protocol: its timers and its address take what the actor handles", () => {
+types("a Context's timers and address accept only the actor's messages", () => {
   same<typeof ctx.address, Addr<Protocol>>(true);
   same<typeof ctx.children, readonly AnyAddr[]>(true);
   const timer: TimerHandle = ctx.runLater(5, { type: "greet", name: "later" });
@@ -247,7 +247,7 @@ types("a context belongs to its protocol: its timers and its address take what t
   ctx.id = "/other";
 });
 
-types("a stream handler gets the items of its stream", (words = {} as ReadableStream<string>) => {
+types("the item callback of addStream() is typed by the stream", (words = {} as ReadableStream<string>) => {
   const attached = ctx.addStream(words, {
     item: (word) => void word.length,
     finished: () => {},
@@ -265,7 +265,7 @@ types("a stream handler gets the items of its stream", (words = {} as ReadableSt
   ctx.addStream(["a", "b"], { item: () => {} });
 });
 
-types("a Rejection has the detail it was given, and must be given what it promises", () => {
+types("Rejection infers the type of its detail, and requires a declared one", () => {
   const detailed = new Rejection("no", { balance: 5 });
   same<typeof detailed, Rejection<{ balance: number }>>(true);
   same<typeof detailed.detail.balance, number>(true);
@@ -281,7 +281,7 @@ types("a Rejection has the detail it was given, and must be given what it promis
   return [plain, CinemaError];
 });
 
-types("MessagesOf knows the protocol of an actor", () => {
+types("MessagesOf extracts the protocol of an actor", () => {
   same<MessagesOf<Greeter>, Protocol>(true);
   same<MessagesOf<Actor>, never>(true);
   same<MessagesOf<Date>, never>(true);
@@ -290,7 +290,7 @@ types("MessagesOf knows the protocol of an actor", () => {
   same<MessagesOf<Greeter>, Greet>(true);
 });
 
-types("the kind of an event tells what else it has", (event = {} as SystemEvent) => {
+types("a system event is narrowed by its kind", (event = {} as SystemEvent) => {
   if (event.kind === "dead-letter") wants<AnyMessage>(event.message);
   if (event.kind === "stopped") same<typeof event.reason, StopReason>(true);
   if (event.kind === "blocked") same<typeof event.from, AnyAddr | undefined>(true);
@@ -300,7 +300,7 @@ types("the kind of an event tells what else it has", (event = {} as SystemEvent)
   return event.kind === "crashed";
 });
 
-types("a probe takes the messages it was made for, and gives their reply", () => {
+types("TestProbe is typed by its messages and their replies", () => {
   const probe = new TestProbe<Greet>(system, { reply: ({ name }) => name });
   // @ts-expect-error -- The reply to a Greet is a string.
   new TestProbe<Greet>(system, { reply: ({ name }) => name.length });

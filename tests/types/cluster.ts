@@ -30,7 +30,7 @@ interface Name extends Message<string> {
   readonly type: "name";
 }
 
-types("an address of the cluster is a reference as any other, and takes no less than it says", (
+types("ClusterRemoteAddr is assignable to an ActorRef of the same or fewer messages", (
   cluster: ClusterRemoteAddr<Add | Reset>,
   remote: RemoteAddr<Add | Reset>,
   local: Addr<Add | Reset>,
@@ -44,7 +44,7 @@ types("an address of the cluster is a reference as any other, and takes no less 
   return [refs, less, more, wrong];
 });
 
-types("what was left out may be handed on as undefined", (
+types("optional cluster options accept an explicit undefined", (
   node: ClusterNode,
   options: { timeout?: number; signal?: AbortSignal; count?: number },
   client: RemoteClient,
@@ -60,7 +60,7 @@ types("what was left out may be handed on as undefined", (
   node.leave({ timeout: null });
 });
 
-types("an address has the messages of its protocol, and the replies have their types", async (
+types("a cluster address accepts only its protocol's messages and infers their reply types", async (
   client: ClusterClient,
   both: Protocol<Add | Reset>,
 ) => {
@@ -83,7 +83,7 @@ types("an address has the messages of its protocol, and the replies have their t
   return nothing;
 });
 
-types("an actor is registered for what it takes, and for no more", (
+types("register() accepts only a protocol whose messages the actor handles", (
   node: ClusterNode,
   addr: Addr<Add | Reset>,
   small: Protocol<Add>,
@@ -104,7 +104,7 @@ types("an address of the cluster can be watched", (ctx: Context<Reset>, cluster:
   ctx.unwatch(cluster);
 });
 
-types("events are told apart by their kind, and a member has one of four statuses", (
+types("cluster events are narrowed by their kind, and a member has one of four statuses", (
   event: ClusterEvent,
   node: ClusterNode,
 ) => {

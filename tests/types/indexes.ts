@@ -21,7 +21,7 @@ class Cart extends DurableMethodActor<State> {
 }
 const Carts = entity<Cart>("cart");
 
-types("an index names fields of the state that have an order", (entities: Entities, state: State, old: HostOptions) => {
+types("an index accepts only sortable fields of the state", (entities: Entities, state: State, old: HostOptions) => {
   same<IndexField<State>, "at" | "status" | "to.city" | "items.length">(true);
   entities.host(Carts, () => new Cart(state), { indexes: { a: ["status", "at"], b: ["to.city"] } });
   entities.host(Carts, () => new Cart(state), old);
@@ -31,7 +31,7 @@ types("an index names fields of the state that have an order", (entities: Entiti
   entities.host(Carts, () => new Cart(state), { indexes: { a: ["items"] } });
 });
 
-types("the option index decides what is listed", (entities: Entities) => {
+types("list() yields actors with the index option and workflows without it", (entities: Entities) => {
   const actors = entities.list(Carts, { index: "a", prefix: ["open"], before: ["open", new Date()] });
   same<typeof actors, AsyncIterableIterator<ListedActor>>(true);
   same<ReturnType<Entities["list"]>, AsyncIterableIterator<ListedWorkflow>>(true);

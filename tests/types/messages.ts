@@ -108,14 +108,14 @@ types("send() of a union promises the union of the replies, and a wider one is r
   greeter.send({} as AnyMessage);
 });
 
-types("send() takes the messages that a generic function knows, whatever others there are", () => {
+types("send() accepts a known message on an address with a generic protocol", () => {
   const greetFirst = <M extends AnyMessage>(to: ActorRef<M | Greet>) => to.send({ type: "greet", name: "World" });
   greetFirst(greeter);
   // @ts-expect-error -- No name.
   return <M extends AnyMessage>(to: ActorRef<M | Greet>) => to.send({ type: "greet" });
 });
 
-types("send() can be wrapped: it tells its parameters, and takes what is named by its type", () => {
+types("a generic wrapper of send() keeps its message and reply types", () => {
   const asked: Parameters<typeof greeter.send>[0] = { type: "greet", name: "World" };
   const ask = <K extends Protocol["type"]>(
     msg: MessageOfType<Protocol, K> & { type: K },
@@ -137,7 +137,7 @@ interface Turn extends Message<boolean> {
   readonly degrees: number;
 }
 
-types("Reply knows the reply of one message, of a union, and keeps undefined", () => {
+types("Reply extracts the reply of one message, of a union, and keeps undefined", () => {
   same<Reply<Greet>, string>(true);
   same<Reply<Reset>, void>(true);
   same<Reply<Find>, number | undefined>(true);
@@ -333,7 +333,7 @@ types("no message may have the name of a hook or of a method of every object", (
   system.spawn(() => new Reserved<"valueOf">());
 });
 
-types("a message whose type is any text has no handler, and what is missing says so", () => {
+types("spawn() refuses a message whose type field is not a literal, with an explanatory error", () => {
   class Loose extends Message<number> {
     type = "loose";
   }
@@ -349,7 +349,7 @@ types("a message whose type is any text has no handler, and what is missing says
   same<keyof Handlers<Add | Greet>, "add" | "greet">(true);
 });
 
-types("hooks have the actor's context and a notice, and are checked where the actor is spawned", () => {
+types("spawn() type-checks the context and notice parameters of hooks", () => {
   class Right extends Greeter {
     override started(_ctx: Context<Protocol>): void {}
     override stopped(_ctx: Context<Greet>): Promise<SendResult> {
@@ -429,7 +429,7 @@ types("spawn() takes a factory of an actor: no instance, no class, no promise, n
   system.spawn((_name: string) => new Greeter());
 });
 
-types("a handler without a reply may pass a message on, and promise what doSend does", () => {
+types("a handler without a reply can return the promise of doSend()", () => {
   class Passing extends Actor<Reset> {
     #count = 0;
     reset(msg: Reset): void | Promise<SendResult> {

@@ -16,7 +16,7 @@ export class Room extends DurableMethodActor<object> {
 const Rooms = entity<Room>("room");
 const allow = () => true;
 
-types("onPresence names a handler that takes what presence returns", ({ expose }: GatewayTools<GatewayUser>) => {
+types("onPresence's handler must accept what presence() returns", ({ expose }: GatewayTools<GatewayUser>) => {
   expose(Rooms, { allow, presence: ({ id }) => id || undefined, onPresence: "names" });
   expose(Rooms, { allow, onPresence: "seats", presence: ({ id }) => ({ id, seat: 1 }) });
   expose(Rooms, { allow, presence: ({ id }) => Promise.resolve(id), onPresence: "names" });

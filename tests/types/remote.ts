@@ -54,11 +54,11 @@ declare const text: Codec<string>;
 declare const nothing: Codec<Record<never, never>>;
 declare const reflected: protobuf.Type;
 
-types("what travels of a message are its fields without the type", () => {
+types("Payload is a message's fields without `type`", () => {
   same<Payload<Add>, { readonly n: number }>(true);
 });
 
-types("a table has one entry for each message, none missing and none too many", () => {
+types("a protocol table needs exactly one entry per message", () => {
   const both = {
     add: { name: "Add", request: operand, reply: result },
     reset: { name: "Reset", request: nothing },
@@ -73,7 +73,7 @@ types("a table has one entry for each message, none missing and none too many", 
   return whole;
 });
 
-types("codecs fit their message and its reply", () => {
+types("protocol() refuses codecs that do not match the message or reply type", () => {
   // @ts-expect-error: the request carries a number, not a text
   protocol<Add>({ add: { name: "Add", request: text, reply: result } });
   // @ts-expect-error: the reply is an object, not a text
@@ -86,19 +86,19 @@ types("codecs fit their message and its reply", () => {
   protocol<Reset>({ reset: { request: nothing } });
 });
 
-types("a reflection type stands for objects only", () => {
+types("a protobufjs reflection type is a codec only for object types", () => {
   protocol<Add>({ add: { name: "Add", request: reflected, reply: reflected } });
   // @ts-expect-error: protobufjs has no message that is a text
   protocol<Name>({ name: { name: "Name", request: reflected, reply: reflected } });
 });
 
-types("a message with private members cannot travel", () => {
+types("protocol() refuses a message with private members", () => {
   // @ts-expect-error: what is private stays here
   protocol<Secret>({ secret: { name: "Secret", request: nothing } });
   return new Secret();
 });
 
-types("no protocol stands in for another", (small: Protocol<Add>, big: Protocol<Add | Reset>) => {
+types("Protocol is invariant in its messages", (small: Protocol<Add>, big: Protocol<Add | Reset>) => {
   // @ts-expect-error: it lacks `reset`
   const bigger: Protocol<Add | Reset> = small;
   // @ts-expect-error: it has more
@@ -106,7 +106,7 @@ types("no protocol stands in for another", (small: Protocol<Add>, big: Protocol<
   return [bigger, smaller];
 });
 
-types("an address is a reference, wherever its actor lives, and takes no less than it says", (
+types("RemoteAddr is assignable to an ActorRef of the same or fewer messages", (
   remote: RemoteAddr<Add | Reset>,
   local: Addr<Add | Reset>,
 ) => {
@@ -131,7 +131,7 @@ types("a remote address sends what its protocol has, and the reply has its type"
   await remote.doSend({ type: "name" });
 });
 
-types("an actor is routed for what it takes, and for no more", (
+types("route() accepts only a protocol whose messages the actor handles", (
   router: MessageRouter,
   node: LocalNode,
   addr: Addr<Add | Reset>,
@@ -153,7 +153,7 @@ declare class Shelf extends MethodActor {
 }
 declare class Adder extends Actor<Add | Reset> {}
 
-types("a list of methods makes a protocol of just those, if JSON can carry them", () => {
+types("protocol(Class, methods) exposes only the listed methods, which must be JSON-serializable", () => {
   const Shelving = protocol(Shelf, ["put", "clear"]);
   protocol(Adder, ["add"]) satisfies Protocol<Add>;
   const _annotated: Protocol<Add | Reset> = protocol(Adder, ["add", "reset"]);

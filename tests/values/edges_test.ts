@@ -122,7 +122,7 @@ async function twoNodes(): Promise<Site> {
   return site;
 }
 
-Deno.test("behind json(check), neither a message, a reply nor a rejection constructs a class", async () => {
+Deno.test("with json(check), decoding a message, reply or Rejection never constructs a class", async () => {
   constructed = 0;
   await using guarded = await remote(Checked, Open);
   act = () => "handled";
@@ -135,7 +135,7 @@ Deno.test("behind json(check), neither a message, a reply nor a rejection constr
   assertEquals([error.constructor, error.detail, error.cause, constructed], [Rejection, {}, undefined, 0]);
 });
 
-Deno.test("what a page sends is data, however much it looks like a tag", async () => {
+Deno.test("browser input that resembles a type tag is treated as plain data", async () => {
   constructed = 0;
   await using site = await twoNodes();
   const value = { "$class Token": 0 };
@@ -180,7 +180,7 @@ Deno.test("a rejection that is too large for the asker's frames arrives without 
   assertEquals([detail, `${cause}`], [1n, "RangeError: The cause is too large to send"]);
 });
 
-Deno.test("a rejection with a class that the asker lacks is a lost reply, and such a cause says what is missing", () => {
+Deno.test("an unregistered class in a Rejection's detail loses the reply, and one in its cause is explained", () => {
   const fault = { code: "rejected", message: "No", name: "Rejection", detail: "{}", sequence: 0 } as const;
   const about = { target: "there", messageType: "run" };
   const lost = errorOf({ ...fault, value: '${"detail":{"fee":{"$class Fee":1}}}' }, about, 1);
@@ -234,7 +234,7 @@ Deno.test("over HTTP, a date from an in-memory entity of another node stays text
   );
 });
 
-Deno.test("a follower gets each event up to the first that it cannot read, and skips none", async () => {
+Deno.test("follow() delivers every event up to the first that it cannot decode", async () => {
   await using site = await twoNodes();
   const values = [{ $Date: 1 }, new Date(0), { $Set: 2 }, new Set([3]), new Token(), 4];
   for (const value of values) await site.run(site.entities.at(Diaries, "1").send({ type: "run", value }));
@@ -251,7 +251,7 @@ Deno.test("a follower gets each event up to the first that it cannot read, and s
   assertEquals(seen, [[...values.slice(0, 4), "failed"], [values[0], "failed"]]);
 });
 
-Deno.test("live questions and replies that differ only within a set are told apart", async () => {
+Deno.test("live() distinguishes queries and replies that differ only inside a Set", async () => {
   await using site = await twoNodes();
   const box = site.page("ada").at("box", "1");
   const [one, two, all] = [[1], [2], undefined].map((ids) => collect(box.live({ type: "last", ids })));
