@@ -12,7 +12,7 @@
  */
 
 import type { SystemEvent } from "@cinema/cinema";
-import { oneLine } from "../one_line.ts";
+import { oneLine } from "../support/one_line.ts";
 import { type Command, readCommandLine, USAGE } from "./command_line.ts";
 import { Chat } from "./server.ts";
 

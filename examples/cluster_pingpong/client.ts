@@ -18,8 +18,8 @@ import process from "node:process";
 import { ask } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { PingPongProtocol } from "./ping_pong.ts";
-import { oneLine } from "../one_line.ts";
-import { readPort } from "../read_port.ts";
+import { oneLine } from "../support/one_line.ts";
+import { readPort } from "../support/read_port.ts";
 
 const port = readPort(process.argv.slice(2), "cluster_pingpong/client.ts", 9_002);
 await using node = new ClusterNode("node-1", "127.0.0.1:0"); // any free port

@@ -19,9 +19,9 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { BindError } from "@cinema/cinema/remote";
 import { PingPong, PingPongProtocol } from "./ping_pong.ts";
-import { interrupted } from "../interrupted.ts";
-import { oneLine } from "../one_line.ts";
-import { readPort } from "../read_port.ts";
+import { interrupted } from "../support/interrupted.ts";
+import { oneLine } from "../support/one_line.ts";
+import { readPort } from "../support/read_port.ts";
 
 const port = readPort(process.argv.slice(2), "cluster_pingpong/server.ts", 9_002);
 await using system = new ActorSystem();

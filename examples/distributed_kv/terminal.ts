@@ -4,8 +4,8 @@
  * @module
  */
 
-import { toLines } from "../to_lines.ts";
-import { kill } from "../kill.ts";
+import { toLines } from "../support/to_lines.ts";
+import { kill } from "../support/kill.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 

@@ -12,7 +12,7 @@
 import { delay } from "@std/async/delay";
 import { Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { oneLine } from "../one_line.ts";
+import { oneLine } from "../support/one_line.ts";
 import { versionOf } from "./price_list.ts";
 import { hostImports, Imports } from "./products.ts";
 

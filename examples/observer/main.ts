@@ -16,7 +16,7 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { observer } from "@cinema/cinema/observer";
-import { interrupted } from "../interrupted.ts";
+import { interrupted } from "../support/interrupted.ts";
 import { type Command, readCommandLine, USAGE } from "./command_line.ts";
 import { openShop } from "./shop.ts";
 import { ThreeNodes } from "./three_nodes.ts";

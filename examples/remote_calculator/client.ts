@@ -18,8 +18,8 @@
 import process from "node:process";
 import { Rejection } from "@cinema/cinema";
 import { ConnectError, RemoteClient } from "@cinema/cinema/remote";
-import { oneLine } from "../one_line.ts";
-import { readPort } from "../read_port.ts";
+import { oneLine } from "../support/one_line.ts";
+import { readPort } from "../support/read_port.ts";
 import { CalculatorProtocol } from "./messages.ts";
 
 const port = readPort(process.argv.slice(2), "remote_calculator/client.ts", 8_080);

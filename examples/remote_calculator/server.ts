@@ -17,8 +17,8 @@
 import process from "node:process";
 import { ActorSystem } from "@cinema/cinema";
 import { BindError, LocalNode, MessageRouter, RemoteServer } from "@cinema/cinema/remote";
-import { interrupted } from "../interrupted.ts";
-import { readPort } from "../read_port.ts";
+import { interrupted } from "../support/interrupted.ts";
+import { readPort } from "../support/read_port.ts";
 import { Calculator } from "./calculator.ts";
 import { CalculatorProtocol } from "./messages.ts";
 

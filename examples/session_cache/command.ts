@@ -4,7 +4,7 @@
  */
 
 import { MessageError } from "@cinema/cinema";
-import { oneLine } from "../one_line.ts";
+import { oneLine } from "../support/one_line.ts";
 import type { Cache } from "./cache.ts";
 
 const HELP = "put KEY ITEM [TTL_MS], get KEY, touch KEY [TTL_MS], delete KEY or end KEY";

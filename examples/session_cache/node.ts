@@ -14,7 +14,7 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { toLines } from "../to_lines.ts";
+import { toLines } from "../support/to_lines.ts";
 import type { Cache } from "./cache.ts";
 import { command } from "./command.ts";
 import { DurableCache } from "./durable/cache.ts";

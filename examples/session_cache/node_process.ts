@@ -3,8 +3,8 @@
  * @module
  */
 
-import { toLines } from "../to_lines.ts";
-import { kill } from "../kill.ts";
+import { toLines } from "../support/to_lines.ts";
+import { kill } from "../support/kill.ts";
 
 /** The settings of a node. */
 export interface NodeOptions {

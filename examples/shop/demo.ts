@@ -11,8 +11,8 @@
 
 import { delay } from "@std/async/delay";
 import { type Books, type Order, PRICES } from "./shop.ts";
-import { toLines } from "../to_lines.ts";
-import { kill } from "../kill.ts";
+import { toLines } from "../support/to_lines.ts";
+import { kill } from "../support/kill.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 const CUSTOMERS = ["ada", "bob", "eve", "kim"];

@@ -15,7 +15,7 @@
 
 import { ask, MessageError, Rejection, setLogger } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { interrupted } from "../interrupted.ts";
+import { interrupted } from "../support/interrupted.ts";
 import { Accounts, Carts, countBooks, hostShop, type Order, PRICES, Shelves } from "./shop.ts";
 
 const [port = "8000", path = "data/shop.db", parcels] = Deno.args;

@@ -11,7 +11,7 @@
 
 import { Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { interrupted } from "../interrupted.ts";
+import { interrupted } from "../support/interrupted.ts";
 import { signUpWorkflow } from "./sign_up.ts";
 
 const [port = "8000", path = "data/sign_ups.db"] = Deno.args;

@@ -41,7 +41,7 @@
  */
 
 import { Collector, type Span } from "./collector.ts";
-import { toLines } from "../to_lines.ts";
+import { toLines } from "../support/to_lines.ts";
 
 /** Starts a node in its own process, which exports to the collector. */
 function start(service: string, ...args: string[]): Deno.ChildProcess {

@@ -8,7 +8,7 @@
  */
 
 import { Entities } from "@cinema/cinema/durable";
-import { interrupted } from "../interrupted.ts";
+import { interrupted } from "../support/interrupted.ts";
 import { Answers } from "./answers.ts";
 import { openApi } from "./api.ts";
 import { serveFile } from "./files.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { oneLine } from "../../examples/one_line.ts";
+import { oneLine } from "../../examples/support/one_line.ts";
 
 Deno.test("what others have written is one line on the terminal of an example, with every sign visible", () => {
   assertEquals(oneLine("grüß dich, 東京 😀"), "grüß dich, 東京 😀");

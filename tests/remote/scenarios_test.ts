@@ -11,7 +11,7 @@ import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Seeded } from "../support/seeded.ts";
-import { kill } from "../../examples/kill.ts";
+import { kill } from "../../examples/support/kill.ts";
 import { posixTest } from "../support/posix.ts";
 
 needs("net", "run");

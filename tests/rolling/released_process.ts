@@ -5,13 +5,13 @@
 
 import { checkOut } from "../support/check_out.ts";
 import { toLines } from "../support/to_lines.ts";
-import { kill } from "../../examples/kill.ts";
+import { kill } from "../../examples/support/kill.ts";
 
 const PROGRAM = "tests/rolling/released.ts";
 const CONFIG = "tests/postgres/deno.json";
 /** What the programs import, and a released commit lacks. */
 const HELPERS = [
-  "examples/kill.ts",
+  "examples/support/kill.ts",
   "tests/rolling/released_process.ts",
   "tests/support/check_out.ts",
   "tests/support/to_lines.ts",

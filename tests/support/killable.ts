@@ -1,7 +1,7 @@
 // Processes that are killed while they work.
 
 import { assertEquals } from "@std/assert";
-import { kill } from "../../examples/kill.ts";
+import { kill } from "../../examples/support/kill.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

@@ -1,7 +1,7 @@
 import type { ClusterEvent } from "@cinema/cinema/cluster";
 import type { NodeCommand, NodeError, NodeLine, NodeSetup } from "./node_program.ts";
 import { toLines } from "./to_lines.ts";
-import { kill } from "../../examples/kill.ts";
+import { kill } from "../../examples/support/kill.ts";
 
 export type { NodeError, NodeLine } from "./node_program.ts";
 

@@ -1,6 +1,6 @@
 import { toLines } from "./to_lines.ts";
 import { HANG_MS } from "./patience.ts";
-import { kill } from "../../examples/kill.ts";
+import { kill } from "../../examples/support/kill.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

@@ -7,7 +7,7 @@
 import postgres from "postgres";
 import { delay } from "@std/async";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
-import { kill } from "../../../examples/kill.ts";
+import { kill } from "../../../examples/support/kill.ts";
 import { toLines } from "../../../tests/support/to_lines.ts";
 import type { Order } from "./replica.ts";
 

@@ -6,8 +6,8 @@
 
 import { freePort } from "../../../.tools/postgres/server.ts";
 import { TcpProxy } from "../../../.tools/proxy.ts";
-import { toLines } from "../../to_lines.ts";
-import { kill } from "../../kill.ts";
+import { toLines } from "../../support/to_lines.ts";
+import { kill } from "../../support/kill.ts";
 
 /** A node in its own process. `await using` kills it. */
 export class Machine implements AsyncDisposable {
