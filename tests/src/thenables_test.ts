@@ -132,3 +132,20 @@ for (const [name, place] of Object.entries(PLACES)) {
     }
   });
 }
+
+for (const variant of ["plain", "with output", "inside a hook"]) {
+  test(`parallel steps that share a query builder each run their own query: ${variant}`, async () => {
+    await using entities = await Entities.open();
+    const query = { page: 0, then: (resolve: (page: number) => void) => resolve(query.page) };
+    const code: Code = (_, { step }) =>
+      Promise.all([1, 2, 3].map((page) =>
+        step(`page ${page}`, (ctx) => {
+          if (variant === "with output") ctx.output.getWriter();
+          return Object.assign(query, { page }) as unknown as Promise<number>;
+        })
+      ));
+    entities.host(Jobs, code, variant === "inside a hook" ? { steps: { around: (_, run) => run() } } : {});
+    await at(entities).start(1);
+    assertEquals(await at(entities).result(), [1, 2, 3]);
+  });
+}

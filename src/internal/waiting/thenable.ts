@@ -9,6 +9,15 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as { then?: unknown }).then === "function";
 }
 
+/**
+ * Converts a thenable to a native promise, calling `then` once and synchronously. A query builder sends its query at
+ * each call, and `Promise.resolve` would make the call a microtask later, when other code may have changed the builder.
+ */
+export function promiseOf<T>(thenable: PromiseLike<T>): Promise<T> {
+  if (Object.getPrototypeOf(thenable) === Promise.prototype) return thenable as Promise<T>;
+  return new Promise((resolve, reject) => void thenable.then(resolve, reject));
+}
+
 /** Returns the result of `run`. Calls `next` once it has returned or resolved, and `failed` if it throws or rejects. */
 export function runThen(run: () => unknown, next: () => void, failed: () => void = next): unknown {
   let result: unknown;

@@ -4,6 +4,7 @@
  */
 
 import { ignore } from "../../../internal/waiting/ignore.ts";
+import { isThenable, promiseOf } from "../../../internal/waiting/thenable.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";
 import { asRejection } from "../history/refusal.ts";
@@ -32,7 +33,8 @@ export function withHook(
     const begin = async (): Promise<unknown> => {
       // The hook may have waited for so long that the step was retried or undone meanwhile.
       if (attempt.runningStep === undefined) throw new Error(`Cannot run "${name}": this attempt is over`);
-      return await run(ctx);
+      const result = run(ctx);
+      return await (isThenable(result) ? promiseOf(result) : result);
     };
     try {
       await around(Object.assign(ctx, about), () => {
