@@ -2,9 +2,11 @@
 
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { Client as OpenSearch } from "@opensearch-project/opensearch";
 import axios from "axios";
 import got from "got";
 import ky from "ky";
+import { ofetch } from "ofetch";
 import OpenAI from "openai";
 import Stripe from "stripe";
 
@@ -34,6 +36,8 @@ function callsAt(port, suffix) {
     [`axios over fetch${suffix}`]: () => axios.post(url, {}, { headers, proxy: false, adapter: "fetch" }),
     [`got${suffix}`]: () => got.post(url, { headers, retry: { limit: 0 } }),
     [`ky${suffix}`]: () => ky.post(url, { headers }),
+    [`ofetch${suffix}`]: () => ofetch(url, { method: "POST", headers }),
+    [`opensearch${suffix}`]: () => new OpenSearch({ node: url, headers, maxRetries: 0 }).info(),
     [`stripe${suffix}`]: () => stripeAt(port).charges.create({}),
     [`openai${suffix}`]: () => new OpenAI({ apiKey: KEY, baseURL: url, maxRetries: 0 }).models.list(),
   };
