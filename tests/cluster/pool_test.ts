@@ -79,3 +79,24 @@ Deno.test("pools on all nodes give a key to the actor that an address with this 
     assertEquals(await round(20, () => desks), expected);
   }
 });
+
+Deno.test("a new cluster pool continues the node's rotation, and then rotates independently", async () => {
+  await using cluster = new Cluster();
+  const { a, round } = await group(cluster);
+  const newPool = () => new ClusterClient(a).pool("desks", DeskProtocol);
+  assertEquals(await round(6, newPool), [[0, 3], [1, 4], [2, 5]]);
+  const pools = [newPool(), newPool(), newPool()];
+  assertEquals(await round(9, (n) => pools[n % 3]!), [[0, 5, 7], [1, 3, 8], [2, 4, 6]]);
+});
+
+Deno.test("a node forgets the rotation of a group that has become empty", async () => {
+  await using cluster = new Cluster();
+  const [node] = await cluster.start("a");
+  const notes: number[][] = [[], []];
+  for (const n of [0, 1]) {
+    for (const own of notes) node!.register("desks", cluster.desk({}, own), DeskProtocol, { group: true });
+    await cluster.run(new ClusterClient(node!).pool("desks", DeskProtocol).send({ type: "note", n }));
+    node!.unregisterActor("desks");
+  }
+  assertEquals(notes, [[0, 1], []]);
+});

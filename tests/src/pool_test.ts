@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { ActorSystem, MailboxClosedError, MessageRefusedError, pool, Rejection } from "../../mod.ts";
+import { hash, rendezvous } from "../../src/internal/data/rendezvous.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Desk, type DeskMessage, Gates, type Note } from "../support/desk.ts";
 
@@ -96,5 +97,21 @@ Deno.test("a pool needs addresses and a routing that it knows", async () => {
   }
   for (const routing of ["random", null, {}]) {
     assertThrows(() => pool(o.desks, { routing } as never), TypeError, "routing");
+  }
+});
+
+Deno.test("each new local pool starts at its first living worker", async () => {
+  await using o = office();
+  for (const n of [0, 1]) await pool(o.desks).send(note(n));
+  await o.system.stop(o.desks[0]!);
+  await pool(o.desks).send(note(2));
+  assertEquals(o.notes, [[0, 1], [2], []]);
+});
+
+Deno.test("rendezvous() maps a key to the name with the highest hash of both, as released nodes do", () => {
+  const names = Array.from({ length: 256 }, (_, n) => `${n}`);
+  for (const key of ["", "\0", "Zoë 🎬", ...names.map((name) => `user-${name}`)]) {
+    const scores = names.map((name) => hash(`${name}\0${key}`));
+    assertEquals(rendezvous(key, names, String), names[scores.indexOf(Math.max(...scores))]);
   }
 });

@@ -8,6 +8,13 @@ import type { ActorRef } from "../../addr.ts";
 /** Few actors have a listener, so a cell has no field for them. */
 const listeners: WeakMap<ActorRef<never>, Set<() => void>> = new WeakMap();
 
+let stopRequests = 0;
+
+/** A counter that grows whenever a local actor is asked to stop. A list of living actors is valid until it changes. */
+export function stopRequestCount(): number {
+  return stopRequests;
+}
+
 /** Calls back, synchronously, when a local actor is next asked to stop. Returns a function that unsubscribes. */
 export function onStopping(addr: ActorRef<never>, callback: () => void): () => void {
   const callbacks = listeners.get(addr) ?? new Set();
@@ -15,8 +22,9 @@ export function onStopping(addr: ActorRef<never>, callback: () => void): () => v
   return () => void callbacks.delete(callback);
 }
 
-/** Calls the listeners of an actor, once. */
+/** Counts a stop request, and calls the listeners of its actor, once. */
 export function tellStopping(addr: ActorRef<never>): void {
+  stopRequests++;
   const callbacks = listeners.get(addr);
   if (callbacks === undefined) return;
   listeners.delete(addr);
