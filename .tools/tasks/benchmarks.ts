@@ -20,6 +20,10 @@ export const BENCHMARKS: Choices = {
       "The CPU time until the first durable answer on each runtime, and the size of the archive, here and at the commit that is named",
     commands: ["run --quiet --allow-all bench/start/main.ts"],
   },
+  "busy": {
+    description: "How long HTTP requests and signals wait beside busy actors, in a minute",
+    commands: ["run --allow-run bench/busy.ts"],
+  },
   "growth": {
     description: "How the cost of each thing grows with its size, as tables, in a few minutes",
     commands: ["run bench/growth.ts"],

@@ -3,6 +3,7 @@
 await import("../support/quiet.ts");
 await import("../src/internal/data/transient_map_test.ts");
 await import("../src/internal/life/failure_test.ts");
+await import("../src/internal/platform/socket_polls_test.ts");
 await import("../src/internal/running/scheduler_test.ts");
 await import("../src/log_test.ts");
 await import("../src/mailbox_stream_test.ts");
