@@ -1,5 +1,5 @@
 /**
- * The options of a query: its bounds and cursors, and the entries that lie between them.
+ * Converts the bounds and cursors of an index query to a range of encoded entries.
  * @module
  */
 
@@ -11,20 +11,21 @@ import { END, NEXT } from "../store/row_keys.ts";
 import type { IndexPart } from "./protocol.ts";
 
 /**
- * A part of an index, for {@linkcode Entities.list} and {@linkcode Entities.count}. Each bound has values for the first
- * fields of the index, including those of `prefix`. As in a collection, `[100]` sorts before all that begins with 100.
+ * A range of a secondary index, for {@linkcode Entities.list} and {@linkcode Entities.count}. Each bound lists values
+ * for the index's leading fields, including those in `prefix`. As in a collection, `[100]` sorts before every entry
+ * that starts with 100.
  */
 export interface IndexRange {
   /** The name of one of the kind's `indexes`. */
   readonly index: string;
   /** Only actors whose first fields equal these values. */
   readonly prefix?: readonly IndexValue[] | undefined;
-  /** Only actors with these values or greater ones, or after this `cursor`. `null` sets no bound. */
+  /** The lower bound: field values (inclusive), or a listed actor's `cursor` (exclusive). `null` sets no bound. */
   readonly after?: readonly IndexValue[] | string | null | undefined;
-  /** Only actors with lesser values, which includes `null`, or before this `cursor`. */
+  /** The exclusive upper bound: field values, or a listed actor's `cursor`. A `null` field sorts below any value. */
   readonly before?: readonly IndexValue[] | string | null | undefined;
   /**
-   * Whether to begin with the greatest values. The cursor for the next page then goes into `before`.
+   * Whether to list in descending order. The cursor for the next page then goes into `before`.
    *
    * @default {false}
    */
@@ -36,7 +37,7 @@ export interface IndexRange {
    */
   readonly limit?: number | undefined;
   /**
-   * Ms to wait for an index that is not complete, or for the new owner of a shard.
+   * How long to wait for an incomplete index or for a shard's new owner, in milliseconds.
    *
    * @default {60_000}
    */
@@ -54,7 +55,7 @@ type Bound = typeof BOUNDS[number];
 export class Bounds {
   readonly low: string;
   readonly high: string;
-  /** How the errors of its query begin. */
+  /** The prefix of this query's error messages. */
   readonly action: string;
   readonly #index: string;
   readonly #values: Map<Bound, readonly IndexValue[]> = new Map();
@@ -104,7 +105,7 @@ export class Bounds {
 
   #read(name: Bound, bound: unknown): string | undefined {
     const takesCursor = name !== "prefix";
-    // `URLSearchParams` has null for the cursor of a first page.
+    // `URLSearchParams.get` returns null for the missing cursor of a first page.
     if (bound === undefined || (bound === null && takesCursor)) return undefined;
     if (typeof bound === "string" && takesCursor) return this.#readCursor(name, bound);
     if (!Array.isArray(bound) || (bound.length === 0 && name !== "prefix")) {

@@ -1,5 +1,5 @@
 /**
- * A durable actor as an operator sees it.
+ * The public types for inspecting and repairing a durable actor.
  * @module
  */
 
@@ -7,8 +7,8 @@ import type { AnyMessage } from "../../message.ts";
 import type { CollectionKey } from "../store/row_keys.ts";
 
 /**
- * Reads what is stored of a durable actor, on any node, whether it is loaded, unloaded or held. Reading runs no handler
- * and writes nothing.
+ * An operator's view of one durable actor, from {@linkcode Entities.inspect}. It works from any node, whether the actor
+ * is loaded, unloaded or held. Reading runs no handler and writes nothing.
  */
 export interface Inspector {
   /** The kind and key, as in `/cart/ada`. */
@@ -16,8 +16,10 @@ export interface Inspector {
   /** The key within its kind. */
   readonly key: string;
   /**
-   * The state, as the running code reads it. With `maxLength`, a large state is cut short, and `omitted` lists where;
-   * pass the `path` and `from` of such a place to read on. A reply from another node must fit into one frame.
+   * Reads the actor's state, as the current code sees it. A reply from another node must fit into one frame.
+   *
+   * @param options With `maxLength`, a large state is truncated, and `omitted` lists where. Pass the `path` and `from`
+   * of such an entry to read more.
    *
    * @example
    * ```ts
@@ -41,7 +43,9 @@ export interface Inspector {
    */
   state(options?: StateOptions): Promise<InspectedState>;
   /**
-   * The stored events, oldest first, without migrations. `after` is the `seq` of an event.
+   * Lists the actor's stored events, oldest first, without applying migrations.
+   *
+   * @param options Pagination. `after` is the `seq` of an event.
    *
    * @example
    * ```ts
@@ -71,8 +75,11 @@ export interface Inspector {
    */
   events(options?: PageOptions<number>): AsyncIterableIterator<InspectedEvent>;
   /**
-   * The rows of a collection in the order of their keys, without migrations. `after` is the key of a row. It throws for
-   * a collection that is neither declared nor stored.
+   * Lists the rows of a collection in key order, without applying migrations. The iteration throws if the collection is
+   * neither declared nor stored.
+   *
+   * @param collection The name passed to `new Collection()`.
+   * @param options Pagination. `after` is the key of a row.
    *
    * @example
    * ```ts
@@ -97,9 +104,8 @@ export interface Inspector {
    */
   rows(collection: string, options?: PageOptions<CollectionKey>): AsyncIterableIterator<InspectedRow>;
   /**
-   * What has yet to be delivered: an event of the actor on which a projection is stuck, then its timers, then the tells
-   * that were sent to it. It searches all undelivered tells, and in a cluster some node must host the kinds of their
-   * senders.
+   * Lists pending deliveries: any event of this actor on which a projection is stuck, then the actor's timers, then the
+   * tells sent to it. This scans all undelivered tells. In a cluster, some node must host their senders' kinds.
    *
    * @example
    * ```ts
@@ -122,8 +128,10 @@ export interface Inspector {
    */
   pending(options?: Pick<PageOptions<never>, "limit">): AsyncIterableIterator<PendingDelivery>;
   /**
-   * Retries a delivery now, without waiting for its back-off. Resolves with `false` if it is gone, or is a timer that
-   * is not due.
+   * Retries a delivery now, without waiting for its backoff.
+   *
+   * @param id The delivery's id, from {@linkcode Inspector.pending} or {@linkcode Entities.troubles}.
+   * @returns `false` if the delivery no longer exists, or is a timer that is not due.
    *
    * @example
    * ```ts
@@ -146,8 +154,10 @@ export interface Inspector {
    */
   retry(id: string): Promise<boolean>;
   /**
-   * Removes a timer or a tell without handling it, even if the actor is held, or makes a projection skip the event.
-   * Resolves with `false` if it is gone, or is a timer that is not due.
+   * Discards a timer or a tell without handling it, even if the actor is held, or makes a projection skip an event.
+   *
+   * @param id The delivery's id, from {@linkcode Inspector.pending} or {@linkcode Entities.troubles}.
+   * @returns `false` if the delivery no longer exists, or is a timer that is not due.
    *
    * @example
    * ```ts
@@ -172,7 +182,7 @@ export interface Inspector {
 }
 
 /**
- * Which part of a list is read.
+ * Pagination options of an {@linkcode Inspector}.
  *
  * @typeParam C What identifies an item.
  */
@@ -196,7 +206,7 @@ export interface StateOptions {
    */
   readonly path?: readonly (string | number)[] | undefined;
   /**
-   * How many items, fields or characters to leave out at the start of that part.
+   * The offset within the part at `path`, in items, fields or characters.
    *
    * @default {0}
    */
@@ -209,75 +219,75 @@ export interface StateOptions {
   readonly maxLength?: number | undefined;
 }
 
-/** The state of a durable actor. */
+/** The result of {@linkcode Inspector.state}. */
 export interface InspectedState {
   /** `"none"`: nothing is stored. `"held"`: the running code cannot read it, and `error` says why. */
   readonly kind: "none" | "stored" | "held";
-  /** What cannot be read. */
+  /** For a held actor, the reason why its data cannot be read. */
   readonly error?: string;
   /**
-   * The state as JSON has it, or its part at `path`. For a held actor it is the last whole state as it was stored,
+   * The state as a JSON value, or its part at `path`. For a held actor it is the last whole state as it was stored,
    * without migrations and later events.
    */
   readonly value: unknown;
-  /** Where `value` is cut: the part at `path` has `total` items, fields or characters, and continues at `from`. */
+  /** Where `value` is truncated: the part at `path` has `total` items, fields or characters; resume at `from`. */
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
   /**
-   * The parts of `value` that stand for something that JSON lacks: the text of a `"Date"`, the pairs of a `"Map"`, the
+   * The parts of `value` that represent a type that JSON lacks: the text of a `"Date"`, the pairs of a `"Map"`, the
    * hexadecimal digits of a `"Uint8Array"`, or the data of a registered class under its name. Absent if none do.
    */
   readonly types?: readonly { readonly path: readonly string[]; readonly type: string }[];
-  /** The number of its last event; 0 if it never had one. */
+  /** The sequence number of the actor's last event; 0 if it never had one. */
   readonly seq: number;
-  /** Its collections that have rows. */
+  /** The actor's non-empty collections, with their row counts. */
   readonly collections: readonly { readonly name: string; readonly size: number }[];
-  /** Whether it is in memory. */
+  /** Whether the actor is in memory. */
   readonly isLoaded: boolean;
 }
 
 /** A stored event. */
 export interface InspectedEvent {
-  /** Its number among the events of its actor. */
+  /** The event's sequence number within its actor. */
   readonly seq: number;
-  /** When it happened, in ms since 1970. */
+  /** When the event happened, as a Unix timestamp in milliseconds. */
   readonly at: number;
-  /** Its fields as they were stored. */
+  /** The event as stored, without migrations. */
   readonly event: { readonly type: string; readonly [field: string]: unknown };
 }
 
 /** A stored row of a collection. */
 export interface InspectedRow {
-  /** Its key in the collection. */
+  /** The row's key. */
   readonly key: CollectionKey;
-  /** Its value as it was stored. */
+  /** The row's value as stored, without migrations. */
   readonly value: unknown;
 }
 
 /** A timer, a tell or an event that has yet to be handled. */
 export interface PendingDelivery {
-  /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}. */
+  /** The id to pass to {@linkcode Inspector.retry} or {@linkcode Inspector.drop}. */
   readonly id: string;
-  /** Which of the three it is. */
+  /** Whether this is a timer, a tell, or an event for a projection. */
   readonly source: "timer" | "tell" | "projection";
   /** The name of the projection. */
   readonly projection?: string;
   /** The message, or the event. */
   readonly message: AnyMessage;
-  /** When the timer is due, the tell was sent or the event happened, in ms since 1970; absent if that is unknown. */
+  /** The Unix time in milliseconds at which the timer is due, the tell was sent or the event happened, if known. */
   readonly at?: number;
-  /** How often it has failed since its shard was opened. */
+  /** The number of failed attempts since the shard was opened. */
   readonly tries: number;
   /** The latest failure, with its causes. */
   readonly error?: string;
 }
 
-/** What keeps failing for an actor. */
+/** An ongoing failure of an actor, from {@linkcode Entities.troubles}. */
 export interface Trouble {
-  /** The name of its kind. */
+  /** The name of the actor's kind. */
   readonly entity: string;
-  /** Its key. */
+  /** The actor's key. */
   readonly key: string;
-  /** `"state"`: the actor is held, because its data cannot be read. */
+  /** What is failing. `"state"` means that the actor is held, because its data cannot be read. */
   readonly source: PendingDelivery["source"] | "state";
   /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}; absent for a held actor or a row of the inbox. */
   readonly id?: string;
@@ -285,7 +295,7 @@ export interface Trouble {
   readonly projection?: string;
   /** The type of the message or event that fails. */
   readonly messageType?: string;
-  /** How often it has failed since its shard was opened. */
+  /** The number of failed attempts since the shard was opened. */
   readonly tries: number;
   /** The latest failure. */
   readonly error: string;

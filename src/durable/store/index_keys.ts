@@ -1,12 +1,12 @@
 /**
- * The entries of indexes, as keys of rows: the indexed values of an actor, and then its key. The encoding extends that
- * of `row_keys.ts`, and is stored too. Each value begins with the tag of its type, so types never mix in the order.
+ * The order-preserving encoding of index entries: an actor's indexed values, followed by its key. It extends that of
+ * `row_keys.ts`, and is also a stored format. Each value starts with a type tag, so values sort by type first.
  * @module
  */
 
 import { decodeKey, encodeNumber, encodePart, NEXT, NUMBER_LENGTH } from "./row_keys.ts";
 
-/** What an indexed field may hold. `null` sorts first, and also stands for a field that is absent. */
+/** The value of an indexed field. `null` sorts first, and also represents an absent field. */
 export type IndexValue = string | number | boolean | Date | null;
 
 /** The tag of `null`, which fits a field of any type. */
@@ -36,7 +36,7 @@ export function typeNameOf(value: unknown): string {
   return TYPE_NAMES[tagOf(value) ?? ""] ?? (typeof value === "object" ? other : `a ${typeof value}`);
 }
 
-/** The text with which all entries begin that begin with these values. */
+/** Encodes values. The result is a prefix of every entry that starts with these values. */
 export function encodeValues(values: readonly IndexValue[]): string {
   let text = "";
   for (const value of values) {

@@ -1,6 +1,6 @@
 /**
- * The reply to `ctx.start`. The actor watches the workflow, as a schedule does, with a note that names the handler. So
- * a journal of any release can send the reply, and an actor of a release without replies leaves it in the store.
+ * The reply to `ctx.start`. The actor registers as a watcher of the workflow, as a schedule does, with a note that
+ * names the handler. A journal of any release can thus send the reply, and an older actor leaves it in the store.
  * @module
  */
 
@@ -8,23 +8,25 @@ import type { Rejection } from "../../../errors.ts";
 import type { AnyMessage } from "../../../message.ts";
 
 /**
- * What an actor is told when a workflow that it has started with a `reply` is over.
+ * The argument of the `reply` handler of {@linkcode DurableContext.start}: the outcome of a finished workflow.
  *
  * @typeParam R The result of the workflow.
  */
 export interface Ended<R> {
-  /** The key that `ctx.start` has returned. */
+  /** The workflow's key, as returned by `ctx.start`. */
   readonly key: string;
-  /** The result; or, if it was rejected, cancelled, terminated or timed out, the error that `result()` throws. */
+  /**
+   * The result, or the error that `result()` throws if the workflow was rejected, cancelled, terminated or timed out.
+   */
   readonly outcome:
     | { readonly ok: true; readonly value: R }
     | { readonly ok: false; readonly error: Rejection<unknown> };
 }
 
-/** Returns the message for the actor's handler and its version, if a tell is such a reply. */
+/** Converts a workflow's reply to a message for the handler, with its version. Returns `undefined` for other tells. */
 export type ReplyReader = (told: AnyMessage) => { readonly message: AnyMessage; readonly version: number } | undefined;
 
-/** The note is stored. It has the version of messages at the start, so that later migrations apply to the reply. */
+/** Builds the stored note. It records the current message version, so that later migrations apply to the reply. */
 export function replyNote(type: string, version: number): string {
   return `~reply ${version} ${type}`;
 }

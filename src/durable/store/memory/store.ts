@@ -28,8 +28,8 @@ export interface MemoryStoreOptions {
 }
 
 /**
- * Keeps durable actors in memory, for tests. The data outlives the `Entities` that use it, so a test can simulate a
- * restart. The nodes of a test can share one store; their data is separate from that of `Entities` without a node.
+ * An in-memory store for tests. The data outlives the `Entities` that use it, so a test can simulate a restart. The
+ * nodes of a test can share one store; their data is separate from that of `Entities` without a node.
  *
  * @example
  * ```ts
@@ -78,8 +78,10 @@ export class MemoryStore implements Store {
   }
 
   /**
-   * Makes the next `count` commits fail, as on a full disk. They have no effect, and their senders get a
+   * Injects commit failures, as on a full disk. A failed commit has no effect, and its senders get a
    * {@linkcode NotStoredError}.
+   *
+   * @param count The number of upcoming commits that fail.
    *
    * @example
    * ```ts

@@ -25,8 +25,8 @@ export const KEEPS_FORMAT: unique symbol = Symbol("keeps format");
 /** Options of {@linkcode SqliteStore.open}. */
 export interface SqliteStoreOptions {
   /**
-   * What a confirmed change survives. `"power-cut"`: a sudden loss of the machine. `"crash"`: only a crash of the
-   * process, which makes commits several times faster on a slow disk.
+   * The kind of failure that an acknowledged write survives. `"power-cut"`: a sudden loss of the machine. `"crash"`:
+   * only a crash of the process, which makes commits several times faster on a slow disk.
    *
    * @default {"power-cut"}
    */
@@ -34,8 +34,11 @@ export interface SqliteStoreOptions {
 }
 
 /**
- * Keeps durable actors in a SQLite file. Only one process at a time can open it. Needs `--allow-read` and
- * `--allow-write` for the file's folder, where it also creates `<file>-lock`, `<file>-wal` and `<file>-shm`.
+ * A store in a SQLite file, which only one process can open at a time. Most programs pass a path to
+ * {@linkcode Entities.open}, and find the store in {@linkcode Entities.store}.
+ *
+ * On Deno, it needs `--allow-read` and `--allow-write` for the file's folder, where it also creates `<file>-lock`,
+ * `<file>-wal` and `<file>-shm`.
  *
  * Copy it with {@linkcode SqliteStore.backup} while it is open: a copy of the file alone lacks the latest changes, and
  * reading it as a plain file in the same process releases SQLite's locks.
@@ -77,9 +80,9 @@ export class SqliteStore implements Store {
   /**
    * Opens a store, creating the file and its folder if necessary. A file of an earlier release is migrated.
    *
-   * `path` is a path or an absolute `file:` URL, and symbolic links are followed. A file with hard links opens only
-   * while no other connection has it open, because each name would get its own log.
-   *
+   * @param path A path or an absolute `file:` URL. Symbolic links are followed. A file with hard links opens only while
+   * no other connection has it open, because each name would get its own write-ahead log.
+   * @param options The durability of commits.
    * @throws {StoreError} If the file cannot be used; `reason` says why. The file is left unchanged.
    * @throws {TypeError} If `path` has something that only a shell or another library interprets, such as `~` or quotes.
    *
@@ -126,6 +129,8 @@ export class SqliteStore implements Store {
    *
    * It runs in a thread of its own, which takes Deno about a second to start.
    *
+   * @param path The path of the backup file, which must not exist.
+   * @param options An abort signal, and a callback for the number of pages so far.
    * @throws {StoreError} If the target exists or cannot be written.
    *
    * @example
@@ -162,11 +167,13 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Imports the export of either store while this one is in use. The import is atomic, and never overwrites an actor
-   * that has data in the store. Commits wait during its final transaction. The stream may be compressed with gzip, and
-   * may have UTF-16, CRLF and empty lines. Projections continue where they were, but one that was behind may get some
-   * events again.
+   * Imports an export of a SQLite or PostgreSQL store while this one is in use. The import is atomic, and never
+   * overwrites an actor that has data in the store. Commits wait during its final transaction. The stream may be
+   * compressed with gzip, and may have UTF-16, CRLF and empty lines. Projections continue where they were, but one that
+   * was behind may get some events again.
    *
+   * @param lines The JSON lines from `export()`.
+   * @param options An abort signal, and a callback for the number of lines so far.
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line.
    *
    * @example
@@ -188,11 +195,14 @@ export class SqliteStore implements Store {
 
   /**
    * Deletes events that a snapshot covers and that every projection has processed, and shrinks the file, while the
-   * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far. The options
-   * limit which actors lose their history; with `{ onlyDeleted: true }` no living one does.
+   * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far.
    *
    * It also erases from the file what was deleted or replaced before the call. `isErased` is false if a backup, an
    * export or another program, such as Litestream, was still reading that data: compact again when it has ended.
+   *
+   * @param options Which actors lose their history: all by default, and only deleted ones with `{ onlyDeleted: true }`.
+   * @returns The projections that held events back, and whether the deleted data is erased.
+   * @throws {TypeError | RangeError} If an option is invalid.
    *
    * @example
    * ```ts
@@ -206,7 +216,7 @@ export class SqliteStore implements Store {
   async compact(options?: CompactOptions): Promise<Compaction & { readonly isErased: boolean }> {
     const ended = this.#endedBy(options?.signal);
     await compactActors(this.#engine, options ?? {}, ended);
-    // By the real time, all the answers of a test would have expired.
+    // Under a virtual clock, expire nothing: by the real time, every stored reply would look expired.
     await this.#engine.tidy(this.#engine.isInRealTime ? unixMs() : Number.MIN_SAFE_INTEGER);
     let isErased: boolean;
     try {

@@ -1,5 +1,5 @@
 /**
- * The database of a `transaction` step, and how a transaction is begun in it.
+ * Adapts the database clients that a `transaction` step accepts.
  * @module
  */
 
@@ -7,14 +7,15 @@ import { ignore } from "../../../internal/waiting/ignore.ts";
 import { isKnex, type Transaction } from "../../store/postgres/transaction.ts";
 
 /**
- * Where a `transaction` step runs: a client of `npm:postgres`, a `Pool` of `npm:pg`, or a function. The function begins
- * a transaction, calls `run` with it and with a way to run SQL in it, and commits unless `run` throws.
+ * The database argument of {@linkcode WorkflowContext.transaction}: a client of `npm:postgres`, a `Pool` of `npm:pg`,
+ * or a function. The function begins a transaction, calls `run` with it and with a way to run SQL in it, and commits
+ * unless `run` throws.
  *
  * - Drizzle: `(run) => db.transaction((tx) => run(tx, (text) => tx.execute(text)))`
  * - Kysely: `(run) => db.transaction().execute((tx) => run(tx, (text) => sql.raw(text).execute(tx)))`
  * - Knex: `(run) => knex.transaction((tx) => run(tx, (text) => tx.raw(text)))`
  *
- * @typeParam T What the step gets as its transaction.
+ * @typeParam T The transaction object that the step receives.
  *
  * @example A fake for tests on a `MemoryStore`
  * ```ts
@@ -49,7 +50,7 @@ interface TransactionPool {
   }>;
 }
 
-/** Throws a `TypeError` unless what the step `name` was given has the shape of a {@linkcode Database}. */
+/** Throws a `TypeError` that names the step, unless `value` has the shape of a {@linkcode Database}. */
 export function checkDatabase(name: string, value: unknown): void {
   if (isKnex(value)) {
     throw new TypeError(

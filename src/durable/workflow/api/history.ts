@@ -1,5 +1,5 @@
 /**
- * The history of a workflow as users read it.
+ * The public types of a workflow's history.
  * @module
  */
 
@@ -22,38 +22,38 @@ export interface HistoryOptions extends SendOptions {
 }
 
 /**
- * What a workflow has done since its start, or since its last `again`. Times are in ms since 1970. One that an earlier
- * release has not recorded is absent.
+ * The execution history of a workflow since its start or its last `again`, from {@linkcode WorkflowRef.history}. Times
+ * are Unix timestamps in milliseconds, and are absent if an earlier release did not record them.
  *
  * @typeParam I The input.
  * @typeParam R The result.
  */
 export interface WorkflowHistory<out I = unknown, out R = unknown> {
-  /** What it was started with. */
+  /** The workflow's input. */
   readonly input: I;
-  /** Absent until the code has returned. */
+  /** The workflow's result. Absent until the function has returned. */
   readonly result?: R;
   /**
-   * The step that has made it fail: the code has thrown that step's `Rejection`, or one that has it as a `cause`.
-   * Absent after a cancel or a timeout, and if an earlier release has run the code to its end.
+   * The step that failed the workflow: the code threw that step's `Rejection`, or one that has it as a `cause`. Absent
+   * after a cancellation or a timeout, and if an earlier release finished the workflow.
    */
   readonly failedStep?: string;
-  /** The version of its code. */
+  /** The version of the workflow's code. */
   readonly version: string;
-  /** When it was started. */
+  /** When the workflow started, as a Unix timestamp in milliseconds. */
   readonly startedAt?: number;
-  /** When it ended. */
+  /** When the workflow ended, as a Unix timestamp in milliseconds. */
   readonly endedAt?: number;
-  /** How often it has called `again`. */
+  /** The number of times that the workflow has called `again`. */
   readonly round: number;
-  /** The key of the workflow of which it is a fork. */
+  /** The key of the workflow from which this one was forked. */
   readonly forkOf?: string;
-  /** The keys of its own forks, if it has any. */
+  /** The keys of this workflow's forks, if any. */
   readonly forks?: readonly string[];
   /**
    * With the option `rerun`: the last ten runs of its key that failed or timed out before this one, oldest first, with
-   * the messages that each received. They share a million characters, and one that alone exceeds that has no values.
-   * Each new run drops those that are older than `keep`, or else than 30 days.
+   * the messages that each received. They are limited to a million characters in total; a run that exceeds this alone
+   * is listed without its values. Each new run drops those that are older than `keep`, or else than 30 days.
    */
   readonly failedRuns?: readonly {
     readonly endedAt: number;
@@ -62,29 +62,31 @@ export interface WorkflowHistory<out I = unknown, out R = unknown> {
     readonly input?: I;
     readonly messages?: readonly unknown[];
   }[];
-  /** With the option `rerun`: the start that waits for the end of this run. Those of `"send"` are in the `inbox`. */
+  /** With the option `rerun`: the start that is waiting for this run to end. With `"send"`, see `inbox` instead. */
   readonly nextStart?: { readonly startedAt: number; readonly input: I };
-  /** Why it is held. */
+  /** The error that holds the workflow, if any. */
   readonly held?: HistoryError;
-  /** The entries that were asked for, oldest first. */
+  /** The requested entries, oldest first. */
   readonly entries: readonly HistoryEntry[];
-  /** How many entries there are in all. */
+  /** The total number of entries, regardless of `from` and `limit`. */
   readonly total: number;
   /** Whether the entries were removed, because the workflow ended long ago. */
   readonly isForgotten: boolean;
-  /** The types of the messages that the code has not taken yet, oldest first. */
+  /** The types of the messages that the workflow has not received yet, oldest first. */
   readonly inbox: readonly string[];
 }
 
-/** Something that the code of a workflow has asked for, or its cancel. */
+/** One entry of a workflow's history: a step, a wait, a call to another entity, or the workflow's cancellation. */
 export interface HistoryEntry {
-  /** Its place in the history, from 0. */
+  /** The entry's position in the history, from 0. */
   readonly index: number;
-  /** The call of the context, or `"cancelled"` for a cancel of this workflow, whose reason is `error`. */
+  /** The context function that was called, or `"cancelled"` if this workflow was cancelled; `error` has the reason. */
   readonly kind: "step" | "sleep" | "receive" | "call" | "start" | "tell" | "cancel" | "cancelled";
-  /** For a step, the name that `skip` and `fork` take. */
+  /** The entry's name. For a step, pass it to `skip` or `fork`. */
   readonly name: string;
   /**
+   * The entry's state:
+   *
    * - `"pending"`: it runs or waits;
    * - `"failing"`: the step has failed, and is retried;
    * - `"held"`: the step, or its undo, holds the workflow;
@@ -92,7 +94,7 @@ export interface HistoryEntry {
    * - `"skipped"`: it was completed with `skip`;
    * - `"timed-out"`: no message came in time;
    * - `"undoing"`, `"undone"`: its undo has failed and is retried, or has succeeded;
-   * - `"dropped"`: it was cancelled before it had an outcome, or was refused after a cancel or a return.
+   * - `"dropped"`: it was cancelled before it had an outcome, or was refused after a cancellation or a return.
    */
   readonly status:
     | "pending"
@@ -105,40 +107,41 @@ export interface HistoryEntry {
     | "undoing"
     | "undone"
     | "dropped";
-  /** When the code asked for it. */
+  /** When the code made the call, as a Unix timestamp in milliseconds. */
   readonly startedAt?: number;
-  /** When its outcome was stored. */
+  /** When the outcome was stored, as a Unix timestamp in milliseconds. */
   readonly endedAt?: number;
-  /** When it was undone. */
+  /** When the entry was undone, as a Unix timestamp in milliseconds. */
   readonly undoneAt?: number;
-  /** Whether a step or a call had an `undo` when the code asked for it. Absent if an earlier release has run it. */
+  /** Whether the step or child was called with an `undo`. Absent if an earlier release ran it. */
   readonly hasUndo?: boolean;
-  /** Whether its undo was completed with `skip`, so that its effect may still be there. */
+  /** Whether the undo was skipped with `skip`, so that the step's effect may remain. */
   readonly isUndoSkipped?: boolean;
-  /** The deadline of a pending wait. */
+  /** The deadline of a pending wait, as a Unix timestamp in milliseconds. */
   readonly until?: number;
   /** The result of a step or a child, or the message that was received. */
   readonly result?: unknown;
-  /** What a step without a result has last passed to `save`. */
+  /** The last checkpoint passed to `save`, for a step without a result. */
   readonly saved?: unknown;
-  /** Why it was rejected, or else its latest failure, including the causes. */
+  /** The reason for the rejection, or else the latest failure, including its causes. */
   readonly error?: string;
   /** How many attempts of a step have ended. Absent if an earlier release has run it. */
   readonly tries?: number;
   /** The last five different errors of the attempts of a step, oldest first, followed by those of its undo. */
   readonly failures?: readonly HistoryFailure[];
-  /** The workflow or actor that it calls, starts, tells or cancels. */
+  /** The workflow or actor that was called, started, told or cancelled. */
   readonly target?: { readonly kind: string; readonly key: string };
 }
 
 /** An error in a history. */
 export interface HistoryError {
   /**
-   * Its message, with those of its causes. For a thrown object that is not an `Error`, this is its `message`, or else
-   * fields such as `status`, `code` and `error`. Other fields may hold secrets, so at most their names are recorded.
+   * The error's message, with those of its causes. For a thrown object that is not an `Error`, this is its `message`,
+   * or else fields such as `status`, `code` and `error`. Other fields may hold secrets, so at most their names are
+   * recorded.
    */
   readonly error: string;
-  /** Where it was thrown. */
+  /** The stack trace. */
   readonly stack?: string;
 }
 
@@ -146,7 +149,7 @@ export interface HistoryError {
 export interface HistoryFailure extends HistoryError {
   /** The number of that attempt, from 1. */
   readonly attempt: number;
-  /** When that attempt ended. */
+  /** When the attempt ended, as a Unix timestamp in milliseconds. */
   readonly at?: number;
   /** Whether it was an attempt of the undo. */
   readonly isUndo?: boolean;

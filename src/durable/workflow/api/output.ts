@@ -1,13 +1,13 @@
 /**
- * The output of a workflow as users read it.
+ * The public types of a workflow's output stream.
  * @module
  */
 
 /** Options of {@linkcode WorkflowRef.output}. */
 export interface OutputOptions {
-  /** Resumes after the item that had this `cursor`. */
+  /** The `cursor` of the item to resume after. By default, the stream starts at the beginning. */
   readonly after?: string | undefined;
-  /** Makes the stream fail with its reason. */
+  /** A signal that fails the stream with its abort reason. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a kind of workflow sets once for all of its steps.
+ * The default step options of a workflow kind, and their validation.
  * @module
  */
 
@@ -9,23 +9,33 @@ import { OPTIONS } from "../../common/known_options.ts";
 import type { StepContext, StepOptions } from "./code.ts";
 
 /**
- * The option `steps` of `host`. A step's own options come first. Children follow their own kind, so give the same
- * object to all kinds that should share it. It is not stored: a change also applies to workflows that are under way.
+ * Defaults for all steps of a kind, passed as {@linkcode WorkflowOptions.steps}. A step's own options take precedence.
+ * Children use the defaults of their own kind, so pass the same object to all kinds that should share it. Defaults are
+ * not stored, so a change also applies to running workflows.
  */
 export interface StepDefaults {
-  /** The default {@linkcode StepOptions.tries} of steps and transactions. A step's `undo` may then get `undefined`. */
+  /**
+   * The default {@linkcode StepOptions.tries} of steps and transactions. A step's `undo` may then get `undefined`.
+   *
+   * @default {Infinity}
+   */
   readonly tries?: number | undefined;
-  /** The default {@linkcode StepOptions.timeout} of steps. Transactions keep their own. */
+  /**
+   * The default {@linkcode StepOptions.timeout} of steps, in milliseconds. It does not apply to transactions.
+   *
+   * @default {3_600_000}
+   */
   readonly timeout?: number | undefined;
   /** The default {@linkcode StepOptions.backoff} of steps and transactions. */
   readonly backoff?: StepOptions<unknown>["backoff"];
   /**
-   * Wraps each attempt of a step, a transaction or an undo, within its timeout. Await or return `run()`, which calls
-   * the step's function in the async context of the hook. For a transaction, that includes the commit.
+   * Middleware that wraps each attempt of a step, a transaction or an undo, within its timeout. Await or return
+   * `run()`, which calls the step's function in the async context of the hook. For a transaction, that includes the
+   * commit.
    *
-   * What the hook throws counts as thrown by the step, so it can turn an error into a `Rejection`. It can neither
-   * swallow an error nor change a result. The workflow is held if the hook returns without calling `run`, calls it
-   * twice, or rejects a step that has succeeded.
+   * An error from the hook counts as thrown by the step, so the hook can turn an error into a `Rejection`. It can
+   * neither swallow an error nor change a result. The workflow is held if the hook returns without calling `run`, calls
+   * it twice, or rejects a step that has succeeded.
    */
   readonly around?:
     | ((
@@ -33,7 +43,7 @@ export interface StepDefaults {
         /** The name of the kind. */
         readonly workflow: string;
         readonly key: string;
-        /** Its name in the history, such as `send`, `send#2` or `race.0/send`. */
+        /** The step's name in the history, such as `send`, `send#2` or `race.0/send`. */
         readonly step: string;
         readonly isUndo: boolean;
       },
@@ -43,9 +53,9 @@ export interface StepDefaults {
 }
 
 /**
- * Returns a copy of the option `steps`.
+ * Validates and copies the option `steps`.
  *
- * @throws {TypeError | RangeError} If it is wrong.
+ * @throws {TypeError | RangeError} If the option is invalid.
  */
 export function checkStepDefaults(kind: string, steps: StepDefaults = {}): StepDefaults {
   if (typeof steps !== "object" || steps === null) {
