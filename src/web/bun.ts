@@ -10,19 +10,19 @@ import type { SocketListener } from "./upgrade.ts";
 
 /** The part of Bun's `ServerWebSocket` that a gateway uses. */
 export interface BunSocket {
-  /** What was given to `upgrade`. */
+  /** The listener that was passed to `server.upgrade`. */
   readonly data: SocketListener;
-  /** The bytes that are not sent yet. */
+  /** Returns the number of bytes that are queued for sending. */
   getBufferedAmount(): number;
   /** Sends a text message. */
   send(text: string): unknown;
-  /** Begins to close it. */
+  /** Starts the closing handshake. */
   close(code: number, reason: string): void;
 }
 
 /** Options for `Bun.serve`. */
 export interface BunHandlers {
-  /** Answers a request. */
+  /** Handles an HTTP request, or upgrades it to a WebSocket. */
   fetch(request: Request, server: {
     upgrade(request: Request, options: { data: SocketListener; headers: Record<string, string> }): boolean;
     timeout(request: Request, seconds: number): void;
@@ -37,23 +37,23 @@ export interface BunHandlers {
   };
 }
 
-/** Longer than a call or the pause in an event stream. Bun would end either after 10 s. */
+/** An idle timeout longer than any call or gap in an event stream. Bun's default of 10 s would end both. */
 const IDLE_SECONDS = 90;
 
 /**
- * The options with which `Bun.serve` serves a gateway.
+ * Adapts a gateway to Bun.
+ *
+ * @param api The gateway, from {@linkcode gateway}.
+ * @returns The `fetch` and `websocket` options for `Bun.serve`.
  *
  * @example
  * ```ts
- * import { ActorSystem } from "@cinema/cinema";
  * import { Entities } from "@cinema/cinema/durable";
  * import { bunHandlers, gateway } from "@cinema/cinema/web";
  *
- * await using system = new ActorSystem();
- * await using entities = await Entities.open(system);
+ * await using entities = await Entities.open();
  * await using api = gateway(entities, { origins: [], authenticate: () => ({ id: "guest" }), kinds: () => ({}) });
- * const { fetch, websocket } = bunHandlers(api);
- * // Bun.serve({ port: 8000, fetch, websocket });
+ * const { fetch, websocket } = bunHandlers(api); // Bun.serve({ port: 8000, fetch, websocket });
  * ```
  */
 export function bunHandlers(api: Gateway<unknown>): BunHandlers {

@@ -12,35 +12,35 @@ import type { GatewaySocket } from "./upgrade.ts";
 
 /** The part of an `IncomingMessage` of `node:http` that a gateway uses. */
 export interface NodeRequest extends AsyncIterable<Uint8Array> {
-  /** Its method. */
+  /** The HTTP method. */
   readonly method?: string | undefined;
-  /** Its path and query. */
+  /** The path and query. */
   readonly url?: string | undefined;
-  /** Its headers. */
+  /** The request headers. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
-  /** Its path and query before Express has removed the mount path. */
+  /** The path and query before Express removed the mount path. */
   readonly originalUrl?: string | undefined;
-  /** What a body parser has made of its body. */
+  /** The parsed body, if a body parser has run. */
   readonly body?: unknown;
-  /** Whether some of its body was read. */
+  /** Whether any of the body was read. */
   readonly readableDidRead?: boolean | undefined;
-  /** Whether all of its body was read. */
+  /** Whether the whole body was read. */
   readonly readableEnded?: boolean | undefined;
 }
 
 /** The part of a writable stream of Node.js that a gateway uses. */
 export interface NodeWritable {
-  /** Whether it has closed. */
+  /** Whether the stream was destroyed. */
   readonly destroyed: boolean;
-  /** Writes, and calls back when that is done or has failed. Returns `true` if it can take more at once. */
+  /** Writes a chunk, and calls back on completion or failure. Returns `true` unless there is backpressure. */
   write(chunk: Uint8Array, written: () => void): unknown;
-  /** Ends it after what was written. */
+  /** Ends the stream after flushing pending writes. */
   end(ended?: () => void): unknown;
-  /** Ends it at once. */
+  /** Closes the stream immediately. */
   destroy(): unknown;
   /** Listens to an event. */
   on(event: "close" | "drain" | "error", listener: () => void): unknown;
-  /** Sends what a compressing middleware holds back. */
+  /** Flushes the data that compression middleware has buffered. */
   flush?(): unknown;
 }
 
@@ -60,8 +60,9 @@ export interface NodeSocketServer {
 /** Listeners for the events of a server of `node:http`. */
 export interface NodeHandlers {
   /**
-   * For the event `"request"`, or as a middleware of Express. If a parser has read the body, the gateway takes it from
-   * `request.body`. Fastify and Koa keep it elsewhere, so pass it as `body`; without it, the call fails with 500.
+   * The listener for the `"request"` event, which also works as Express middleware. If a parser has read the body, the
+   * gateway takes it from `request.body`. Fastify and Koa keep it elsewhere, so pass it as `body`; without it, the call
+   * fails with 500.
    *
    * ```ts ignore
    * app.use(express.json()).use("/api", request); // Express
@@ -85,31 +86,32 @@ export interface NodeHandlers {
     body?: unknown,
   ): void;
   /**
-   * For the event `"upgrade"`. It leaves other WebSockets, such as Vite's, to the server's other listeners. Create any
-   * second `WebSocketServer` with `noServer` too, because one with `server` answers every upgrade.
+   * The listener for the `"upgrade"` event. It leaves other WebSockets, such as Vite's, to the server's other
+   * listeners. Create any second `WebSocketServer` with `noServer` too, because one with `server` answers every
+   * upgrade.
    */
   upgrade(this: void, request: NodeRequest, socket: NodeWritable, head: Uint8Array): void;
 }
 
 /** Options of {@linkcode nodeHandlers}. */
 export interface NodeOptions {
-  /**
-   * The gateway takes only the requests and sockets at this path, such as `"/api"`, and below it. By default it takes
-   * them at any path.
-   */
+  /** The path under which the gateway is mounted, such as `"/api"`. By default, it serves every path. */
   readonly path?: string | undefined;
 }
 
-/** What a socket of `node:http` has besides, when it is offered for an upgrade. */
+/** The additional members of the socket that the `"upgrade"` event passes. */
 interface UpgradeSocket extends NodeWritable {
   readonly server?: { listenerCount(event: "upgrade"): number };
   readonly bytesWritten?: number;
 }
 
 /**
- * The listeners with which a server of `node:http` serves a gateway.
+ * Adapts a gateway to a `node:http` server, or to a framework such as Express.
  *
- * @param sockets A `WebSocketServer` of the package `ws`, made with `noServer: true` and a `maxPayload`.
+ * @param api The gateway, from {@linkcode gateway}.
+ * @param sockets A `WebSocketServer` of the package `ws`, created with `noServer: true` and a `maxPayload`.
+ * @param options The mount path.
+ * @returns Listeners for the server's `"request"` and `"upgrade"` events.
  * @throws {TypeError} If `path` does not begin with a slash.
  *
  * @example
@@ -186,7 +188,7 @@ export function nodeHandlers(
   };
 }
 
-/** Node.js never closes a socket that no listener takes. A listener that takes one writes the handshake to it. */
+/** Rejects an upgrade to which no listener has written a handshake in time. Node.js would keep it open forever. */
 function refuseIfUnclaimed(raw: UpgradeSocket): void {
   if (raw.bytesWritten !== 0) return;
   const timer = backgroundClock.schedule(WAIT_MS, () => raw.bytesWritten === 0 && refuse(raw, 400));
@@ -209,7 +211,7 @@ export function requestOf(incoming: NodeRequest, parsed?: unknown): Request {
   return new Request(new URL(url, `http://${headers.get("host") ?? "localhost"}`), init);
 }
 
-/** Answers a request of `node:http`. */
+/** Writes a `Response` to a `node:http` response. */
 export async function writeResponse(
   response: Response,
   outgoing: Parameters<NodeHandlers["request"]>[1],
@@ -220,7 +222,7 @@ export async function writeResponse(
   if (!response.ok) response.headers.set("connection", "close");
   outgoing.writeHead(response.status, Object.fromEntries(response.headers));
   await copy(response.body, outgoing);
-  // Middleware that wraps `end` would take a callback for the last chunk.
+  // Pass no callback: middleware that wraps `end` would mistake it for the last chunk.
   outgoing.end();
 }
 

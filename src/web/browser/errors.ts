@@ -1,7 +1,7 @@
 import type { CallOutcome } from "./wire.ts";
 
 /**
- * A call or a subscription has not succeeded. The client has already retried what was safe to retry.
+ * Thrown when a call or a subscription fails. The client has already made any retries that were safe.
  *
  * @example
  * ```ts
@@ -15,7 +15,7 @@ import type { CallOutcome } from "./wire.ts";
 export class CallError extends Error {
   /** The name of the class. */
   override name = "CallError";
-  /** What became of the call. */
+  /** Why the call failed, and whether it may have taken effect. */
   readonly outcome: CallOutcome;
   /** The detail of a `Rejection`. */
   readonly detail: unknown;

@@ -10,14 +10,14 @@ import { webPlatform } from "./platform.ts";
 import { type FrameConsumer, observing } from "./streams.ts";
 
 /**
- * What a {@linkcode StreamStore} holds. Each change makes a new object.
+ * A snapshot of a {@linkcode StreamStore}. Each change creates a new object.
  *
  * @typeParam V The value.
  */
 export interface StreamState<V> {
-  /** What the stream has delivered so far. It stays while the stream reconnects, and after it has ended or failed. */
+  /** The latest item or reduced value. It is kept while the stream reconnects, and after it ends or fails. */
   readonly value: V;
-  /** It is `"connecting"` at first, and whenever the value may be outdated because the stream was interrupted. */
+  /** The stream's status. It is `"connecting"` at first, and after an interruption, when the value may be stale. */
   readonly status: "connecting" | "connected" | "ended" | "failed";
   /** Why the stream has failed, or why it is connecting again. It is a `CallError`, unless your own code threw it. */
   readonly error: Error | undefined;
@@ -26,15 +26,17 @@ export interface StreamState<V> {
 }
 
 /**
- * A stream as a store. It is a readable store of Svelte, and its first three functions are the arguments of React's
- * `useSyncExternalStore`. See {@linkcode streamStore} for an example.
+ * A reactive store that is fed by a stream. It is a Svelte readable store, and its first three functions are the
+ * arguments of React's `useSyncExternalStore`. See {@linkcode streamStore} for an example.
  *
  * @typeParam V The value.
  */
 export interface StreamStore<V> {
   /**
-   * Calls `listener` at once and after each change, until the returned function is called. Items that arrive together
-   * cause one call.
+   * Subscribes to the store's state.
+   *
+   * @param listener Called immediately, and after each change. Items that arrive together cause one call.
+   * @returns A function that unsubscribes.
    *
    * @example
    * ```ts
@@ -93,12 +95,14 @@ export interface StreamStore<V> {
 }
 
 /**
- * Makes a store whose value is the latest item of a stream, such as `live()` or `presence()`. It is `undefined` at
- * first.
+ * Creates a store for React or Svelte whose value is the latest item of a stream, such as `live()` or `presence()`. It
+ * is `undefined` at first.
  *
  * `open` is called when the store gets its first subscriber. After the last one has left, the stream is cancelled and
- * the store returns to its initial state. React's StrictMode opens one stream, and rendering on a server opens none.
- * A store that has failed starts again with {@linkcode StreamStore.retry}.
+ * the store returns to its initial state. React's StrictMode opens one stream, and rendering on a server opens none. A
+ * store that has failed starts again with {@linkcode StreamStore.retry}.
+ *
+ * @param open Opens the stream. For `follow()`, `subscribe()` and `output()`, use the overload with a reducer.
  *
  * @example
  * ```ts
@@ -115,13 +119,16 @@ export function streamStore<T>(
   open: () => ReadableStream<T> & { readonly ready?: undefined },
 ): StreamStore<T | undefined>;
 /**
- * Makes a store whose value is built from all items of a stream, such as `follow()`, `subscribe()` or `output()`.
- * `reduce` returns the next value. It never gets a reset: the value then returns to `initial`. If it throws, the store
- * fails with that error.
+ * Creates a store for React or Svelte that reduces all items of a stream, such as `follow()`, `subscribe()` or
+ * `output()`, to one value.
  *
  * `reduce` must not change the previous value. The store freezes the arrays, plain objects, maps and sets in `initial`
  * and in each value that it publishes, so a reducer that changes one fails the store with a `TypeError`. Objects of
  * other classes are not frozen.
+ *
+ * @param open Opens the stream when the store gets its first subscriber.
+ * @param reduce Returns the next value. It is not called for a reset. If it throws, the store fails with that error.
+ * @param initial The value before the first item, and after each reset.
  *
  * @example
  * ```ts
@@ -165,8 +172,8 @@ export function streamStore(
   }
 
   /**
-   * It runs a moment after the subscribers have changed. React's StrictMode unsubscribes and subscribes again at once,
-   * which keeps the stream, and Svelte on a server does the reverse, which opens none.
+   * Opens or cancels the stream, a microtask after the subscribers change. The delay keeps the stream when React's
+   * StrictMode unsubscribes and resubscribes, and opens none when server-side Svelte does the reverse.
    */
   function adjust(): void {
     if (subscribers.size > 0) stop ??= read({ open, reduce, initial }, change);
@@ -210,13 +217,13 @@ function read(
   const end = (changes: Partial<State> = {}) => {
     report(changes);
     isOver = true;
-    // A stream that has failed rejects this with the error that was reported.
+    // Cancelling a failed stream rejects with the error that was already reported.
     Promise.allSettled([reader?.cancel()]);
   };
   const pump = async () => {
     let isObserved = false;
     const stream = observing(open, (subscription, link) => {
-      // A second subscription is the presence of a follower.
+      // Only the first subscription sets the status. A second one comes from `follow` with `onPresence`.
       if (!isObserved) reportConnection(subscription, link, report);
       isObserved = true;
     });
@@ -256,7 +263,7 @@ function reportConnection(subscription: FrameConsumer, link: Link, report: (chan
   };
   subscription.interrupt = (failure) => {
     interrupt?.(failure);
-    // The link notes its trouble after it has interrupted its subscriptions.
+    // Wait a microtask, because the link sets `trouble` only after it has interrupted its subscriptions.
     queueMicrotask(() => {
       const why = failure ?? link.trouble;
       report({ status: "connecting", error: why && new CallError(why.outcome, why.message, why.detail) });
