@@ -6,8 +6,13 @@
 import type { Gate } from "../actor/gate.ts";
 import type { ShardWorkflows } from "../host/features.ts";
 import { Shard } from "../host/shard.ts";
-import { LazyShard, runningShard } from "./lazy_shard.ts";
+import { LazyShard } from "./lazy_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
+
+/** The shard that runs the durable actors or workflows of `shard`, unless that is dormant or has ordinary actors. */
+export function runningShard(shard: LocalShard | undefined): Shard | undefined {
+  return shard instanceof Shard ? shard : shard instanceof LazyShard ? shard.awake : undefined;
+}
 
 /** The workflows of a kind in a shard that is running. */
 export function workflowsOf(shard: LocalShard | undefined, kind: string): ShardWorkflows | undefined {
