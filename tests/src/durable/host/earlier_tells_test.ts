@@ -1,0 +1,117 @@
+// The order of tells and overdue timers after a restart of a shared store, in a process without a node.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem, ask } from "../../../../mod.ts";
+import { EarlierTells } from "../../../../src/durable/host/earlier_tells.ts";
+import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { onlyShared, sharedStoreOf } from "../engines.ts";
+import { RestartingStore } from "../sharding/restarting_store.ts";
+
+class Order extends DurableMethodActor<{ events: string[] }> {
+  place({ ms }: { ms: number }, ctx: DurableContextOf<Order>): void {
+    ctx.runLater(ms, { type: "expire" });
+  }
+  paid(): void {
+    this.state.events.push("paid");
+  }
+  expire(): void {
+    this.state.events.push("expired");
+  }
+  events(): string[] {
+    return this.state.events;
+  }
+}
+class Payment extends DurableMethodActor<object> {
+  pay(_: object, ctx: DurableContextOf<Payment>): void {
+    ctx.tell(Orders, ctx.key, { type: "paid" });
+  }
+}
+const Orders = entity<Order>("order");
+const Payments = entity<Payment>("payment");
+
+/** For five seconds after the restart, calls of `method` to the shard of `kind` hang or fail. */
+interface ShardFault {
+  readonly kind: string;
+  readonly method: "take" | "tells";
+  readonly fails?: boolean;
+  readonly restartsAgain?: boolean;
+}
+
+/** Pays an order in time, but lets it store nothing until the store restarts after its deadline. */
+async function eventsAfterRestart({ kind, method, fails, restartsAgain }: ShardFault) {
+  using _ = recordLog();
+  const clock = new ManualClock(1_000);
+  const server = new RestartingStore(clock, 1);
+  const shared = sharedStoreOf(server.store, clock);
+  let [isRefusing, isFaulty] = [false, false];
+  const recovered = Promise.withResolvers<void>();
+  const faulty = sharedStoreOf(
+    interceptedStore(server.store, {
+      async call(call, name) {
+        if (isFaulty && name === method) await (fails ? Promise.reject(new Error("No connection")) : recovered.promise);
+        return await call();
+      },
+    }),
+    clock,
+  ).shard(kind, 0);
+  const shardAt = shared.shard.bind(shared);
+  shared.shard = (name, index) => name === kind ? faulty : shardAt(name, index);
+  const store = interceptedStore(onlyShared(shared), {
+    commit: (commit, { actors }) =>
+      isRefusing && actors.has("order/a")
+        ? Promise.resolve({ kind: "refused", error: new Error("No space") })
+        : commit(),
+  });
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  entities.host(Orders, () => new Order({ events: [] }));
+  for (const kind of [Payments, entity<Payment>("idle")]) entities.host(kind, () => new Payment({}));
+  await ask(entities.at(Orders, "earlier")).place({ ms: 1 });
+  await clock.advance(2_000);
+  await ask(entities.at(Orders, "a")).place({ ms: 1_000 });
+  isRefusing = true;
+  await ask(entities.at(Payments, "a")).pay();
+  await clock.advance(2_000);
+
+  server.restart();
+  [isRefusing, isFaulty] = [false, true];
+  await clock.advance(2_500);
+  if (restartsAgain) server.restart();
+  await clock.advance(2_500);
+  const { timers } = await shared.shard("order", 0).load("order/a");
+  isFaulty = false;
+  recovered.resolve();
+  await clock.advance(60_000);
+  return { hasWaited: timers.length > 0, events: await ask(entities.at(Orders, "a")).events() };
+}
+
+const FAULTS: Record<string, ShardFault> = {
+  "is claimed late": { kind: "payment", method: "take" },
+  "cannot be claimed at first": { kind: "payment", method: "take", fails: true },
+  "is read late": { kind: "payment", method: "tells" },
+  "is lost again while it is read": { kind: "payment", method: "tells", restartsAgain: true },
+};
+
+for (const [condition, fault] of Object.entries(FAULTS)) {
+  Deno.test(`after a restart of the store, a timer waits for an earlier tell whose shard ${condition}`, async () => {
+    assertEquals(await eventsAfterRestart(fault), { hasWaited: true, events: ["paid", "expired"] });
+  });
+}
+
+Deno.test("after a restart of the store, a timer does not wait for a shard that was dormant", async () => {
+  const outcome = await eventsAfterRestart({ kind: "idle", method: "take" });
+  assertEquals(outcome, { hasWaited: false, events: ["paid", "expired"] });
+});
+
+Deno.test("handled() opens a shard again that is lost while it is being opened", async () => {
+  const tells = new EarlierTells();
+  let reopened = 0;
+  tells.expect("payment/0", () => Promise.resolve());
+  const handled = tells.handled("order/a", 0);
+  tells.expect("payment/0", () => Promise.resolve(reopened++));
+  await handled;
+  assertEquals([reopened, tells.exist("order/a", 0)], [1, false]);
+});
