@@ -4,9 +4,11 @@ import { assertEquals } from "@std/assert";
 import { type PermitRank, StepPermits } from "../../../../../src/durable/workflow/steps/step_permits.ts";
 
 const PURE = { permissions: "none" } as const;
+/** With a single permit, one task can stand for all. */
+const TASK = {};
 
-function permitsOf({ isShared = true, isBehind = false } = {}): StepPermits {
-  const permits = new StepPermits(1, { eventLoop: { slices: { steps: { isBehind } } } } as never);
+function permitsOf({ isShared = true, isBehind = false, maxSteps = 1 } = {}): StepPermits {
+  const permits = new StepPermits(maxSteps, { eventLoop: { slices: { steps: { isBehind } } } } as never);
   if (isShared) permits.shareWith(() => {});
   return permits;
 }
@@ -14,16 +16,16 @@ function permitsOf({ isShared = true, isBehind = false } = {}): StepPermits {
 /** The initials of the ranks in the order of their permits. All attempts of a rank take `ms`, and retries may fail. */
 async function orderOf(permits: StepPermits, ranks: PermitRank[], { retryMs = 1, newMs = 1, fails = true } = {}) {
   let order = "";
-  permits.request("new");
+  permits.request("new", TASK);
   const attempts = ranks.map(async (rank) => {
-    await permits.request(rank)!.granted;
+    await permits.request(rank, TASK)!.granted;
     order += rank[0];
     const isRetry = rank === "retry";
     permits.count({ beganAt: 0, endedAt: isRetry ? retryMs : newMs, isRetry, hasFailed: isRetry && fails });
-    permits.release();
+    permits.release(TASK);
   });
   assertEquals([permits.waiting, permits.size], [ranks.length, ranks.length + 1]);
-  permits.release();
+  permits.release(TASK);
   await Promise.all(attempts);
   assertEquals(permits.size, 0);
   return order;
@@ -57,24 +59,37 @@ Deno.test("when failing retries have long had all permits, a new job waits for o
   const permits = permitsOf();
   const failAndRetry = () => {
     permits.count({ beganAt: 0, endedAt: 4_000, isRetry: true, hasFailed: true });
-    permits.request("retry");
-    permits.release();
+    permits.request("retry", TASK);
+    permits.release(TASK);
   };
-  permits.request("retry");
+  permits.request("retry", TASK);
   for (let n = 0; n < 100; n++) failAndRetry();
-  const [first, second] = [permits.request("new")!, permits.request("new")!];
+  const [first, second] = [permits.request("new", TASK)!, permits.request("new", TASK)!];
   failAndRetry();
   // The retries owe only that attempt, so they go next.
   permits.count({ beganAt: 0, endedAt: 4_000, isRetry: false, hasFailed: false });
-  permits.release();
+  permits.release(TASK);
   assertEquals([first, second].map((waiter) => permits.leave(waiter)), [false, true]);
+});
+
+Deno.test("after a long timeout, retries still get half of the permits, and no more", PURE, () => {
+  const permits = permitsOf({ maxSteps: 6 });
+  const request = (rank: PermitRank, length: number) =>
+    Array.from({ length }, () => ({})).map((task) => ({ task, waiter: permits.request(rank, task)! }));
+  request("retry", 1);
+  const [running, jobs, retries] = [request("new", 5), request("new", 6), request("retry", 6)];
+  permits.count({ beganAt: 0, endedAt: 600_000, isRetry: true, hasFailed: true });
+  // Five permits become free at the same moment, and then one retry passes its permit on to another.
+  for (const { task } of [...running, retries[0]!]) permits.release(task);
+  const granted = [jobs, retries].map((queued) => queued.filter(({ waiter }) => !permits.leave(waiter)).length);
+  assertEquals(granted, [3, 3]);
 });
 
 Deno.test("a retry that has left gets no permit", PURE, () => {
   const permits = permitsOf();
-  permits.request("new");
-  assertEquals(permits.leave(permits.request("retry")!), true);
-  permits.release();
+  permits.request("new", TASK);
+  assertEquals(permits.leave(permits.request("retry", TASK)!), true);
+  permits.release(TASK);
   assertEquals(permits.size, 0);
 });
 
