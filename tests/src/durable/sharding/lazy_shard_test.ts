@@ -15,6 +15,7 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { Shard } from "../../../../src/durable/host/shard.ts";
 import { ShardedKind } from "../../../../src/durable/sharding/sharded_kind.ts";
+import { MemoryShard } from "../../../../src/durable/store/memory/shard.ts";
 import { WorkflowPlan } from "../../../../src/durable/workflow/run/plan.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
@@ -105,6 +106,20 @@ Deno.test("a shard stays open while a workflow sleeps in it, or a caller waits f
     assertEquals(opened.count, 1);
   }
 });
+
+for (const [does, work] of [["wait", "a sleeping workflow"], ["tell", "a tell without a host"]] as const) {
+  Deno.test(`an idle shard with ${work} does not keep reading its rows`, async () => {
+    const store = new MemoryStore({ shards: 1 });
+    await using nodes = new Nodes(store);
+    const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000 }));
+    await nodes.run(a.at(Jobs, "a").start(does));
+    await nodes.clock.advance(10_000);
+    using counts = counting(MemoryShard.prototype, "countRuns");
+    using tells = counting(MemoryShard.prototype, "tells");
+    await nodes.clock.advance(200_000);
+    assertEquals([counts.count, tells.count], [0, 0]);
+  });
+}
 
 Deno.test("a shard stays open for as long as its kind keeps a journal loaded", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
