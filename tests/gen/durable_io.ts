@@ -7,6 +7,7 @@ await import("../src/durable/attendance/shard_attendance_test.ts");
 await import("../src/durable/collection/model_test.ts");
 await import("../src/durable/feed/sqlite_test.ts");
 await import("../src/durable/guarantees_test.ts");
+await import("../src/durable/host/heap_test.ts");
 await import("../src/durable/host/projection_test.ts");
 await import("../src/durable/index/property_test.ts");
 await import("../src/durable/index/sqlite_test.ts");
