@@ -14,10 +14,15 @@ const TABLE = `
   short, fills memory  | stay  | park  | stay  | stay  | stay
   short, evicted       | stay  | park  | park  | park  | park
   spare seat           | stay  | take  | park  | park  | park
+  short, large         | stay  | stay  | stay  | stay  | stay
+  short, large, spare  | take  | take  | stay  | stay  | stay
+  short, spare         | stay  | stay  | stay  | stay  | stay
+  large, spare         | stay  | take  | park  | park  | park
   pinned               | stay  | stay  | stay  | stay  | stay
   long history         | stay  | stay  | stay  | stay  | stay
   long history, held   | stay  | stay  | stay  | stay  | park
   seated               | stay  | stay  | leave | leave | leave
+  seated, outgrown     | leave | leave | leave | leave | leave
   seated, used up      | leave | leave | leave | leave | leave
   seated, long history | leave | leave | leave | leave | leave`;
 
@@ -28,6 +33,8 @@ Deno.test("a run stays, takes or leaves a seat, or is parked, as the table says"
       decideParking({
         entries: PARKED_ENTRIES_MAX + Number(facts.includes("long history")),
         seatEnd: facts.includes("seated") ? 5 : undefined,
+        hasOutgrownSeat: facts.includes("outgrown"),
+        isLarge: facts.includes("large"),
         isPinned: facts.includes("pinned"),
         fillsMemory: facts.includes("fills memory"),
         isEvicted: facts.includes("evicted"),
@@ -37,7 +44,7 @@ Deno.test("a run stays, takes or leaves a seat, or is parked, as the table says"
           attempts: facts.includes("used up") ? 5 : 4,
           isResting: (waiting?.for ?? "permit") !== "permit",
         },
-        backlog: { isLong: !facts.includes("short"), hasSpareSeat: facts.includes("spare seat") },
+        backlog: { isLong: !facts.includes("short"), hasSpareSeat: facts.includes("spare") },
       })
     );
     assertEquals(decisions.map((decision) => decision.split(" ")[0]), expected, facts);
