@@ -51,6 +51,11 @@ export const BENCHMARKS: Choices = {
       "What 5, 50 and 200 kinds cost a replica on PostgreSQL, and how calls fare while one is replaced; in five minutes; takes their numbers, and a commit to compare",
     commands: ["run --quiet --allow-all bench/kinds/main.ts"],
   },
+  "workers": {
+    description:
+      "The throughput of 1, 2, 4 and 8 worker processes on PostgreSQL under each limit; in four minutes; takes the ms of a job, and then the numbers of workers",
+    commands: ["run --quiet --allow-all bench/workers/main.ts"],
+  },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
     commands: ["run --allow-read --allow-write bench/schedules.ts"],
