@@ -2,8 +2,10 @@
 // `deno task test:slow postgres` runs them.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { binariesFolder, succeed } from "../../.tools/postgres/binaries.ts";
+import { assertPayoutStaysEncrypted } from "../examples/encryption_story.ts";
 import { Program, runProgram } from "../support/program.ts";
-import { serverUrl } from "./clients.ts";
+import { newDatabase, serverUrl } from "./clients.ts";
 
 Deno.test("distributed_kv/demo.ts plays its session to the end: two of four nodes are killed, and no value is lost", async () => {
   const { code, stdout, stderr } = await runProgram("--allow-run", "examples/distributed_kv/demo.ts", serverUrl());
@@ -57,4 +59,9 @@ Deno.test("session_cache/main.ts without a database loses the sessions of a kill
     "  node-1> put sid rye: kept by node-1",
     "  node-1> get bob: rum from node-1",
   ]);
+});
+
+Deno.test("an encrypted payout on PostgreSQL survives kills and a rotation, and leaks no plaintext", async () => {
+  await using database = await newDatabase();
+  await assertPayoutStaysEncrypted(database.url, () => succeed(`${binariesFolder()}/pg_dump`, [database.url]));
 });
