@@ -24,7 +24,7 @@ export const QUICK_START_CHECKS: readonly Check[] = [
 
       const gzipped = new Blob([hello]).stream().pipeThrough(new CompressionStream("gzip"));
       const { length } = await new Response(gzipped).bytes();
-      const [, published] = /(\d+) KB\s+gzipped/.exec(await read("examples/guide/install.md"))!;
+      const [, published] = /(\d+) KB\s+gzipped/.exec(await read("README.md"))!;
       console.log(`The quick start has ${length} bytes, gzipped.`);
       assertLessOrEqual(Math.round(length / 1_024), Number(published));
     },

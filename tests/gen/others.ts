@@ -4,6 +4,7 @@ await import("../support/quiet.ts");
 await import("../consistency_checker_test.ts");
 await import("../delivery_test.ts");
 await import("../examples/one_line_test.ts");
+await import("../examples/quota_test.ts");
 await import("../examples/service_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../gate_test.ts");

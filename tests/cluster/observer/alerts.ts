@@ -1,8 +1,8 @@
-// Runs the alert rules of the manual in promtool, on the series that a real observer exports.
+// Runs the alert rules of examples/service in promtool, on the series that a real observer exports.
 //
 //     deno task test:slow alerts
 
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { observer } from "../../../cluster/observer/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
@@ -44,7 +44,7 @@ const DAYS: [Values, string?][] = [
   [{ cinema_event_loop_lag_max_seconds: always(0.2) }, "EventLoopBusy"],
   [{ cinema_event_loop_lag_max_seconds: lately(6) }, "EventLoopBlocked"],
   [{ cinema_durable_stuck_shards: always(1) }, "ShardStuck"],
-  [{ [MEMBERS]: always(2) }, "ReplicaMissing"],
+  [{ [MEMBERS]: always(1) }, "ReplicaMissing"],
 ];
 
 /** The series of a replica that has run one job, as if it were one of three. */
@@ -68,7 +68,7 @@ async function healthyValues(): Promise<Values> {
 /** `firing` has the alerts that must fire in some minutes, in which no others may. */
 function promtoolTest(values: Values, firing: readonly (readonly [minute: number, alerts: string[]])[]): object {
   const withJob = (series: string) =>
-    series.includes("{") ? series.replace("{", '{job="shop",') : `${series}{job="shop"}`;
+    series.includes("{") ? series.replace("{", '{job="wallets",') : `${series}{job="wallets"}`;
   return {
     interval: "1m",
     input_series: Object.entries(values).map(([series, values]) => ({ series: withJob(series), values })),
@@ -92,19 +92,16 @@ async function assertPromtoolPasses(rules: string, tests: object[]): Promise<voi
 const manual = await Deno.readTextFile(
   new URL("../../../examples/guide/production/logs_metrics_and_traces.md", import.meta.url),
 );
-const rules = manual.match(/^groups:[^`]+/m)![0];
-const ofTwoReplicas = rules.replace('"up"} < 3', '"up"} < 2');
+const rules = await Deno.readTextFile(new URL("../../../examples/service/alerts.yaml", import.meta.url));
 
-Deno.test("examples/service has the rules of the manual, each with annotations", async () => {
-  const copy = await Deno.readTextFile(new URL("../../../examples/service/alerts.yaml", import.meta.url));
+Deno.test("each alert rule has annotations, and those that the manual quotes are the same", () => {
   const annotations = / +annotations:\n +summary: .+\n +description: .+\n/g;
-  assertEquals(copy.match(annotations)!.length, copy.match(/alert: /g)!.length);
-  const expected = ofTwoReplicas.replace('"shop"', '"wallets"').replace(/(alert: \w+) #.*/g, "$1");
-  assertEquals(copy.slice(copy.indexOf("groups:")).replace(annotations, ""), expected);
-  await assertPromtoolPasses(copy, []);
+  assertEquals(rules.match(annotations)!.length, rules.match(/alert: /g)!.length);
+  const quoted = manual.match(/^groups:[^`]+/m)![0].replaceAll(/ #.*/g, "");
+  for (const rule of quoted.split("- alert: ")) assertStringIncludes(rules, rule.trim());
 });
 
-Deno.test("each alert of the manual fires on its bad day, and on no other", async () => {
+Deno.test("each alert fires on its bad day, and on no other", async () => {
   const tested = [...DAYS.flatMap(([, alert]) => alert ?? []), ...Object.values(BAD_DAYS).flatMap((day) => day.alerts)];
   assertEquals(new Set(tested), new Set(rules.match(/(?<=alert: )\w+/g)));
   const healthy = await healthyValues();
@@ -125,6 +122,6 @@ for (const [name, day] of Object.entries(BAD_DAYS)) {
     }
     const from = day.alerts.length === 0 ? 0 : 30;
     const firing = Array.from({ length: MENDED_AT - from + 1 }, (_, n) => [from + n, day.alerts] as const);
-    await assertPromtoolPasses(ofTwoReplicas, [promtoolTest(values, [...firing, [DAY_MINUTES, []]])]);
+    await assertPromtoolPasses(rules, [promtoolTest(values, [...firing, [DAY_MINUTES, []]])]);
   });
 }
