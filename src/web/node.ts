@@ -93,7 +93,7 @@ export interface NodeHandlers {
   upgrade(this: void, request: NodeRequest, socket: NodeWritable, head: Uint8Array): void;
 }
 
-/** Options of {@linkcode nodeHandlers}. */
+/** Options for {@linkcode nodeHandlers}. */
 export interface NodeOptions {
   /** The path under which the gateway is mounted, such as `"/api"`. By default, it serves every path. */
   readonly path?: string | undefined;

@@ -197,7 +197,7 @@ export interface PageOptions<out C> {
   readonly limit?: number | undefined;
 }
 
-/** Options of {@linkcode Inspector.state}. */
+/** Options for {@linkcode Inspector.state}. */
 export interface StateOptions {
   /**
    * The fields and indexes that lead to the part of the state to read.

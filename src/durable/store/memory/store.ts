@@ -10,7 +10,7 @@ import type { Backend, Store } from "../store.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 import { SharedMemory } from "./shared.ts";
 
-/** Options of a {@linkcode MemoryStore}. */
+/** Options for a {@linkcode MemoryStore}. */
 export interface MemoryStoreOptions {
   /**
    * Whether to simulate a crash after each message. The actor then loses all fields other than `state`, and a state

@@ -22,7 +22,7 @@ import { exportStream, importStream, type Transfer, writeBackup } from "./transf
 /** An internal option of `open`: a file that would have to be initialized or migrated is refused. */
 export const KEEPS_FORMAT: unique symbol = Symbol("keeps format");
 
-/** Options of {@linkcode SqliteStore.open}. */
+/** Options for {@linkcode SqliteStore.open}. */
 export interface SqliteStoreOptions {
   /**
    * The kind of failure that an acknowledged write survives. `"power-cut"`: a sudden loss of the machine. `"crash"`:

@@ -5,7 +5,7 @@
 
 import type { SendOptions } from "../../../addr.ts";
 
-/** Options of {@linkcode WorkflowRef.history}. */
+/** Options for {@linkcode WorkflowRef.history}. */
 export interface HistoryOptions extends SendOptions {
   /**
    * The `index` of the first entry. A negative one counts from the end.

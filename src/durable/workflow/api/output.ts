@@ -3,7 +3,7 @@
  * @module
  */
 
-/** Options of {@linkcode WorkflowRef.output}. */
+/** Options for {@linkcode WorkflowRef.output}. */
 export interface OutputOptions {
   /** The `cursor` of the item to resume after. By default, the stream starts at the beginning. */
   readonly after?: string | undefined;
