@@ -20,6 +20,10 @@ export const BENCHMARKS: Choices = {
       "The CPU time until the first durable answer on each runtime, and the size of the archive, here and at the commit that is named",
     commands: ["run --quiet --allow-all bench/start/main.ts"],
   },
+  "busy": {
+    description: "How long HTTP requests and signals wait beside busy actors, in a minute",
+    commands: ["run --allow-run bench/busy.ts"],
+  },
   "growth": {
     description: "How the cost of each thing grows with its size, as tables, in a few minutes",
     commands: ["run bench/growth.ts"],
@@ -46,6 +50,11 @@ export const BENCHMARKS: Choices = {
     description:
       "What 5, 50 and 200 kinds cost a replica on PostgreSQL, and how calls fare while one is replaced; in five minutes; takes their numbers, and a commit to compare",
     commands: ["run --quiet --allow-all bench/kinds/main.ts"],
+  },
+  "workers": {
+    description:
+      "The throughput of 1, 2, 4 and 8 worker processes on PostgreSQL under each limit; in four minutes; takes the ms of a job, and then the numbers of workers",
+    commands: ["run --quiet --allow-all bench/workers/main.ts"],
   },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",

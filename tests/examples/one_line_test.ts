@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { oneLine } from "../../examples/one_line.ts";
+import { oneLine } from "../../examples/support/one_line.ts";
 
 Deno.test("oneLine() escapes control characters and truncates long text", () => {
   assertEquals(oneLine("grüß dich, 東京 😀"), "grüß dich, 東京 😀");
