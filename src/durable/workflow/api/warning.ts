@@ -3,15 +3,15 @@
  * @module
  */
 
-/** What becomes the event `"warning"`. */
+/** The content of a `"warning"` event. */
 export interface Warning {
   /** What has happened, and the remedy. */
   readonly text: string;
   /** If given, a process reports only the first warning of this topic for each kind of workflow. */
   readonly topic?: string | undefined;
-  /** Whether it is about the code and not about one event, so that a replay reports it too. It needs a topic. */
+  /** Whether the warning concerns the code in general, so that replays report it too. Requires a topic. */
   readonly isAboutCode?: true | undefined;
-  /** Whether nothing has gone wrong, so that it does not count as a failure. */
+  /** Whether the warning is only advice, and does not count as a failure. */
   readonly isAdvice?: true | undefined;
 }
 
@@ -19,7 +19,7 @@ export interface Warning {
 export class WarnedTopics {
   readonly #topics: Set<string> = new Set();
 
-  /** Whether the warning is to be reported. After that, no other warning of its topic is. */
+  /** Returns whether to report the warning, and suppresses later warnings with the same topic. */
   admit({ topic }: Warning): boolean {
     if (topic === undefined) return true;
     if (this.#topics.has(topic)) return false;

@@ -1,8 +1,9 @@
 /**
- * The groups and shields of one execution of the code. A loser is cancelled, cleans up, and is then undone.
+ * Structured concurrency for workflows: a losing branch is cancelled, cleans up, and is then undone.
  *
- * All of this follows from the history, so only commands and outcomes are stored. Nothing is cancelled before the code
- * has blocked, so a branch is never stopped between two of its calls.
+ * All of this can be derived from the history, so only commands and outcomes are stored. Cancellation happens only
+ * while the code is blocked, so a branch is never stopped between two synchronous calls.
+ *
  * @module
  */
 
@@ -19,20 +20,20 @@ import type { Pending } from "./pending.ts";
 /** The execution that the branches belong to. */
 export interface BranchesHost {
   readonly leftovers: LeftoverCommands;
-  /** Whether a call in this part of the code would be refused. */
+  /** Whether calls in this branch come after a cancel or a return, with no shield to allow them. */
   isLate(branch: Branch | undefined): boolean;
-  /** Whether the code may run now. If not, it has awaited a foreign promise, and the workflow is held. */
+  /** Whether workflow code may run now. If not, it has awaited a non-workflow promise, and is put on hold. */
   checkActive(): boolean;
   /** Whether the code cannot continue. */
   hasFailed(): boolean;
   /** See {@linkcode GroupHost.mayWin}. */
   mayWin(race: string, index: number): boolean;
   warn(warning: Warning): void;
-  /** Holds the workflow. */
+  /** Puts the workflow on hold. */
   fail(reason: string, cause: unknown): void;
   /** Issues the step that undoes a completed one, unless there is nothing to undo. Returns whether it did. */
   undo(step: Completed, branch: Branch, ended: () => void): boolean;
-  /** Deals with a command that is pending at the end of a shield, as with one that is pending at the return. */
+  /** Treats a command that outlives its shield like one that is pending when the workflow function returns. */
   leave(command: Pending): void;
 }
 
@@ -68,10 +69,7 @@ export class Branches implements GroupHost {
   /** How many shields, and how many functions of groups, are running. */
   #shields = 0;
   #running = 0;
-  /**
-   * The steps that were undone. A loser also lists the steps of the losers nested in it, which must not be undone
-   * twice.
-   */
+  /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
   readonly #undone: Set<string> = new Set();
   /** The rejections that shields have thrown, until they are reported. */
   readonly #shieldRefusals: WeakSet<object> = new WeakSet();
@@ -102,7 +100,7 @@ export class Branches implements GroupHost {
     return group.start();
   }
 
-  /** Runs a function that no cancel from outside reaches. */
+  /** Runs a function that is protected from outside cancellation. */
   shield(run: () => unknown): Promise<unknown> {
     const branch = new Branch(this, this.current);
     this.#shields++;
@@ -120,12 +118,12 @@ export class Branches implements GroupHost {
     });
   }
 
-  /** The whole code was cancelled: so are its groups, apart from those in shields. */
+  /** Aborts all unshielded `race` and `map` calls, because the workflow was cancelled. */
   cancelAll(error: Error): void {
     for (const group of this.#groups) this.#abort(group, error, "undoable");
   }
 
-  /** The code has returned, which cancels the groups that it has not awaited. */
+  /** Aborts the unshielded `race` and `map` calls that are unfinished when the workflow function returns. */
   leaveAll(): void {
     for (const group of this.#groups) this.#leave(group);
   }
@@ -154,14 +152,14 @@ export class Branches implements GroupHost {
     return finished;
   }
 
-  /** Discards an error that stopped code has thrown. If it shows that clean-up was rejected, that is reported. */
+  /** Swallows an error from cancelled or finished code, but warns if it is a `Rejection` from a `shield`. */
   discard(error: unknown): void {
     for (const cause of causesOf(error)) {
       if (!this.#shieldRefusals.delete(cause as object)) continue;
       const text = `A shield() has thrown a Rejection in code that was cancelled or has ended, and nothing handles ` +
         `it: ${describe(cause)}. Its clean-up may be incomplete. Catch the Rejection, or throw another error in the ` +
         "step to have it retried";
-      // No topic, because each workflow may have left different clean-up undone.
+      // Omit the topic, so that this is not deduplicated: each workflow may have missed different clean-up.
       this.#host.warn({ text });
     }
   }
@@ -223,11 +221,11 @@ export class Branches implements GroupHost {
     }
   }
 
-  /** Begins the next undo of a group, and returns whether it has one. */
+  /** Starts the group's next undo. Returns `false` if none is left. */
   #undo(group: BranchGroup): boolean {
     for (let step; (step = group.nextToUndo()) !== undefined;) {
       if (this.#undone.has(step.name)) continue;
-      // No cancel interrupts an undo, so it gets a shield of its own.
+      // An undo must not be cancelled, so it runs in its own shield.
       if (!this.#host.undo(step, new Branch(this, undefined), () => group.changeWork(-1))) continue;
       this.#undone.add(step.name);
       group.changeWork(1);

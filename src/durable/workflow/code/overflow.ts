@@ -1,5 +1,6 @@
 /**
- * The limit on what the code of a workflow asks for at once, which must fit into one event.
+ * Limits the total size of the commands that a workflow issues together, since they are stored as one event.
+ *
  * @module
  */
 

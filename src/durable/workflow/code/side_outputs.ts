@@ -13,13 +13,13 @@ export type LogLine = Pick<LogRecord, "level" | "message" | "fields">;
 
 /** Collects the replies, labels and warnings of one execution of a workflow's code until the next commit. */
 export class SideOutputs {
-  /** The ticket of each received message. */
+  /** Maps each received message to the id under which its sender awaits a reply. */
   #tickets: WeakMap<object, number | undefined> | undefined;
   #replies: TicketReply[] | undefined;
   #labels: LabelChanges | undefined;
   #warnings: Warning[] | undefined;
 
-  /** The code gets a message. Its `ticket` is undefined if the sender waits for no reply. */
+  /** Registers a received message. `ticket` is the reply's id, or undefined if the sender expects no reply. */
   received(message: object, ticket: number | undefined): void {
     (this.#tickets ??= new WeakMap()).set(message, ticket);
   }
@@ -38,31 +38,29 @@ export class SideOutputs {
     this.#labels = combined(this.#labels, changes);
   }
 
-  /** Notes a warning, unless it has one on the same topic. */
+  /** Queues a warning, unless one with the same topic is already queued. */
   warn(warning: Warning): void {
     const warnings = this.#warnings ??= [];
     if (warning.topic === undefined || warnings.every(({ topic }) => topic !== warning.topic)) warnings.push(warning);
   }
 
-  /** The code has gone through the stored history, whose replies were sent and whose warnings were reported. */
+  /** Discards the replies and one-off warnings that a replay has reproduced, since they were already sent. */
   forgetRepeated(): void {
     this.#replies = undefined;
     this.#warnings &&= this.#warnings.filter(({ isAboutCode }) => isAboutCode);
   }
 
-  /** The replies given since the last call. */
   takeReplies(): TicketReply[] {
     return this.#replies?.splice(0) ?? [];
   }
 
-  /** What the code has shown and tagged since the last call. The first call includes what it did in the replay. */
+  /** Drains the changes from `show` and `tag`, including those made during replay. */
   takeLabels(): LabelChanges | undefined {
     const labels = this.#labels;
     this.#labels = undefined;
     return labels;
   }
 
-  /** The warnings since the last call. */
   takeWarnings(): readonly Warning[] | undefined {
     const warnings = this.#warnings;
     this.#warnings = undefined;

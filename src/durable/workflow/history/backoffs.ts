@@ -1,15 +1,16 @@
 /**
- * The ends of the stored back-offs of a workflow. Every change of a history asks for their number and for the earliest,
- * so they have an index: to search them would be quadratic when all steps of a wide fan-out fail.
+ * Indexes the retry times of a workflow's stored back-offs. Every history change needs their count and the earliest
+ * time, so scanning would be quadratic when all steps of a wide fan-out fail.
+ *
  * @module
  */
 
 import { Heap } from "../../../internal/data/heap.ts";
 
-/** Times in ms since 1970, by the key of their task. Only this module may change them. */
+/** Retry times as Unix time in ms, by task key. Only this module may change them. */
 export type Backoffs = Record<string, number>;
 
-/** A time that was removed stays in both heaps until it is the earliest. */
+/** A min-heap with lazy deletion: a removed time stays in both heaps until it is the earliest. */
 interface Index {
   readonly added: Heap<number>;
   readonly removed: Heap<number>;
@@ -41,14 +42,13 @@ export function setBackoff(backoffs: Backoffs, key: string, retryAt: number | un
   }
 }
 
-/** How many there are. */
 export function countBackoffs(backoffs: Backoffs | undefined): number {
   if (backoffs === undefined) return 0;
   const { added, removed } = indexOf(backoffs);
   return added.size - removed.size;
 }
 
-/** When the first of them ends; `Infinity` if there is none. */
+/** Returns the earliest retry time, or `Infinity` if there is none. */
 export function earliestBackoff(backoffs: Backoffs | undefined): number {
   return (backoffs && indexOf(backoffs).added.peek()) ?? Infinity;
 }

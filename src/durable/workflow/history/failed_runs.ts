@@ -1,5 +1,6 @@
 /**
- * What a key keeps of its failed runs when it runs again.
+ * Keeps a bounded record of earlier failed runs when a workflow key is run again.
+ *
  * @module
  */
 
@@ -26,7 +27,7 @@ export function latestOf(runs: readonly FailedRun[], since: number): FailedRun[]
   return kept.length === 0 ? undefined : kept;
 }
 
-/** The encoded messages that a run has received, other than questions. */
+/** The encoded messages that a run has received, excluding asks. */
 export function receivedBy({ entries }: HistoryView): string[] {
   const receives = new Set(
     entries.flatMap((one) => "asked" in one && one.asked.kind === "receive" ? one.asked.name : []),

@@ -19,31 +19,31 @@ export interface ForkOrigin {
   readonly key: string;
 }
 
-/** A page of what a fork begins with. */
+/** One page of the history that is copied into a fork. */
 export interface ForkPage {
-  /** The position of its first entry, and the number of entries in all pages. */
+  /** The index of the page's first entry, out of `total` entries in all pages. */
   readonly after: number;
   readonly total: number;
   readonly entries: readonly Entry[];
-  /** How many of all entries the code had processed. The later ones are outcomes of what was running then. */
+  /** How many copied entries the code had processed. The rest are outcomes of commands that were in flight. */
   readonly heard: number;
   /** If some of the copied steps run again: how many steps come before them. See `History.admitted`. */
   readonly admitted?: number | undefined;
   readonly input: string | undefined;
   readonly scheduledAt?: number | undefined;
-  /** The rule of the original, in case the copied part has its return or its `Rejection`. */
+  /** Whether the original ended in strict mode, which matters if the copy includes its return or `Rejection`. */
   readonly isStrict?: true | undefined;
   /** Distinguishes the original from a later workflow with the same key. */
   readonly endedAt: number | undefined;
   /** The first of the copied steps that has an undo. Every fork that copies such a step has this one. */
   readonly undoable: string | undefined;
-  /** The key of the fork that has copied such a step already. */
+  /** The key of an earlier fork that has already copied an undoable step. */
   readonly owner: string | undefined;
 }
 
 /**
- * What the original knows of one call of `fork`. That is `"begun"` before the first page is written, and then `"made"`,
- * or `"dropped"` if the key was taken.
+ * The original workflow's record of one `fork` call. The state is `"begun"` before the first page is written, and then
+ * `"made"`, or `"dropped"` if the target key was taken.
  */
 export interface ForkNote {
   readonly id: string;
@@ -51,7 +51,7 @@ export interface ForkNote {
   readonly to: string;
   readonly state: "begun" | "made" | "dropped";
   readonly undoable?: string | undefined;
-  /** See `ForkPage.heard`. Earlier releases do not say it. */
+  /** The fork's `ForkPage.heard`. Earlier releases omit this field. */
   readonly copied?: number | undefined;
 }
 
@@ -95,9 +95,9 @@ function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
 }
 
 /**
- * Lets a fork begin, unless another has the same steps: either could undo what the other relies on.
+ * Checks that no other fork has copied the same undoable steps, since either could undo what the other relies on.
  *
- * @throws {Rejection} If it cannot begin.
+ * @throws {Rejection} If the fork cannot start.
  */
 export function checkBegin(history: HistoryView, note: ForkNote, endedAt: number | undefined): void {
   const { id, to, undoable, copied } = note;
@@ -134,13 +134,13 @@ export function refuseFork(why: string): never {
 /** What a fork takes from its original. */
 export interface Copied {
   readonly all: Entry[];
-  /** The position of the command from which it runs. */
+  /** The index of the command from which the fork runs. */
   readonly position: number;
-  /** How many entries are copied in a row. The later ones are outcomes of what was running then. */
+  /** The length of the copied prefix. Later entries are outcomes of commands that were in flight at its end. */
   readonly heard: number;
   /** The steps that are copied only to keep the order of the others. They run again, with new idempotency keys. */
   readonly repeated: ReadonlySet<string>;
-  /** What the fork repeats although it succeeded beside the failed step, including children that had begun there. */
+  /** The commands concurrent with the failed step that the fork repeats, although they succeeded or had started. */
   readonly unkept: readonly string[];
 }
 
@@ -167,7 +167,7 @@ export function copiedBefore(history: HistoryView, from: string): Copied {
   }
   for (const entry of entries.slice(heard)) {
     if (!("settled" in entry) || isNotBegun(entry.settled) || repeated.has(entry.settled.name)) continue;
-    // A child that was refused meanwhile may only have been undone with its parent.
+    // Do not copy a child's rejection, which may only mean that the child was undone with its parent.
     if (entry.settled.refusal !== undefined && !pending.get(entry.settled.name)) continue;
     if (pending.delete(entry.settled.name)) all.push(withoutWinners(entry));
   }
@@ -210,7 +210,7 @@ function keptCommands({ all, repeated }: Copied): Command[] {
   return commands.filter(({ name }) => !refused.has(name) && !repeated.has(name));
 }
 
-/** The position of the command that a user has named. Refuses a name that means none, or several. */
+/** Returns the index of the command named `from`. Throws if the name is unknown or ambiguous. */
 function positionOf(entries: readonly Entry[], from: string): number {
   const exactly = (name: string) => entries.findIndex((entry) => "asked" in entry && entry.asked.name === name);
   const find = (name: string) => exactly(name) < 0 ? exactly(waitLabel(name)) : exactly(name);
@@ -222,9 +222,9 @@ function positionOf(entries: readonly Entry[], from: string): number {
   return position;
 }
 
-/** An entry of the workflow `key`, as its fork has it. */
+/** Copies an entry of the workflow `key` for use in a fork. */
 export function copyOf(entry: Entry, key: string): Entry {
   if ("asked" in entry) return { ...entry, asked: { copiedFrom: key, ...entry.asked } };
-  // The sender of a message waits for the reply of the original.
+  // Drop the reply id, because the sender awaits a reply from the original workflow.
   return "settled" in entry ? { ...entry, settled: { ...entry.settled, ticket: undefined } } : entry;
 }

@@ -1,5 +1,6 @@
 /**
- * Finds what has succeeded beside a failed step, so that a fork from that step does not repeat it.
+ * Finds the commands that succeeded concurrently with a failed step, so that a fork does not repeat them.
+ *
  * @module
  */
 
@@ -8,22 +9,18 @@ import { type Command, COMMANDS, type Entry, isNotBegun } from "./commands.ts";
 
 /** The part of a history, from a failed step on, that a fork from that step copies too. */
 export interface Siblings {
-  /** The position after its last entry. */
+  /** The exclusive end index of the copied entries. */
   readonly end: number;
-  /** Its steps whose effect no longer stands, and which therefore run again. */
+  /** The copied steps that have no result or were undone, and therefore run again. */
   readonly repeated: ReadonlySet<string>;
-  /**
-   * The other children that have begun and must run again, and the commands whose effect stands but which cannot be
-   * copied, because such a child precedes them.
-   */
+  /** The other started children that must run again, and successful commands after a failed child. */
   readonly unkept: readonly string[];
 }
 
 /**
- * Whatever the code asked for before it could know of the failure at `position` cannot depend on that failure. That
- * part of the history ends at the first outcome that may differ in the fork: that of a wait, a failure, or an undone
- * step. It is copied up to the last command whose effect stands. Nothing is copied if the command at `position` has a
- * result.
+ * Finds the commands issued before the code could see the failure at `position`, which cannot depend on it. The search
+ * ends at the first outcome that may differ in the fork: that of a wait, a failure or an undone step. The copy extends
+ * to the last successful command, and is empty if the command at `position` has a result.
  */
 export function besideFailed(entries: readonly Entry[], position: number, undone: ReadonlySet<string>): Siblings {
   const results = new Set<string>();
@@ -57,7 +54,7 @@ export function besideFailed(entries: readonly Entry[], position: number, undone
   return { end, repeated: new Set(failed.filter(({ at }) => at < end).map(({ name }) => name)), unkept };
 }
 
-/** The warning for a fork from the command `from` that has such commands. */
+/** The warning that a fork from `from` repeats concurrent commands which had succeeded or started. */
 export function unkeptWarning(from: string, [first, ...others]: readonly string[]): Warning {
   const names = others.length === 0 ? `"${first}"` : `"${first}" and ${others.length} more`;
   return {

@@ -12,13 +12,13 @@ import { SHOWN_LENGTH_MAX, TAG_NAME_LENGTH_MAX, TAG_VALUE_LENGTH_MAX, TAGS_MAX }
 /** The tags of a workflow, by name. */
 export type Tags = Readonly<Record<string, string>>;
 
-/** The stored labels of a workflow. `shown` is the text of a value. */
+/** The values that a workflow has set with `show` (encoded) and `tag`. */
 export interface Labels {
   readonly shown?: string | undefined;
   readonly tags?: Tags | undefined;
 }
 
-/** Changes to them. What is absent stays as it is; an empty `shown` and an undefined tag are removed. */
+/** A patch to `Labels`. Absent fields are unchanged; an empty `shown` or an undefined tag removes the value. */
 export interface LabelChanges {
   readonly shown?: string | undefined;
   readonly tags?: ReadonlyMap<string, string | undefined> | undefined;
@@ -53,7 +53,7 @@ export function tagging(tags: Readonly<Record<string, string | undefined>>): Lab
   return { tags: new Map(entries) };
 }
 
-/** The tags that the option `tags` gives a workflow, or why it gives none. */
+/** Computes a workflow's initial tags with the `tags` option. Returns an error if that fails. */
 export function firstTags(tagsOf: () => Readonly<Record<string, string | undefined>>): Tags | HeldError {
   try {
     const given = tagsOf();
@@ -65,7 +65,7 @@ export function firstTags(tagsOf: () => Readonly<Record<string, string | undefin
   }
 }
 
-/** A database must be able to index the text as it is. */
+/** Throws unless `text` is a string that a database can index unchanged. */
 function checkText(text: unknown, what: string, lengthMax: number): void {
   if (typeof text !== "string") {
     throw new TypeError(
@@ -80,7 +80,7 @@ function checkText(text: unknown, what: string, lengthMax: number): void {
   }
 }
 
-/** The changes of two calls in a row. */
+/** Merges two patches. The second takes precedence. */
 export function combined(first: LabelChanges | undefined, second: LabelChanges): LabelChanges {
   const tags = second.tags && new Map([...first?.tags ?? [], ...second.tags]);
   return { shown: second.shown ?? first?.shown, tags: tags ?? first?.tags };
@@ -100,7 +100,7 @@ export function changed(stored: Labels, changes: LabelChanges | undefined): Labe
   return { shown, tags: Object.fromEntries(tags) };
 }
 
-/** The error for code that has set too many tags. They add up, also through `again`. */
+/** Returns an error if there are too many tags. Tags accumulate, even across `again`. */
 export function tooManyTags(labels: Labels | undefined): HeldError | undefined {
   const count = labels?.tags === undefined ? 0 : Object.keys(labels.tags).length;
   if (count <= TAGS_MAX) return undefined;

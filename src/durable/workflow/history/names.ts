@@ -7,7 +7,7 @@
 const WAIT_SIGN = "~";
 const NUMBER_SIGN = "#";
 
-/** The label of a `sleep` or a `receive` that users know by this text. */
+/** Adds the prefix that marks the stored label of a `sleep` or `receive`. */
 export function waitLabel(text: string): string {
   return WAIT_SIGN + text;
 }
@@ -22,12 +22,12 @@ export function labelInBranch(prefix: string, label: string, isWait: boolean): s
   return isWait ? waitLabel(prefix + shownName(label)) : prefix + label;
 }
 
-/** The name of a later use of a label. */
+/** Returns the name for a repeated label, such as `pay#2`. */
 export function numbered(label: string, number: number): string {
   return `${label}${NUMBER_SIGN}${number}`;
 }
 
-/** A name without its number, if it has one. */
+/** Strips the number from a name such as `pay#2`. */
 export function labelOf(name: string): string {
   // Most names have no number, and V8 finds that out much faster with `includes` than with `lastIndexOf`.
   if (!name.includes(NUMBER_SIGN)) return name;
@@ -37,7 +37,7 @@ export function labelOf(name: string): string {
   return hasNumber ? name.slice(0, at) : name;
 }
 
-/** The number of a name that has one. */
+/** Extracts the number from a name such as `pay#2`. */
 export function numberOf(name: string): number {
   return Number(name.slice(name.lastIndexOf(NUMBER_SIGN) + NUMBER_SIGN.length));
 }

@@ -8,18 +8,18 @@
 
 import type { Entry, Seen, Stimulus } from "./commands.ts";
 
-/** What the code has read, by the key of the reaction in which it did: {@linkcode AT_START}, or `reactionKey`. */
+/** The recorded times and random values, keyed by {@linkcode AT_START} or {@linkcode reactionKey}. */
 export type SeenByReaction = Readonly<Record<string, Seen>>;
 
-/** The key of what the code does before its first stimulus. */
+/** The key for values that the code reads before its first outcome or cancel. */
 export const AT_START = "start";
 
-/** The key of what the code does when it gets this stimulus. It is unique within a history. */
+/** Returns the key for values that the code reads after this outcome or cancel. It is unique within a history. */
 export function reactionKey(stimulus: Stimulus & Entry): string {
   return "settled" in stimulus ? `after ${stimulus.settled.name}` : `cancel ${stimulus.at}`;
 }
 
-/** Puts what the code has read on the entries that it was reacting to. Those are nearly always the last ones. */
+/** Attaches recorded times and random values to the entries that resumed the code, usually the last ones. */
 export function attachSeen(entries: Entry[], seen: SeenByReaction): void {
   const left = new Map(Object.entries(seen));
   if (left.delete(AT_START) && entries.length > 0) entries[0] = { ...entries[0]!, seenAtStart: seen[AT_START] };

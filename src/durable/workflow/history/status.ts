@@ -1,5 +1,6 @@
 /**
- * What users are shown of a workflow.
+ * Derives the public `WorkflowStatus` from a summary.
+ *
  * @module
  */
 
@@ -34,7 +35,6 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
   };
 }
 
-/** The `kind` of the status of a workflow. */
 export function statusKindOf(life: Life, held: Hold | undefined): WorkflowStatus["kind"] {
   switch (phaseOf(life)) {
     case "unstarted":

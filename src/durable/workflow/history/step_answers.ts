@@ -1,9 +1,10 @@
 /**
- * When the answers that durable actors keep for a step may all go; see `store/ended_steps.ts`.
+ * Decides when to delete the answers that durable actors cache to deduplicate a step; see `store/ended_steps.ts`.
  *
- * A fork continues the steps that were running in the part that it copies, under their old idempotency keys. So a
- * terminated workflow keeps its answers for as long as it can be forked. Forks do not know of each other, so neither
- * they nor their original remove all answers to a step that was copied.
+ * A fork resumes the copied steps that were running, with their old idempotency keys, so a terminated workflow keeps
+ * its answers while it can be forked. Forks do not know of each other, so neither they nor the original delete all
+ * answers to a copied step.
+ *
  * @module
  */
 
@@ -12,12 +13,12 @@ import type { AnsweredId } from "../../store/turn.ts";
 import { type Command, hasUndo, undoIdOf } from "./commands.ts";
 import { type HistoryView, isTerminated } from "./lifecycle.ts";
 
-/** Whether a step or its undo may have answers that only this workflow needs. An undo belongs to one fork at most. */
+/** Whether a step or undo may have cached replies that only this workflow needs. Forks never share an undo. */
 export function ownsAnswers({ isTransaction, copiedFrom }: Command, isUndo: boolean): boolean {
   return !isTransaction && (isUndo || copiedFrom === undefined);
 }
 
-/** The answers to the steps and undos that `terminate` has interrupted, for the turn that removes their history. */
+/** Lists the cached replies to steps and undos that `terminate` interrupted, to be deleted with the history. */
 export function interruptedAnswers(history: HistoryView): AnsweredId[] {
   if (!isTerminated(history)) return [];
   const { entries, forks = [] } = history;

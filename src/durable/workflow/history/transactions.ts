@@ -23,9 +23,7 @@ export function asksForTransaction(entry: Entry): boolean {
   return "asked" in entry && entry.asked.isTransaction === true;
 }
 
-/**
- * The transactions whose undo may have begun: those that this process is `undoing`, those with attempts, and the next.
- */
+/** The transactions whose undo may have started: those in `undoing`, those with attempts, and the next one due. */
 export function undosInDoubt(history: Known, undoing: readonly string[] = []): string[] {
   const done = new Set(history.undone);
   for (const entry of history.entries) {

@@ -1,5 +1,6 @@
 /**
- * What the `run` table says of the workflows of one kind in one shard.
+ * An in-memory summary of the `run` table for one workflow kind in one shard.
+ *
  * @module
  */
 
@@ -12,7 +13,7 @@ import { isLastPage } from "../../store/store.ts";
 import { keyOf } from "../../store/turn.ts";
 import type { Backfill } from "./backfill.ts";
 
-/** A row that a turn at `position` has stored. */
+/** A committed change to a `run` row, with the shard's commit `position`. */
 interface Stored {
   readonly key: string;
   readonly change: RunChange;
@@ -20,10 +21,10 @@ interface Stored {
 }
 
 /**
- * Keeps the counts and the held workflows of one kind in one shard, as the `run` table has them.
+ * Caches the unfinished count and the held workflows of one kind in one shard.
  *
- * It reads them when the shard opens, and then follows its commits. Only the owner of a shard writes, so the figures
- * stay exact without further reads. Rows that are behind are filled in the background.
+ * The cache is loaded from the `run` table when the shard opens, and updated from each commit. Only the shard's owner
+ * writes, so it stays exact without further reads. Missing or stale rows are backfilled in the background.
  */
 export class RunIndex {
   /** Why workflows are held, by key. */
@@ -32,7 +33,7 @@ export class RunIndex {
   readonly #shard: Shard;
   readonly #backfill: Backfill;
   #unfinished = 0;
-  /** The position of the shard when it was counted. */
+  /** The shard's commit position when the counts were read. They include all changes up to it. */
   #countedAt = 0;
   /** The rows that were stored since the current read began. */
   #meanwhile: Stored[] | undefined;
@@ -41,7 +42,7 @@ export class RunIndex {
   #failures = 0;
   #retry: ClockTimer | undefined;
 
-  /** Begins with {@linkcode RunIndex.refresh}. */
+  /** The index is empty until {@linkcode RunIndex.refresh} is called. */
   constructor(kind: string, shard: Shard, backfill: Backfill) {
     this.#kind = kind;
     this.#shard = shard;
@@ -54,7 +55,7 @@ export class RunIndex {
     return Math.max(this.#unfinished, this.held.size);
   }
 
-  /** Takes a row that was stored. */
+  /** Applies a committed change of a `run` row. */
   stored(stream: string, change: RunChange, position: number): void {
     const stored = { key: keyOf(stream), change, position };
     this.#meanwhile?.push(stored);
@@ -68,7 +69,7 @@ export class RunIndex {
     if (this.#isRefreshing || !this.#shard.isOpen) return;
     this.#isRefreshing = true;
     this.#isStale = false;
-    // Store errors are reported through commits.
+    // Retry without reporting the error, because failing commits already report store errors.
     this.#readAndFill().then((isDone) => this.#refreshed(isDone), () => this.#refreshed(false));
   }
 
@@ -87,9 +88,9 @@ export class RunIndex {
     this.#retry = this.#shard.clock.schedule(delayMs, () => this.refresh());
   }
 
-  /** Returns whether nothing is left to do. */
+  /** Loads the counts, and backfills the table if necessary. Returns `false` if a retry is needed. */
   async #readAndFill(): Promise<boolean> {
-    // An import ends this claim, so a pass that it overlaps cannot mark the rows as complete.
+    // Capture the claim first. An import invalidates it, so a concurrent backfill cannot mark the table complete.
     const { store, gate: { claim } } = this.#shard;
     if (await this.#read()) return true;
     const isComplete = await this.#backfill.fill(this.#shard);
@@ -98,7 +99,7 @@ export class RunIndex {
     return await this.#read() || !isComplete;
   }
 
-  /** Returns whether the rows are up to date. */
+  /** Loads the counts and the held workflows. Returns `false` if the table needs a backfill. */
   async #read(): Promise<boolean> {
     const { store } = this.#shard;
     const meanwhile: Stored[] = this.#meanwhile = [];

@@ -14,11 +14,11 @@ import { statusKindOf } from "../history/status.ts";
 import { RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../limits.ts";
 import type { ListedWorkflow } from "./list.ts";
 
-/** Something that is true of a workflow beside its status, and that it can be found by. */
+/** A boolean property, such as being paused, by which workflows can be filtered. */
 interface Flag {
-  /** Stands for it among the tags of a row. */
+  /** The tag that represents the flag in a `run` row. */
   readonly tag: string;
-  /** The statuses in which it can be true. */
+  /** The statuses in which the flag can be set. */
   readonly statuses: readonly RunRow["status"][];
 }
 
@@ -36,14 +36,14 @@ export function tagOf(name: string, value: string): string {
   return JSON.stringify([name, value]);
 }
 
-/** The fields of a history that its row is made from, besides its status. Each is replaced whenever it changes. */
+/** The history fields that determine a `run` row, besides the status. They are immutable, so `===` finds changes. */
 export type RowSources = Pick<HistoryView, "version" | "failure" | "tags"> & {
   readonly held: Hold | undefined;
   readonly isPaused: boolean;
   readonly errors: string | undefined;
 };
 
-/** Those fields as they are now. */
+/** Captures the history fields that determine the workflow's `run` row. */
 export function rowSourcesOf(history: HistoryView): RowSources {
   const { version, failure, tags } = history;
   return {
@@ -56,7 +56,7 @@ export function rowSourcesOf(history: HistoryView): RowSources {
   };
 }
 
-/** Whether none of them has changed. */
+/** Whether the history `b` still has the field values captured in `a`. */
 export function hasSameSources(a: RowSources, b: HistoryView): boolean {
   return a.version === b.version && a.held === holdOf(b) && a.failure === b.failure && a.isPaused === isPaused(b) &&
     a.tags === b.tags && a.errors === failingErrorsOf(b);
@@ -98,10 +98,7 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
   };
 }
 
-/**
- * The tags and flags in a row. A node of format 2 changes only the status, so a flag may not apply to the status any
- * more.
- */
+/** Parses a row's tags and flags. Ignores stale flags, which format 2 nodes leave when they change the status. */
 export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FLAGS> {
   const all: readonly string[] = JSON.parse(row.tags);
   const has = ({ tag, statuses }: Flag): boolean => all.includes(tag) && statuses.includes(row.status);
@@ -109,7 +106,6 @@ export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typ
   return { tags, isPaused: has(FLAGS.isPaused), isFailing: has(FLAGS.isFailing) };
 }
 
-/** The errors in a row. */
 export function errorsOf({ status, text }: FoundRun): Pick<ListedWorkflow, "error" | "otherErrors"> {
   if (text === "") return {};
   const all: string = JSON.parse(text);

@@ -1,5 +1,6 @@
 /**
- * The option `delay` of a kind.
+ * Validates and evaluates the `delay` option of a workflow kind.
+ *
  * @module
  */
 
@@ -25,7 +26,7 @@ export function checkDelay(kind: string, delay: WorkflowOptions<unknown, unknown
   return () => delay;
 }
 
-/** When a workflow is due for which that function has returned `delay`, in ms since 1970. */
+/** Converts the result of the `delay` option to a Unix time in ms, or returns an error if it is invalid. */
 export function endOfDelay(delay: unknown, startedAt: number): number | HeldError {
   if (delay === undefined || delay === null) return startedAt;
   if (delay instanceof Date && !Number.isNaN(delay.getTime())) return delay.getTime();

@@ -1,5 +1,6 @@
 /**
- * What the journal of a workflow does for its output.
+ * Issues fencing tokens for a workflow's output stream, and deletes that stream.
+ *
  * @module
  */
 
@@ -11,7 +12,7 @@ import { type HistoryView, isUnderWay } from "../history/lifecycle.ts";
 import { type Expire, OUTPUTS } from "../output/actor.ts";
 import type { JournalTurn } from "./turn.ts";
 
-/** Issues the next token, unless the workflow is over. With the first one, the output begins to watch for the end. */
+/** Issues a fencing token, unless the workflow has ended. The first also subscribes the output actor to the end. */
 export function issueToken(turn: JournalTurn): WriteToken | undefined {
   const { ctx, self, history } = turn;
   if (!isUnderWay(history)) return undefined;

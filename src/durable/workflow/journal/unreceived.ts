@@ -17,7 +17,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
   const isStarted = phaseOf(history) !== "unstarted";
   const isFollowed = hasNextRun(history);
   const left = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowed);
-  // A sender that waits for a reply is told anyway.
+  // Skip asks, because their senders get an error anyway.
   const lost = [...takenInVain(history), ...left].filter(({ ticket }) => ticket === undefined);
   if (lost.length === 0) return;
   const source = isStarted ? "receive" : "tell";
@@ -30,7 +30,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
   }
 }
 
-/** The message that has left the inbox, if the code was dropped before it could react to it. */
+/** Returns the message that a `receive` consumed, if the code was abandoned before it could process it. */
 function takenInVain({ entries, heard }: HistoryView): KeptMessage[] {
   const next = entries[heard];
   if (next === undefined || !("settled" in next) || next.settled.value === undefined) return [];
@@ -40,9 +40,7 @@ function takenInVain({ entries, heard }: HistoryView): KeptMessage[] {
   return entries.some(isItsReceive) ? [{ message: decode(value), ticket }] : [];
 }
 
-/**
- * Warns if the latest message stays in the inbox although the code has a callback for it, such as one that sets a flag.
- */
+/** Warns if the latest message stays in the inbox because its `receive` lost a race, despite a `then` callback. */
 export function warnIfPassedOver({ ctx, host, history: { open, inbox } }: JournalTurn): void {
   if (inbox.length === 0) return;
   const { message } = envelopeOf(inbox.at(-1)!);

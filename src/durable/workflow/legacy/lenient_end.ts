@@ -1,25 +1,26 @@
 /**
- * How the code of a kind that is not strict ends. Frozen: stored histories and released programs depend on it.
+ * How the code of a non-strict kind ends. Do not change this: stored histories and released programs depend on it.
  *
- * It ends as a plain async function would: after the return, its other parts continue with their steps. Only their
- * waits are dropped, and never settle. A cancel rejects all pending calls at once, and later steps still run. So that
- * no work is lost in silence, a second execution of the code looks ahead for steps that nothing awaits.
+ * As with a plain async function, concurrent code keeps running steps after the return. Only its waits are dropped, and
+ * never settle. A cancel rejects all pending calls immediately, and later steps still run. To avoid losing work
+ * silently, a speculative second execution looks for steps that nothing awaits.
+ *
  * @module
  */
 
 import type { Warning } from "../api/warning.ts";
 import { type Command as StoredCommand, COMMANDS } from "../history/commands.ts";
 
-/** The remedy for work that nobody awaits, as a part of the reason for a hold. */
+/** The advice appended to the error when a workflow is held for work that it does not await. */
 const STRICT_HINT = "(await it, or host the kind with { strict: true })";
 
-/** Below this number of pending steps, each change of their number triggers a look ahead. */
+/** Below this number of pending steps, each change in the number repeats the check for unawaited steps. */
 const FEW_STEPS = 10;
 
-/** How many sleeps in a row a look ahead skips. */
+/** How many consecutive sleeps the check for unawaited steps skips. */
 const SLEEPS_AHEAD_MAX = 3;
 
-/** As much of a pending command as is used here. */
+/** The subset of a pending command that this module uses. */
 interface Command {
   readonly kind: StoredCommand["kind"];
   readonly name: string;
@@ -28,20 +29,20 @@ interface Command {
   reject(error: unknown): void;
 }
 
-/** An execution of the code. */
+/** What `LenientEnd` needs from its replay. */
 export interface LenientHost<C extends Command> {
-  /** The current option of the kind. A workflow that has begun to end in this way keeps doing so after a deployment. */
+  /** The kind's current option. It may be `true` if the workflow started to end before a deployment set it. */
   readonly strict: boolean | undefined;
   /** The commands that the code waits for. */
   readonly pending: { remove(command: C): void };
   /** The pending steps outside of `race`, `map` and `shield`. */
   steps(): C[];
-  /** Lets a command throw at once, while its work continues with all its retries. */
+  /** Rejects a command's promise immediately, while its work continues with all retries. */
   abandon(command: C, error: Error): void;
   warn(warning: Warning): void;
   /** Lets the code run until it waits again. */
   activate(act: () => void): Promise<void>;
-  /** An error that the code may be given. */
+  /** Creates a `CancelledError` that is attributed to this execution. */
   newError(reason: string): Error;
   /** The errors that the code has left unhandled, apart from those of functions that `race` or `map` cancelled. */
   unhandled(): Promise<unknown[]>;
@@ -64,33 +65,33 @@ export class LenientEnd<C extends Command> {
   readonly #host: LenientHost<C>;
   /** The waits whose outcome the code will not get, by name. */
   readonly #dropped: Map<string, C> = new Map();
-  /** How many steps were pending at the last look ahead. */
+  /** How many steps were pending at the last check for unawaited steps. */
   #probedSteps = 0;
 
   constructor(host: LenientHost<C>) {
     this.#host = host;
   }
 
-  /** The dropped waits. Only a cancel settles them. */
+  /** The waits that were abandoned when the code ended. Only a cancel settles them. */
   get dropped(): C[] {
     return [...this.#dropped.values()];
   }
 
-  /** Whether a late command is issued as usual. If not, it is dropped. */
+  /** Whether to issue a command that comes after a cancel or a return. Waits are dropped instead. */
   admits(command: C): boolean {
     if (isWait(command)) this.#dropped.set(command.name, command);
     else if (this.#host.strict === undefined) this.#host.warn(lateStepWarning(command.name));
     return !isWait(command);
   }
 
-  /** A command that is pending at the return. */
+  /** Handles a command that is pending at the return: a wait is dropped, and other commands continue. */
   leave(command: C): void {
     if (!isWait(command)) return;
     this.#host.pending.remove(command);
     this.#dropped.set(command.name, command);
   }
 
-  /** A command that is pending or dropped at a cancel. */
+  /** Rejects a pending or dropped command because the workflow was cancelled. */
   cancel(command: C, error: Error): void {
     this.#host.abandon(command, error);
     if (isWait(command)) this.#dropped.set(command.name, command);
@@ -109,7 +110,7 @@ export class LenientEnd<C extends Command> {
     return this.#findUnawaitedStep(0).then((name) => name === undefined);
   }
 
-  /** Why the workflow is held, if its code has ended without handling an error of this source. */
+  /** Returns the reason to hold a workflow that ended with an unhandled error from `source`. */
   faultOfUnhandled(source: string): string | undefined {
     return this.#host.strict ? undefined : `its code does not await ${source} ${STRICT_HINT}`;
   }
@@ -128,8 +129,8 @@ export class LenientEnd<C extends Command> {
   }
 
   /**
-   * Looks ahead in a second execution of the code: skips some sleeps, lets all pending steps fail, and returns the name
-   * of the first if a failure stays unhandled. That tells a missing `await` from a lost race.
+   * Speculatively runs a copy of the execution: skips some sleeps, fails all pending steps, and returns the first
+   * step's name if a failure goes unhandled. This distinguishes a missing `await` from a lost race.
    */
   async #findUnawaitedStep(sleeps: number): Promise<string | undefined> {
     const copy = await this.#host.copy();

@@ -12,12 +12,11 @@ import type { Selector } from "../history/commands.ts";
 import { selects } from "../history/inbox.ts";
 import { type Contest, type ParticipantWatcher, RaceParticipant, type Thenable } from "./race_participant.ts";
 
-/** Why such a message is reported. */
+/** The error text for a message that was consumed by the loser of a race. */
 export const LOST_TO_RACE: string =
   "The message has gone to an async function that had lost a race, while another receive() " +
   "waits for it: give the receive() a timeout, or call the function once and race its promise again";
 
-/** An execution of the code. */
 export interface LostMessagesHost {
   /** Whether the code is running. */
   readonly isActive: boolean;
@@ -32,9 +31,9 @@ interface Suspect {
 /** Finds the messages that the losers of a plain race have received in one execution of a workflow's code. */
 export class LostMessages implements ParticipantWatcher {
   readonly #host: LostMessagesHost;
-  /** The message of this activation, until the code uses it. */
+  /** The message just delivered, until the code replies or issues a command other than `receive`. */
   #unused: AnyMessage | undefined;
-  /** The promises that were fulfilled in this activation, after they had lost a race. */
+  /** The promises that had already lost a race, and were fulfilled since the code last resumed. */
   #losers: RaceParticipant[] | undefined;
   #suspects: Suspect[] | undefined;
   #found: string[] | undefined;
@@ -43,7 +42,7 @@ export class LostMessages implements ParticipantWatcher {
     this.#host = host;
   }
 
-  /** A promise enters a race. Returns what the race gets in its place. */
+  /** Tracks a promise that is passed to a combinator, and returns the thenable to use in its place. */
   enter(promise: Promise<unknown>, race: Contest): Thenable {
     return RaceParticipant.enter(promise, race, this);
   }
@@ -52,17 +51,17 @@ export class LostMessages implements ParticipantWatcher {
     if (this.#host.isActive) (this.#losers ??= []).push(participant);
   }
 
-  /** The code gets a message. */
+  /** Records the message that is about to be delivered to the code. */
   received(message: AnyMessage): void {
     this.#unused = message;
   }
 
-  /** The code has replied, or has asked for anything but another message. */
+  /** Marks the last message as used, because the code replied or issued a command other than `receive`. */
   used(): void {
     this.#unused = undefined;
   }
 
-  /** After an activation: judges the suspects by the `receive` calls that are waiting. */
+  /** Called when the code blocks. A message that only race losers got is lost if a pending `receive` matches it. */
   judge(pending: { waitingSelectors(): readonly Selector[] }): void {
     if (this.#losers && this.#unused) (this.#suspects ??= []).push({ message: this.#unused, losers: this.#losers });
     this.#unused = this.#losers = undefined;

@@ -6,13 +6,13 @@
 
 import { WAITS_MAX } from "../limits.ts";
 
-/** A call of a combinator of `Promise`. */
+/** A call of `Promise.race` or another combinator. */
 export interface Contest {
-  /** Whether its result is known, or is not needed any more. */
+  /** Whether the combinator has settled, or its result is no longer needed. */
   readonly isOver: boolean;
 }
 
-/** The execution in which a promise enters a race. */
+/** Observes the plain promises that one workflow execution passes to combinators. */
 export interface ParticipantWatcher {
   /** The promise was fulfilled after its race was over. */
   lost(participant: RaceParticipant): void;
@@ -20,21 +20,21 @@ export interface ParticipantWatcher {
 
 type ThenCallback = (value: unknown) => unknown;
 
-/** Notes the result of the promise that is its `this`, and passes it on to the handler of a race. */
+/** Records that the promise `this` was fulfilled, and forwards the value to the combinator's handler. */
 type Relay = (this: object, handler: ThenCallback, value: unknown) => void;
 
-/** As much of a promise as a combinator uses. */
+/** The subset of a promise that a combinator uses. */
 export interface Thenable {
   then(fulfilled: ThenCallback, rejected: ThenCallback): unknown;
 }
 
 /**
- * A plain promise in a race. It gets a prototype that notices its later uses. A wide fan-out has 150,000 of them, so
- * this object is made only once something happens to the promise, and it shares the race's own call of `then`. A race
- * watches only as many promises as a workflow may have waits.
+ * Tracks a plain promise in a race, by giving it a prototype that detects later uses. A wide fan-out can have 150,000
+ * promises, so this object is created lazily, and shares the race's own `then` call. A race tracks at most `WAITS_MAX`
+ * promises.
  */
 export class RaceParticipant {
-  /** Whether a combinator is being called. What that does with a promise is not a use. */
+  /** Whether a combinator is running. Its accesses to a promise do not count as uses. */
   static isCombining: () => boolean;
 
   static readonly #byPromise: WeakMap<object, RaceParticipant> = new WeakMap();
@@ -48,18 +48,18 @@ export class RaceParticipant {
     },
   });
 
-  /** The latest race that it is in, unless that is its first. */
+  /** The most recent race that the promise entered; undefined while it has entered only one. */
   #race: Contest | undefined;
-  /** Whether it is used outside of a race, or has counted in one. */
+  /** Whether the promise was used outside a race, or entered another race after it was fulfilled. */
   #isUsed = false;
   #isFulfilled = false;
 
-  /** Whether nobody has used its result yet. */
+  /** Whether the promise's result is still unused. */
   get hasLost(): boolean {
     return !this.#isUsed;
   }
 
-  /** Notes that a promise enters a race, and returns what the race gets in its place. */
+  /** Tracks a promise that is passed to a combinator, and returns the thenable to use in its place. */
   static enter(promise: Promise<unknown>, race: Contest, watcher: ParticipantWatcher): Thenable {
     const prototype: unknown = Object.getPrototypeOf(promise);
     if (prototype === RaceParticipant.#prototype) {

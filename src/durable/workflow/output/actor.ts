@@ -16,13 +16,13 @@ import type { WriteToken } from "../history/history.ts";
 import type { WorkflowEnded } from "../history/watcher.ts";
 import { OUTPUT_KEPT_MS } from "../limits.ts";
 
-/** The kind of all outputs. The key of one is the stream of its workflow. */
+/** The built-in kind of output actors. Each is keyed by its workflow's `kind/key`. */
 export const OUTPUTS: BuiltIn = {
   name: OUTPUT_KIND,
   host: () => new HostedKind(OUTPUTS.name, () => new Output() as never, { isBuiltIn: true }),
 };
 
-/** Appends the chunks of an attempt from number `from` on. Sending it again does no harm. */
+/** Appends an attempt's chunks, starting at index `from`. The write is idempotent. */
 export interface Write extends Message<Written> {
   readonly type: "write";
   readonly token: WriteToken;
@@ -110,9 +110,9 @@ class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, Out
 }
 
 /**
- * Returns the stream of a workflow as the key of its output.
+ * Returns a workflow's `kind/key` for use as the key of its output actor.
  *
- * @throws {RangeError} If it is too long.
+ * @throws {RangeError} If the key is too long.
  */
 export function checkOutputKey(stream: string): string {
   if (stream.length <= KEY_LENGTH_MAX) return stream;
@@ -120,12 +120,12 @@ export function checkOutputKey(stream: string): string {
   throw new RangeError(`Cannot use the output of a workflow: ${rule}`);
 }
 
-/** The timer that deletes the output of a workflow. No other row of the output takes as much room in an index. */
+/** Identifies the expiry timer of a workflow's output, which has the longest index key of the output's rows. */
 export function outputTimerOf(workflow: string): [stream: string, name: Expire["type"]] {
   return [streamOf(OUTPUT_KIND, workflow), "expire"];
 }
 
-/** A step may be called `__proto__`. */
+/** Prefixes a step's name for use as an object key, because the name may be `__proto__`. */
 function keyOfStep(step: string): string {
   return `:${step}`;
 }
