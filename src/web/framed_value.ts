@@ -1,19 +1,20 @@
 /**
- * A frame around a value that many pages get.
+ * Frames a broadcast value without copying its text for each client.
+ *
  * @module
  */
 
 import { TAGGED } from "../spi.ts";
 
-/** As much of a string as is needed to send it in parts. */
+/** The subset of `string` that is needed to send a frame in parts. */
 export interface FrameText {
   readonly length: number;
   slice(start: number, end?: number): string;
 }
 
 /**
- * The text of a frame with one field besides its number. It refers to the text of its value, which all pages share. A
- * joined string would be copied whole for each page as soon as its first part is cut off.
+ * The text of a frame `{"n":…,"name":value}`, as a view over a value text that all clients share. A concatenated string
+ * would be flattened, and so copied for each client, when its first part is sliced off.
  */
 export class FramedValue implements FrameText {
   readonly length: number;

@@ -7,13 +7,13 @@ import { type ClientFailure, failed, refusal } from "./failure.ts";
 import { parseJson } from "./frames.ts";
 import type { NodeRequest } from "./node.ts";
 
-/** The bytes of a request. `parsed` is what a body parser has made of them. The stream fails if they are lost. */
+/** Streams a request body, rebuilding it from `parsed` if middleware consumed it. Fails if that is impossible. */
 export function bodyOf(incoming: NodeRequest, parsed: unknown): ReadableStream<Uint8Array> {
   // Parsers give `{}` or the like for an empty body, so the stream itself must say whether there was one.
   const wasRead = incoming.readableDidRead ||
     (incoming.readableEnded && Number(incoming.headers["content-length"]) > 0);
   const chunks = wasRead ? undefined : incoming[Symbol.asyncIterator]();
-  // It has no `cancel`, which would destroy the connection before the refusal is sent.
+  // Omit `cancel`, which would destroy the connection before an error response is sent.
   return new ReadableStream({
     async pull(out) {
       if (chunks === undefined) {
@@ -44,7 +44,7 @@ function bytesOf(parsed: unknown, { headers }: NodeRequest): Uint8Array {
   }
   const json = utf8(written);
   if (typeof parsed !== "string") return json;
-  // A text parser gives the JSON itself, and a JSON parser the string in it. Only the first is as long as the body.
+  // The string is either raw JSON from a text parser or a parsed JSON string. The body's length tells which.
   const text = utf8(parsed);
   if (text.length === length) return text;
   if (json.length === length || (json.length < length && parseJson(parsed) === undefined)) return json;

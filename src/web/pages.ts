@@ -1,5 +1,6 @@
 /**
- * The items of a subscription as text, encoded once for all readers that are in step.
+ * Encodes subscription items in batches, once for all subscribers at the same position.
+ *
  * @module
  */
 
@@ -14,15 +15,12 @@ export interface Item {
   readonly cursor?: string | undefined;
 }
 
-/**
- * Items that travel together. Either all of them have tags or none has, since a plain text does not escape names like
- * `$Date`.
- */
+/** A batch of items. All or none use type tags, because plain JSON does not escape keys such as `$Date`. */
 export class ItemPage {
   readonly items: readonly Item[];
-  /** Where the subscription resumes after them. That position may be past events that are not listed. */
+  /** The cursor at which to resume after these items. It may skip events that are not exposed. */
   readonly after: string | undefined;
-  /** Whether a client that reads tags was found to read it. */
+  /** Caches a successful check that clients which support type tags can read the items. */
   #isReadable = false;
   #fields: string | undefined;
   #frame: { readonly n: number; readonly text: string } | undefined;
@@ -33,7 +31,7 @@ export class ItemPage {
     this.after = after;
   }
 
-  /** Why a client cannot read it, if so. A page has either only items that no client can read, or none of them. */
+  /** Returns an error if the client cannot decode the items. Batches are uniform, so the first item decides. */
   errorFor(receiver: Receiver): Error | undefined {
     const text = this.items[0]?.text;
     if (text?.[0] !== TAGGED || (receiver.readsTags && this.#isReadable)) return undefined;
@@ -42,13 +40,13 @@ export class ItemPage {
     return error;
   }
 
-  /** As a frame of the subscription `n`. Pages that run the same code use the same number, and so share one text. */
+  /** Encodes the items as a frame for subscription `n`. Cached, since clients with the same code use the same `n`. */
   frameFor(n: number): string {
     if (this.#frame?.n !== n) this.#frame = { n, text: within(this.#asFields(), (fields) => `{"n":${n},${fields}}`) };
     return this.#frame.text;
   }
 
-  /** As the fields of a frame. It begins with `$` if they have tags. */
+  /** Encodes the items as the JSON fields of a frame, prefixed with `$` if they use type tags. */
   #asFields(): string {
     if (this.#fields !== undefined) return this.#fields;
     const after = this.after === undefined ? "" : `,"after":${JSON.stringify(this.after)}`;
@@ -56,7 +54,7 @@ export class ItemPage {
     return this.#fields = `${flag}"items":[${this.items.map(({ text }) => text.slice(flag.length)).join()}]${after}`;
   }
 
-  /** As server-sent events. */
+  /** The items encoded as server-sent events. */
   get events(): Uint8Array {
     if (this.#events !== undefined) return this.#events;
     const events = this.items.map(({ text, cursor }) => `${cursor ? `id: ${cursor}\n` : ""}data: ${text}\n\n`);
@@ -65,17 +63,17 @@ export class ItemPage {
   }
 }
 
-/** Matches no view, so a follower that loses its connection right after a reset starts over on any node. */
+/** A cursor that matches no `EventPages.view`, so a client that reconnects right after a reset starts over. */
 const AFTER_RESET = withView("0.0", "0");
 
-/** Tells a follower to drop what it has. */
+/** Creates the item that tells a follower to discard the events it has received. */
 export function resetPage(isTruncated: boolean): ItemPage {
   return new ItemPage([{ text: JSON.stringify(resetItem(isTruncated)) }], AFTER_RESET);
 }
 
-/** Makes the pages of the listed events of one kind, as one version of it names them. */
+/** Filters one kind's events by the exposed types, and encodes them in pages, for one version of the kind. */
 export class EventPages {
-  /** A hash of the list and the version, which is part of each cursor. Another view may show events that this hides. */
+  /** A hash of the exposed event types and the version. Cursors include it, so a changed filter causes a reset. */
   readonly view: string;
   readonly #types: ReadonlySet<string>;
   readonly #pages: WeakMap<EventBatch, readonly ItemPage[]> = new WeakMap();

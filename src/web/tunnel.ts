@@ -27,22 +27,22 @@ export interface TunnelOptions {
   ended(): void;
 }
 
-/** Numbers what passes in each direction, so that any request can be repeated. */
+/** The server end of a socket over HTTP. Sequence numbers in both directions make every request safe to retry. */
 export class Tunnel implements GatewaySocket {
-  /** Whoever knows it can use the socket. */
+  /** The tunnel's secret address. Anyone who knows it can use the socket. */
   readonly address: string;
   /** The characters that the client has not confirmed. */
   bufferedAmount = 0;
   readonly #listener: SocketListener;
   readonly #options: TunnelOptions;
   readonly #unlist: () => void;
-  /** The parts that follow the first `#confirmed`. */
+  /** The outgoing frame fragments that are not acknowledged yet. `#confirmed` counts the earlier ones. */
   readonly #parts: string[] = [];
   #confirmed = 0;
   #handledFrames = 0;
-  /** The time up to which the frames so far have used the gateway's rate. */
+  /** The rate limiter's virtual clock, which each counted frame advances by one frame interval. */
   #spentUntil = 0;
-  /** Ends the wait of the read that has nothing to return yet. */
+  /** Wakes the pending long poll, with `false` if it was superseded or the tunnel has ended. */
   #wake: ((isCurrent: boolean) => void) | undefined;
   #linger: ClockTimer | undefined;
   #hasEnded = false;
@@ -69,7 +69,7 @@ export class Tunnel implements GatewaySocket {
     this.#linger ??= this.#options.clock.schedule(TUNNEL_LINGER_MS, () => this.end());
   }
 
-  /** Forgets the socket, whatever the client has yet to read. */
+  /** Destroys the tunnel, even if the client has unread data. */
   end(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
@@ -98,13 +98,13 @@ export class Tunnel implements GatewaySocket {
     return await this.#read(operation.from, operation.waitMs);
   }
 
-  /** A request that was held up brings many frames at once. They are spread out, or the client would seem too fast. */
+  /** Delivers a request's frames at the allowed rate, so that a delayed batch does not trip the rate limit. */
   async #write(sent: number, frames: readonly string[]): Promise<boolean> {
     const { clock, framesPerSecond } = this.#options;
     if (sent > this.#handledFrames) return false;
     const frameMs = 1_000 / framesPerSecond;
     while (this.#handledFrames < sent + frames.length && !this.#hasEnded) {
-      // A closed socket ignores its frames. Spreading them out would only keep them in memory, even without a user.
+      // A closed socket ignores frames. Pacing them would only hold memory, even for unauthenticated clients.
       if (this.#linger !== undefined) {
         this.#handledFrames = sent + frames.length;
         break;

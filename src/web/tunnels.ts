@@ -20,7 +20,7 @@ type Read = Extract<TunnelRequest, { op: "read" }>;
 export class Tunnels {
   readonly #connections: Connections;
   readonly #own: Set<Tunnel> = new Set();
-  /** What ends each open event stream. */
+  /** A close function for each open event stream. */
   readonly #streams: Set<() => void> = new Set();
   readonly #bodyLimits: { readonly bytesMax: number; readonly budget: BodyBudget };
   #requests = 0;
@@ -91,7 +91,7 @@ export class Tunnels {
       from += parts.length;
       return new TextEncoder().encode(parts.map((part) => `data: ${JSON.stringify(part)}\n\n`).join("") || ":\n\n");
     };
-    // A stream begins at once, which shows the client that no proxy holds it back.
+    // A stream sends its first bytes immediately, so that the client can detect a buffering proxy.
     const first = await next(Math.min(waitMs ?? 0, BEAT_MS));
     if (first === undefined) throw refusal(409, "A later request reads this connection");
     if (waitMs !== undefined || this.#isClosed) return new Response(first, { headers: EVENT_STREAM_HEADERS });
@@ -101,8 +101,8 @@ export class Tunnels {
       unread?.cancel();
       return this.#streams.delete(end);
     };
-    // Only a stream that is read learns that its tunnel has ended. A client that is merely slow gets what is queued,
-    // and then reads again.
+    // Close a stream that is not being read, since it would never notice that its tunnel has ended. A client that is
+    // merely slow still gets the queued data, and then sends a new read request.
     const offer = (out: ReadableStreamDefaultController<Uint8Array>, events: Uint8Array) => {
       unread = this.#connections.guard.clock.schedule(BEAT_MS, end);
       out.enqueue(events);
@@ -124,7 +124,7 @@ export class Tunnels {
   }
 }
 
-/** @throws {ClientFailure} If no client would send it. */
+/** @throws {ClientFailure} If the text is not a valid tunnel request. */
 function parseRequest(text: string): TunnelRequest {
   const fields = parseJson(text)?.value;
   const { op, tunnel, received, sent, frames, waitMs } = isObject(fields) ? fields : {} as Record<string, unknown>;

@@ -6,10 +6,10 @@
 /** Builds the next value of a store. */
 export type Reduce = (value: unknown, item: unknown) => unknown;
 
-/** What is frozen with all its contents, and so need not be visited again. */
+/** The objects that are already deeply frozen, and need not be visited again. */
 const frozen = new WeakSet<object>();
 
-/** Freezes the arrays, plain objects, maps and sets of a value. Other objects may rely on changing themselves. */
+/** Deeply freezes arrays, plain objects, maps and sets. Skips other classes, which may need to mutate themselves. */
 export function freeze(value: unknown): void {
   if (typeof value !== "object" || value === null || frozen.has(value)) return;
   const prototype = Object.getPrototypeOf(value);
@@ -17,7 +17,7 @@ export function freeze(value: unknown): void {
   if (!isCollection && ![Array.prototype, Object.prototype, null].includes(prototype)) return;
   frozen.add(value);
   if (isCollection) {
-    // `Object.freeze` does not protect their entries.
+    // `Object.freeze` does not protect the entries of a map or a set.
     for (const name of ["add", "set", "delete", "clear"]) {
       if (name in value) Reflect.defineProperty(value, name, { value: refuseChange });
     }
@@ -26,7 +26,7 @@ export function freeze(value: unknown): void {
   for (const part of isCollection ? value as Iterable<unknown> : Object.values(value)) freeze(part);
 }
 
-/** Calls a reducer. If it fails only because the value is frozen, the error says so, which the engine's does not. */
+/** Calls a reducer. If it fails only because it mutates the frozen value, throws an error that explains this. */
 export function reduceFrozen(reduce: Reduce, value: unknown, item: unknown): unknown {
   try {
     return reduce(value, item);

@@ -1,5 +1,6 @@
 /**
- * What a page sends. It is plain JSON, which the gateway's schemas can turn into objects.
+ * Serializes the values that a page sends as plain JSON, which the gateway's schemas can turn into objects.
+ *
  * @module
  */
 
@@ -20,7 +21,7 @@ function refuseLoss(this: Record<string, unknown>, name: string, value: unknown)
   throw new TypeError(`Cannot send "${name}": it is ${shown}, which JSON cannot carry; convert it to plain data`);
 }
 
-/** A copy as the gateway will see it, since the caller may change the value while it waits. */
+/** Copies a value through JSON, because the caller may mutate it while the call is queued. */
 export function copyOf(value: unknown): unknown {
   return JSON.parse(JSON.stringify({ value }, refuseLoss)).value;
 }

@@ -11,11 +11,11 @@ export const NOBODY = "";
 
 /** A period in which the page has one user. Calls and subscriptions that begin in it continue only for that user. */
 export interface Login {
-  /** The token with which it began. */
+  /** The token that started this login. */
   readonly token: Token;
-  /** Whether that token has been tried. */
+  /** Whether `token` has been tried, successfully or not. */
   isChecked?: boolean;
-  /** Whether a socket has asked for its token, and none has arrived since. */
+  /** Whether a socket is still waiting for the token function to resolve. */
   isPending?: boolean;
   /** The gateway's hash of the user. Until the token is accepted, it is the user of the previous login, if any. */
   user?: string | undefined;
@@ -25,19 +25,15 @@ export interface Login {
 export interface Logins {
   /** The login of a call or subscription that begins now. */
   now(): Login;
-  /** Notes whose token a socket had. Returns whether that is the latest one. */
+  /** Records the user for whom the gateway accepted a login's token. Returns whether the login was the current one. */
   accepted(login: Login, user: string): boolean;
-  /** Nothing is open any more, so any user may come next. */
+  /** Forgets the current login once no call or subscription is open, so that any user may come next. */
   close(): void;
 }
 
-/** Makes the logins of a client, from the page's function. */
 export function loginsOf(tokenOf: () => Token): Logins {
   let current: Login | undefined;
-  /**
-   * Whether the token function is synchronous. An async one may fetch or create tokens, so it is not called for each
-   * call.
-   */
+  /** Whether the token function is synchronous and stable. Others may create tokens, so they do not run per call. */
   let isLookup: boolean | undefined;
   return {
     now() {

@@ -1,7 +1,8 @@
 /**
- * Keeps a call from overtaking a follower of its key. `last` counts back from when the gateway opens the subscription,
- * and does so again on each new socket until the follower has a cursor. A call that was handled before that would be
- * missed.
+ * Delays calls to a key while a `follow` with `last` is opening there. `last` counts back from when the gateway opens
+ * the subscription, again on each reconnect until there is a cursor. The follower could miss the events of a call that
+ * was handled before then.
+ *
  * @module
  */
 
@@ -10,23 +11,23 @@ import type { FrameTarget } from "./wire.ts";
 /** A follower that has no cursor yet. */
 export interface NewFollower {
   readonly target: FrameTarget;
-  /** Resumes the calls that wait for it. Undefined once it lets calls pass. */
+  /** Callbacks that resume the calls blocked on this follower. Undefined once it no longer blocks calls. */
   waiting: (() => void)[] | undefined;
-  /** Whether a call to its key was made after it. */
+  /** Whether a call to the same key was made after the follower was created. */
   hasCalls?: boolean;
 }
 
 /** The followers of one client that have no cursor yet. Each holds back the later calls to its key. */
 export type Openings = Set<NewFollower>;
 
-/** Lets the calls pass that wait for a follower. */
+/** Unblocks the calls that are waiting for a follower to open. */
 export function release(opening: NewFollower): void {
   const { waiting = [] } = opening;
   opening.waiting = undefined;
   for (const resume of waiting) resume();
 }
 
-/** Wraps the start of a call, so that it waits for the followers that its key has now. */
+/** Wraps `start`, so that a call waits until the key's existing `follow` subscriptions have opened. */
 export function behind(openings: Openings, { kind, key }: FrameTarget, start: () => void): () => void {
   const ahead = [...openings].filter(({ target }) => target.kind === kind && target.key === key);
   for (const opening of ahead) opening.hasCalls = true;

@@ -7,10 +7,10 @@
  * @module
  */
 
-/** The query parameter that marks these requests. */
+/** The query parameter that marks requests of the HTTP transport. */
 export const TUNNEL_QUERY = "cinema-tunnel";
 
-/** Marks a part that the next one continues. */
+/** The prefix of a frame fragment that is not the last. */
 export const PARTIAL = "+";
 
 /** Marks a whole frame, or the last part of one. */
@@ -19,7 +19,7 @@ export const FINAL = ".";
 /** Marks the `code` and the `reason` with which the gateway closes the socket, as JSON. */
 export const CLOSING = "!";
 
-/** The room that a body has besides its frames. Those may take twice `frameBytes`, because they are escaped. */
+/** The size allowed for a request body besides its frames, which may take twice `frameBytes` once escaped. */
 export const TUNNEL_HEAD_BYTES_MAX = 512;
 
 /** The body of a request. `received` counts the parts that the client has, and `sent` its earlier frames. */
