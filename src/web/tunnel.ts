@@ -11,11 +11,11 @@ import { PART, RECEIPT } from "./browser/wire.ts";
 import { TUNNEL_BATCH_LENGTH, TUNNEL_BURST_MS, TUNNEL_LINGER_MS, TUNNEL_PART_LENGTH } from "./limits.ts";
 import type { GatewaySocket, SocketListener } from "./upgrade.ts";
 
-/** What a request asks of a tunnel. Nodes send it to each other, so its fields keep their meaning. */
+/** An operation on an HTTP tunnel. Nodes relay it to each other, so its fields must stay compatible. */
 export type TunnelOperation =
-  /** The reply is `true` once the frames are handled. `sent` frames came before them. */
+  /** Delivers client frames, starting at sequence number `sent`. The reply is `true` once they are handled. */
   | { readonly op: "write"; readonly received: number; readonly sent: number; readonly frames: readonly string[] }
-  /** The reply has the parts that follow the first `from`. It is `false` if a later read has replaced this one. */
+  /** Reads outgoing fragments from sequence number `from`. The reply is `false` if a later read supersedes this. */
   | { readonly op: "read"; readonly received: number; readonly from: number; readonly waitMs: number }
   | { readonly op: "close" };
 

@@ -6,7 +6,7 @@
 /** What the page's token function returns. */
 export type Token = string | null | undefined | Promise<string | null | undefined>;
 
-/** The user of a token that was refused before any was accepted. It is equal to no other user. */
+/** The placeholder user for a token that was rejected before any was accepted. It matches no real user. */
 export const NOBODY = "";
 
 /** A period in which the page has one user. Calls and subscriptions that begin in it continue only for that user. */

@@ -8,7 +8,7 @@
 
 import type { FrameTarget } from "./wire.ts";
 
-/** A follower that has no cursor yet. */
+/** A `follow` subscription that has not received its first cursor yet. */
 export interface NewFollower {
   readonly target: FrameTarget;
   /** Callbacks that resume the calls blocked on this follower. Undefined once it no longer blocks calls. */

@@ -60,13 +60,13 @@ function foreignLoserWarning(race: string): Warning {
  */
 export class Branches implements GroupHost {
   readonly #host: BranchesHost;
-  /** The groups that have not returned, outer ones first. */
+  /** The unfinished `race` and `map` calls, outermost first. */
   readonly #groups: Set<BranchGroup> = new Set();
-  /** The groups that may be able to make progress. */
+  /** The `race` and `map` calls to re-examine when the code next blocks. */
   readonly #woken: Set<BranchGroup> = new Set();
   /** The shields that have ended after a cancel or a return, since the code last blocked. */
   #lifted: Branch[] = [];
-  /** How many shields, and how many functions of groups, are running. */
+  /** The number of running shields. `#running` counts the branches of `race` and `map`. */
   #shields = 0;
   #running = 0;
   /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
@@ -128,7 +128,7 @@ export class Branches implements GroupHost {
     for (const group of this.#groups) this.#leave(group);
   }
 
-  /** Cancels the branches that are no longer needed after the latest activation. */
+  /** Cancels losing branches, and work that has outlived its shield. Called when the code blocks. */
   cancelUnneeded(): void {
     for (const shield of this.#lifted.splice(0)) {
       for (const group of shield.groups) this.#leave(group);
@@ -140,7 +140,7 @@ export class Branches implements GroupHost {
     }
   }
 
-  /** Begins the next undo of each group whose losers have cleaned up. Returns the groups that have none left. */
+  /** Starts the next undo of each `race` or `map` whose losers have cleaned up. Returns those with none left. */
   takeFinished(): BranchGroup[] {
     const finished = [...this.#woken].filter((group) => this.#groups.has(group) && !group.isBusy && !this.#undo(group));
     this.#woken.clear();

@@ -9,7 +9,7 @@ import { uncheckedText } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
 
-/** The estimate is too low for children and for escaped text, so from this size on the exact length is computed. */
+/** The size from which entries are measured exactly. `lengthOfEntry` underestimates child calls and escaped text. */
 const EXACT_FROM = VALUE_LENGTH_MAX / 4;
 
 /**

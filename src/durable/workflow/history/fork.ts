@@ -35,7 +35,7 @@ export interface ForkPage {
   readonly isStrict?: true | undefined;
   /** Distinguishes the original from a later workflow with the same key. */
   readonly endedAt: number | undefined;
-  /** The first of the copied steps that has an undo. Every fork that copies such a step has this one. */
+  /** The first copied step that has an undo. Forks copy a prefix, so any fork with an undoable step has this one. */
   readonly undoable: string | undefined;
   /** The key of an earlier fork that has already copied an undoable step. */
   readonly owner: string | undefined;
@@ -55,7 +55,7 @@ export interface ForkNote {
   readonly copied?: number | undefined;
 }
 
-/** The pages that a journal has got so far. */
+/** The history pages that a new fork has received so far. */
 export interface ForkCopy {
   readonly id: string;
   readonly entries: Entry[];
@@ -104,7 +104,7 @@ export function checkBegin(history: HistoryView, note: ForkNote, endedAt: number
   if (phaseOf(history) !== "ended" || history.endedAt !== endedAt) refuseFork("it was deleted meanwhile");
   if (copied && wasForgotten(history)) refuseFork("its history was removed meanwhile");
   if (undoable === undefined) return;
-  // Of two calls of `fork` with the same key, only one can start it.
+  // An unfinished `fork` call to the same target key is no conflict, since only one of the two can start it.
   const isRival = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);
   const owner = history.forks?.find((other) => other.undoable !== undefined && isRival(other));
   if (owner === undefined) return;
@@ -182,14 +182,14 @@ export function copiedBefore(history: HistoryView, from: string): Copied {
   return copied;
 }
 
-/** An outcome without its stored winners, because it may decide races differently in the fork. */
+/** Strips the recorded race winners from an outcome, because races may end differently in the fork. */
 function withoutWinners(entry: Entry): Entry {
   if (entry.seen?.winners === undefined) return entry;
   const { winners: _, ...seen } = entry.seen;
   return { ...entry, seen };
 }
 
-/** The steps and calls whose undo has begun. The undo of a loser before `position` is copied with its step. */
+/** The steps and calls whose undo has started, except undos of losing branches that the fork copies too. */
 function undoneIn({ undone, entries, log }: HistoryView, position: number): Set<string> {
   const names = new Set(undone);
   for (const entry of entries) {

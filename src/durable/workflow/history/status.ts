@@ -54,6 +54,6 @@ export function statusKindOf(life: Life, held: Hold | undefined): WorkflowStatus
 function refusalTextOf(summary: Summary): string | undefined {
   const outcome = outcomeOf(summary);
   if (outcome === undefined) return cancelReasonOf(summary) ?? summary.refusal;
-  // A rejection that the code has handled, or that has lost a race, is no error of a workflow that has its result.
+  // Report only the final rejection. Earlier ones were handled by the code, or lost a race.
   return outcome.refusal && textOfRefusal(outcome.refusal);
 }

@@ -37,7 +37,7 @@ export function undosInDoubt(history: Known, undoing: readonly string[] = []): s
     .filter((name, at, all) => at === all.length - 1 || undoing.includes(name) || history.tries?.[taskKey(name, true)]);
 }
 
-/** The transactions without an outcome that may have begun, and the `undos`. */
+/** Lists the transactions that may still commit: pending steps that may have started, and the named undos. */
 export function openTransactionsOf(history: Known, undos: readonly string[]): OpenTransaction[] {
   return stepsOf(history).flatMap(({ name, id, isTransaction }, order): OpenTransaction[] => {
     if (undos.includes(name)) return [{ name, id: undoIdOf(id), isUndo: true }];

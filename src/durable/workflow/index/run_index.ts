@@ -95,7 +95,7 @@ export class RunIndex {
     if (await this.#read()) return true;
     const isComplete = await this.#backfill.fill(this.#shard);
     if (isComplete) await store.markIndexed(this.#kind, claim);
-    // A journal that this code cannot read is left to the next owner.
+    // Do not retry for unreadable journals. The shard's next owner may have code that can read them.
     return await this.#read() || !isComplete;
   }
 

@@ -12,7 +12,7 @@ import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
 import { withWaits } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
 
-/** Reports the messages of a workflow that has ended with this inbox, or that was never started. */
+/** Reports the unreceived messages of a workflow that has ended, or has expired without starting. */
 export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inbox): void {
   const isStarted = phaseOf(history) !== "unstarted";
   const isFollowed = hasNextRun(history);
