@@ -53,7 +53,7 @@ guarantee(
 );
 
 guarantee(
-  "An entity has one history: whoever has lost the store writes and answers nothing, not even a read.",
+  "An actor has one history: a process that has lost the store neither writes nor replies, even to a read.",
   (kind, store) =>
     live(store, async (first) => {
       assertEquals(await first.at(kind, "ada").send(add(1)), 1);
@@ -106,7 +106,7 @@ guarantee(
 );
 
 guarantee(
-  "Messages of a turn are stored with it. They arrive once, also after weeks off.",
+  "Tells are committed with their turn, and are delivered once even after weeks of downtime.",
   async (kind, store, clock) => {
     const paid = await live(store, async (entities) => {
       const ada = entities.at(kind, "ada");
@@ -140,7 +140,7 @@ guarantee(
 );
 
 guarantee(
-  "Timers of a turn are stored with it. They go off once, also when everything was off meanwhile.",
+  "Timers are committed with their turn, and fire once even after downtime.",
   async (kind, store, clock) => {
     await live(store, async (entities) => {
       const ada = entities.at(kind, "ada");
@@ -190,7 +190,7 @@ guarantee(
     }),
 );
 
-guarantee("What is deleted has gone with its timers; what its last turn said goes out.", async (kind, store, clock) => {
+guarantee("Deleting an actor removes its state and timers, but its last tells arrive.", async (kind, store, clock) => {
   const close: AccountMessage = { type: "close", to: "bob" };
   await live(store, async (entities) => {
     const ada = entities.at(kind, "ada", { idempotencyKey: "k" });

@@ -7,13 +7,13 @@ import { hostTea, logOf, script, Stock, Stocks } from "../stock.ts";
 
 const causeOf = async (sent: Promise<unknown>) => `${(await assertRejects(() => sent, Error)).cause}`;
 
-Deno.test("an assignment to the state, and a call after await using, name their remedies", async () => {
+Deno.test("the errors for assigning to this.state and for calling disposed entities explain the fix", async () => {
   let tea!: ReturnType<typeof hostTea>;
   await logOf(async (entities) => assertMatch(await causeOf((tea = hostTea(entities)).replace()), /Object\.assign/));
   await assertRejects(() => tea.left(), Error, "await using");
 });
 
-Deno.test("a factory that expects the key is warned of, and an async started() names its remedy", async () => {
+Deno.test("a factory with a key parameter logs a warning, and the error for an async started() explains the fix", async () => {
   class Eager extends Stock {
     async started(): Promise<void> {}
   }
@@ -24,7 +24,7 @@ Deno.test("a factory that expects the key is warned of, and an async started() n
   assertMatch(log, /^warn factory-parameter: .*ctx\.key/);
 });
 
-Deno.test("a change outside a turn is reported at the unload, unless a later turn has stored it", async () => {
+Deno.test("a state change outside a handler is reported on unload, unless a later turn has stored it", async () => {
   const saveLater = (then?: "left" | "replace") =>
     logOf(async (entities, clock) => {
       const tea = hostTea(entities);
@@ -58,7 +58,7 @@ class Show extends DurableMethodActor<object> {
 }
 const Shows = entity<Show>("show");
 
-Deno.test("a timer without a name that replaces one with other fields is warned of once", async () => {
+Deno.test("runLater() warns once when an unnamed timer replaces one with a different payload", async () => {
   const hold = (...calls: Hold[]) =>
     logOf(async (entities, clock) => {
       entities.host(Shows, () => new Show({}));
@@ -74,7 +74,7 @@ Deno.test("a timer without a name that replaces one with other fields is warned 
   assertEquals(await hold({ seats: [1] }, { seats: [2], rejects: true }), "");
 });
 
-Deno.test("a Rejection is warned of once if it resets the fields by undoing rows", async () => {
+Deno.test("a Rejection warns once if rolling back its rows resets the actor's instance fields", async () => {
   const refuse = (writes: boolean) =>
     logOf(async (entities) => {
       entities.host(Shows, () => new Show({}));

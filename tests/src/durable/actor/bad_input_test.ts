@@ -21,7 +21,7 @@ import { add, Kept, live, Plain, PlainAccount } from "../accounts.ts";
 
 const test = (name: string, fn: () => Promise<void> | void) => Deno.test({ name, permissions: "none", fn });
 
-test("a kind and a key that could be another one's are refused, and too long ones name the limit", () =>
+test("ambiguous kind names and keys throw, and the error for overlong ones states the limit", () =>
   live(new MemoryStore(), async (entities) => {
     for (const name of ["", "a/b", "a\0", "half \ud800", "x".repeat(101)]) {
       assertThrows(() => entity<never>(name as never), TypeError);
@@ -38,7 +38,7 @@ test("a kind and a key that could be another one's are refused, and too long one
     assertThrows(() => entities.host(Plain, () => new PlainAccount()), TypeError, "twice");
   }));
 
-test("what cannot be stored is refused before anything has happened, and says where it is", () =>
+test("send() rejects an unserializable message before handling it, and names the field", () =>
   live(new MemoryStore(), async (entities) => {
     const ada = entities.at(Plain, "ada");
     const refused = await assertRejects(() => ada.send(add(NaN)), MessageRefusedError, "n is NaN");
@@ -87,7 +87,7 @@ class Doer extends DurableActor<Do, { value?: unknown; text: string }> {
   #later: (() => void) | undefined;
 }
 
-test("a state or a reply that cannot be kept fails its turn, which has changed nothing", async () => {
+test("an unserializable or oversized state or reply fails the turn and changes nothing", async () => {
   await using system = new ActorSystem({ clock: new ManualClock() });
   const events: SystemEvent[] = [];
   const read = (async () => {
@@ -137,7 +137,7 @@ class Logger extends DurableActor<Do, Log> {
   }
 }
 
-test("an event of 100 MB, and one whose method throws, are refused and have changed nothing", () =>
+test("persist() fails and changes nothing if the event is 100 MB or its method throws", () =>
   live(new MemoryStore(), async (entities) => {
     entities.host(Logs, () => new Logger(new Log()));
     const log = entities.at(Logs, "a");
@@ -154,7 +154,7 @@ test("an event of 100 MB, and one whose method throws, are refused and have chan
     assertEquals((await assertRejects(() => log.send(vast), MessageRefusedError)).outcome, "not-delivered");
   }));
 
-test("a timer whose message fails stays, is tried again later, and keeps nobody else from being handled", async () => {
+test("a timer whose handler fails is retried later and does not block other messages", async () => {
   const clock = new ManualClock();
   await live(new MemoryStore(), async (entities) => {
     for (const kind of [Plain, Kept]) {

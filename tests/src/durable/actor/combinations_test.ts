@@ -72,7 +72,7 @@ test("a projection gets the events of the turn that deletes their actor", () =>
     assertEquals(await log.send({ type: "read" }), []);
   }));
 
-test("a timer of the turn that deletes its actor does not bring the actor back", () =>
+test("a timer set in the turn that deletes its actor does not recreate the actor", () =>
   live(new MemoryStore(), async (entities, clock) => {
     await hostLog(entities, {
       a: (ctx) => {
@@ -92,7 +92,7 @@ for (
     ["postpones", (ctx) => ctx.runLater(50, { type: "c" }), ["at 150"]],
   ] satisfies [string, Script, string[]][]
 ) {
-  test(`an overdue timer does not go off if an earlier one ${what} it`, async () => {
+  test(`an overdue timer does not fire if an earlier one ${what} it`, async () => {
     const [store, clock] = [new MemoryStore(), new ManualClock()];
     const a: Script = (ctx) => {
       ctx.runLater(10, { type: "b" });
@@ -117,7 +117,7 @@ test("a rejection from the method of an event leaves the state as it was", () =>
     assertEquals(await log.send({ type: "read" }), ["first"]);
   }));
 
-test("a duplicate gets the first reply from a reloaded actor whose handler would fail now", () =>
+test("a duplicate message gets the stored reply after a reload, even if the handler would now fail", () =>
   live(new MemoryStore(), async (entities, clock) => {
     hostLog(entities, {
       a: (_, write, lines) => {
@@ -134,7 +134,7 @@ test("a duplicate gets the first reply from a reloaded actor whose handler would
     await assertRejects(() => pay("1"), ActorFailedError);
   }));
 
-test("an actor that reloads while the commit of another fails keeps its answered changes", async () => {
+test("an actor keeps its acknowledged changes if it reloads while another actor's commit fails", async () => {
   const clock = new ManualClock();
   const store = new FaultyStore(new MemoryStore(), clock, NO_JITTER);
   await live(store, async (entities) => {
@@ -162,7 +162,7 @@ test("an actor that reloads while the commit of another fails keeps its answered
   }, clock);
 });
 
-test("the failure of a message with a key does not reveal an earlier change that was not stored", async () => {
+test("the error of a message with an idempotency key does not expose an earlier uncommitted change", async () => {
   const clock = new ManualClock();
   const store = new FaultyStore(new MemoryStore(), clock, NO_JITTER);
   await live(store, async (entities) => {
@@ -176,7 +176,7 @@ test("the failure of a message with a key does not reveal an earlier change that
 });
 
 for (const isClosing of [false, true]) {
-  Deno.test(`tells behind a duplicate key are all handled in order${isClosing ? ", also during close()" : ""}`, async () => {
+  Deno.test(`tells queued behind a duplicate message run in order${isClosing ? ", also during close()" : ""}`, async () => {
     const store = new MemoryStore();
     const numbers = Array.from({ length: 200 }, (_, n) => 1_000 + n);
     await live(store, (entities) => entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1)));
@@ -195,7 +195,7 @@ for (const isClosing of [false, true]) {
   });
 }
 
-Deno.test("replies, rejections and failures behind a duplicate key are those of their second turn", async () => {
+Deno.test("asks queued behind a duplicate message get outcomes that the duplicate has not affected", async () => {
   const store = new MemoryStore();
   const keyed = (entities: Entities) => entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1));
   await live(store, keyed);

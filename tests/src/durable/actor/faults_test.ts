@@ -7,7 +7,7 @@ import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { add, Kept, KeptAccount, live, Plain, PlainAccount } from "../accounts.ts";
 import { FaultyStore } from "../faulty_store.ts";
 
-Deno.test("while a store says nothing for a minute senders are told that nobody knows, and nothing is lost or doubled", async () => {
+Deno.test("while the store hangs for a minute, senders get an unknown outcome and no change is lost or duplicated", async () => {
   const clock = new ManualClock();
   const store = new FaultyStore(new MemoryStore({ forgets: false }), clock, new SeededRandom(1));
   await live(store, async (entities) => {
@@ -35,7 +35,7 @@ Deno.test("while a store says nothing for a minute senders are told that nobody 
   }, clock);
 });
 
-Deno.test("a time of day that is set back while actors run changes no timer, and one that is set forward makes them due", async () => {
+Deno.test("setting the wall clock back leaves timers unchanged, and setting it forward makes them due", async () => {
   const { now } = Date;
   const hours = (n: number) => n * 3_600_000;
   try {
@@ -57,7 +57,7 @@ Deno.test("a time of day that is set back while actors run changes no timer, and
   }
 });
 
-Deno.test("entities that are closed in the middle of everything have answered or refused each change, and stored the answered ones", async () => {
+Deno.test("close() under load acknowledges or rejects every change, and stores all acknowledged ones", async () => {
   for (let moment = 0; moment < 25; moment++) {
     const clock = new ManualClock();
     const memory = new MemoryStore();

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { ask } from "../../../../mod.ts";
 import { DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
 
-Deno.test("a handler may have the name of a method of the engine", async () => {
+Deno.test("a handler may have the same name as an internal method, such as receive", async () => {
   class Form extends DurableMethodActor<{ calls: number }> {
     receive(): number {
       return ++this.state.calls;

@@ -63,7 +63,7 @@ async function logOfTies(handler: Handler): Promise<string[]> {
 }
 
 for (const handler of ["byTime", "byText", "afterRange"] as const) {
-  Deno.test(`a row that ${handler} overwrites under the same time is reported once for its kind`, async () => {
+  Deno.test(`a row keyed by ctx.now that ${handler} overwrites is reported once per kind`, async () => {
     const log = await logOfTies(handler);
     assertEquals(log.length, 1);
     assertMatch(log[0]!, /^row-replaced: .*\/audit\/shop.* of "rows".*ctx\.now.*counter/);
@@ -71,7 +71,7 @@ for (const handler of ["byTime", "byText", "afterRange"] as const) {
 }
 
 for (const handler of ["withCounter", "afterGet", "underOtherKey", "orDelete"] as const) {
-  Deno.test(`${handler} loses no row to a shared time, and is not reported`, async () => {
+  Deno.test(`${handler} loses no row when turns share a ctx.now, and is not reported`, async () => {
     assertEquals(await logOfTies(handler), []);
   });
 }

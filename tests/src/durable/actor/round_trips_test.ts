@@ -9,7 +9,7 @@ import { at, type Code, Jobs, live, test } from "../workflow/jobs.ts";
 
 const oneStep: Code = (_, { step }) => step("work", () => {});
 
-test("a message with a key looks it up while the earlier turn of its async handler is stored", async () => {
+test("the lookup of an idempotency key overlaps with the commit of the previous async turn", async () => {
   class Counter extends DurableMethodActor<{ total: number }> {
     async add(): Promise<number> {
       return this.state.total += await Promise.resolve(1);
@@ -32,7 +32,7 @@ test("a message with a key looks it up while the earlier turn of its async handl
   }, { store, clock });
 });
 
-test("a slot of a queue passes on in three commits, and a backlog is read in pages", async () => {
+test("a queue slot passes to the next job in three commits, and a backlog is read in pages", async () => {
   const count = 150;
   const store = new FaultyStore(new MemoryStore({ forgets: false }));
   const world = { store, clock: new ManualClock(), options: { queue: { limit: 1 } } };

@@ -100,7 +100,7 @@ Deno.test("A collection is declared once, under a plain name, and used only in h
 
 // ------------------------------------------------------------------------------------------------------------ reruns
 
-Deno.test("Each run of a handler gets the same message and time, and only the last one counts", async () => {
+Deno.test("A handler that reruns to load rows gets the same message and time, and only its last run takes effect", async () => {
   const { store, control } = controlled();
   await using first = await open(store);
   await first.run(fill(100));
@@ -119,7 +119,7 @@ Deno.test("Each run of a handler gets the same message and time, and only the la
   assertEquals(await box.run(({ state }) => state.n, "b"), 1);
 });
 
-Deno.test("A handler that catches a miss, also in a loop that retries, gets the row in the end", async () => {
+Deno.test("A handler that catches a row cache miss, even in a retry loop, still gets the row", async () => {
   await using box = await open(new MemoryStore());
   await box.run(fill(3));
   const reply = await box.run(({ rows, state }) => {
@@ -145,7 +145,7 @@ Deno.test("A handler that catches a miss, also in a loop that retries, gets the 
   assertEquals(retried, { n: 2 });
 });
 
-Deno.test("A miss within an async callback of a handler does not end the process", async () => {
+Deno.test("A row cache miss in an async callback of a handler does not crash the process", async () => {
   await using box = await open(new MemoryStore());
   await box.run(fill(2));
   // deno-lint-ignore require-await -- This is the careless code under test.
@@ -154,7 +154,7 @@ Deno.test("A miss within an async callback of a handler does not end the process
   assertEquals(await box.run(all), [[0, { n: 1 }], [1, { n: 2 }]]);
 });
 
-Deno.test("A row that has a changed part of a constant is refused, but not one with a part of the state", async () => {
+Deno.test("A row may share objects with the state, but not with a constant that was mutated", async () => {
   await using box = await open(new MemoryStore());
   await box.run(fill(2));
   const EMPTY = { items: [] as string[] };
@@ -171,7 +171,7 @@ Deno.test("A row that has a changed part of a constant is refused, but not one w
   }
 });
 
-Deno.test("A handler that reads random keys fails quickly, and says why", async () => {
+Deno.test("A handler that reads different row keys on each rerun fails quickly with an explanation", async () => {
   const { store, control } = controlled();
   await using first = await open(store);
   await first.run(fill(1_000));
@@ -183,7 +183,7 @@ Deno.test("A handler that reads random keys fails quickly, and says why", async 
   assertEquals(control.reads, 20);
 });
 
-Deno.test("A handler that loads row after row is reported once, and gets rows ahead if it walks in order", async () => {
+Deno.test("A handler that loads rows one by one is reported once, and sequential reads are prefetched", async () => {
   const { store, control } = controlled();
   await using first = await open(store);
   await first.run(fill(5_000));
@@ -199,7 +199,7 @@ Deno.test("A handler that loads row after row is reported once, and gets rows ah
   }
 });
 
-Deno.test("A turn that needs more than 1,000 loads fails", async () => {
+Deno.test("A turn that needs more than 1,000 row loads fails", async () => {
   await using box = await open(new MemoryStore());
   await box.run(fill(1_001, () => 0));
   const failure = await failureOf(box.run(({ rows }) => {
@@ -209,7 +209,7 @@ Deno.test("A turn that needs more than 1,000 loads fails", async () => {
 });
 
 for (const fault of ["full", "lost before", "lost after"] as const) {
-  Deno.test(`A turn that is loading rows builds on an earlier one only if that is stored (${fault})`, async () => {
+  Deno.test(`A turn that is loading rows sees an earlier turn's changes only if they were committed (${fault})`, async () => {
     const { store, inner, control } = controlled();
     await using first = await open(store);
     await first.run(fill(10));
@@ -259,7 +259,7 @@ Deno.test("Tells keep their order when the rows for the first cannot be read at 
   assertEquals(await box.run(({ state }) => state.list), [1, 2]);
 });
 
-Deno.test("An overdue timer that loads rows runs before a message, and its successors do not keep that waiting", async () => {
+Deno.test("An overdue timer that loads rows runs before a message, but the timers that it sets do not starve the message", async () => {
   const store = new MemoryStore();
   const tick = doing(({ rows, state, ctx }) => {
     if (rows.get(state.n++) !== undefined) ctx.runLater(0, tick);
@@ -281,7 +281,7 @@ Deno.test("An overdue timer that loads rows runs before a message, and its succe
 
 // ------------------------------------------------------------------------------------------------------------ memory
 
-Deno.test("The caches keep what was used last within their budget, and all that is not stored yet", async () => {
+Deno.test("Row caches keep the most recently used rows within their budget, and all uncommitted rows", async () => {
   const { store, control } = controlled();
   await using box = await open(store, { cacheSize: 25_000 });
   const readsFor = async (key: string) => {
@@ -301,7 +301,7 @@ Deno.test("The caches keep what was used last within their budget, and all that 
   assertEquals((await Promise.all([read, ...written]))[0], "new");
 });
 
-Deno.test("Appending and counting needs one load, not one for each message", async () => {
+Deno.test("Appending and counting rows takes one store read, not one per message", async () => {
   const { store, control } = controlled();
   await using first = await open(store);
   await first.run(fill(100));
@@ -313,7 +313,7 @@ Deno.test("Appending and counting needs one load, not one for each message", asy
 
 // --------------------------------------------------------------------------------------------------- everything else
 
-Deno.test("An actor with rows is listed, a reader is not, and deleting an actor takes its rows", async () => {
+Deno.test("keys() lists an actor with rows but not one that only read, and deleting an actor deletes its rows", async () => {
   await using box = await open(new MemoryStore());
   await box.run(fill(2));
   await box.run(({ rows }) => (rows.delete(1), rows.clear(), rows.get(1)), "reader");
@@ -333,7 +333,7 @@ Deno.test("A duplicate with an idempotency key changes no row, also after a rest
   }
 });
 
-Deno.test("A row passes each migration once, when it is read; code that cannot read it holds its messages", async () => {
+Deno.test("A row is migrated once, on read, and an unreadable row fails its messages with ActorHeldError", async () => {
   const store = new MemoryStore();
   let drawn = 0;
   const migrations: Migration[] = [
@@ -360,7 +360,7 @@ Deno.test("A row passes each migration once, when it is read; code that cannot r
   await assertRejects(() => back.run(one), ActorHeldError, "newer code");
 });
 
-Deno.test("A converter gets the key, and one that loses a field unseen leaves its row as it is", async () => {
+Deno.test("A row migration gets the key, and one that drops a field by accident leaves the stored row unchanged", async () => {
   const store = new MemoryStore();
   await using old = await open(store);
   await old.run(fill(1));
@@ -418,7 +418,7 @@ Deno.test("given() has collections that a test fills and reads, and rolls them b
 
 // ------------------------------------------------------------------------------------------------------ large states
 
-Deno.test("A large state is reported once for its kind, with the way out", async () => {
+Deno.test("A large state is reported once per kind, with advice to use a Collection", async () => {
   await using box = await open(lasting());
   const grow = ({ state }: Inside) => void state.list.push("x".repeat(200_000));
   await box.run(grow);

@@ -57,12 +57,12 @@ Deno.test("A stored row gets its own copy of each field that it lacks, and keeps
   assertEquals(await box.run(all), expected);
 });
 
-Deno.test("Filling a row is not a change, so a live question may read it", async () => {
+Deno.test("Filling in a row's defaults is not a write, so a live query may read the row", async () => {
   await using box = await open(await storeWith({}), { initial: { n: 1 } });
   assertEquals(await feedsOf(box.entities).query(Boxes, "a", doing(all)), [{ n: 1 }]);
 });
 
-Deno.test("An initial row may have any value, and an error or bytes of a subclass fit it", async () => {
+Deno.test("An initial row may contain any storable type, and subclasses of Error and Uint8Array match it", async () => {
   const initial = { at: new Date(1), by: new Map([["ada", 1n]]), size: new Size(2), max: Infinity };
   await using box = await open(await storeWith({}, { max: 5 }), { initial });
   await box.run(({ rows }) => void rows.get(0).by.clear());
@@ -92,7 +92,7 @@ const RETYPED: [stored: unknown, initial: unknown, text: string][] = [
   [false, 0, "It is a boolean, but the initial row is a number"],
 ];
 
-Deno.test("A row of another type holds the messages that read it, until a migration converts it", async () => {
+Deno.test("A row whose type differs from the initial row blocks the messages that read it until it is migrated", async () => {
   for (const [stored, initial, text] of RETYPED) {
     const store = await storeWith(stored, initial);
     assertStringIncludes((await mismatchesOf(store, initial))[0]!, text);
@@ -113,7 +113,7 @@ Deno.test("A row of another type holds the messages that read it, until a migrat
   }
 });
 
-Deno.test("A turn that writes a row which does not fit fails, also under given()", async () => {
+Deno.test("Writing a row that does not match the initial row fails the turn, also under given()", async () => {
   const initial = { n: 0, owner: null };
   await using box = await open(await storeWith({ n: 1, owner: "ada" }), { initial });
   const cases: [string, (inside: Inside) => unknown][] = [
@@ -156,7 +156,7 @@ Deno.test("A field of rows that seems renamed is reported once, and keeps its va
   assertEquals([await box.run((inside) => all(inside).map(({ cents }) => cents)), box.events], [[500, 700], []]);
 });
 
-Deno.test("An async handler gets filled rows too, and cannot catch a row of another type", async () => {
+Deno.test("An async handler gets rows with defaults filled in, and cannot catch a row's type mismatch", async () => {
   type Read = Message<unknown> & { type: "read"; key: number };
   class Reader extends DurableActor<Read, object> {
     readonly rows: Collection<number, { n: number; added: string }> = new Collection(this, "rows", { n: 0, added: "" });
@@ -179,7 +179,7 @@ Deno.test("host() refuses an initial row that cannot be stored", async () => {
   assertThrows(host, TypeError, 'the initial row of "rows": n is NaN');
 });
 
-Deno.test("A row that nobody has read gets the defaults of every release in turn", async () => {
+Deno.test("A row that was never read gets the defaults of each release in order", async () => {
   const store = await storeWith({ n: 1 }, { n: 1 });
   const migrations: Migration[] = [
     { collections: { rows: ({ seenBy, ...rest }) => ({ ...rest, isPublic: seenBy === "all" }) } },

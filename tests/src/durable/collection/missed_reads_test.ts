@@ -32,7 +32,7 @@ const WANDERING: Record<string, (inside: Inside, isFirst: boolean, key: number) 
 };
 
 for (const [what, read] of Object.entries(WANDERING)) {
-  Deno.test(`A handler that reads ${what} when it runs again goes on, and is reported once`, async () => {
+  Deno.test(`A handler that reads ${what} when rerun to load rows continues, and is reported once`, async () => {
     await using box = await coldBox();
     for (const key of [90, 10]) {
       let runs = 0;
@@ -48,7 +48,7 @@ for (const [what, read] of Object.entries(WANDERING)) {
   });
 }
 
-Deno.test("A handler that repeats its reads is not reported, even if it makes others before them", async () => {
+Deno.test("A rerun handler that repeats its row reads is not reported, even if it reads other rows first", async () => {
   await using box = await coldBox();
   let runs = 0;
   await box.run(({ rows }) => [runs++ > 0 && rows.get(5), rows.getMany(runs === 1 ? [1, 2] : [3, 2, 1])]);
@@ -89,7 +89,7 @@ for (const method of ["send", "doSend", "trySend"] as const) {
   });
 }
 
-Deno.test("The start of a workflow is reported too, but not in a hook, an async handler or a kind without rows", async () => {
+Deno.test("Starting a workflow in a handler that may rerun is reported, but not in hooks, async handlers or kinds without rows", async () => {
   await using box = await open(new MemoryStore());
   const sent: unknown[] = [];
   const Jobs = workflow<void>("job");

@@ -6,15 +6,15 @@ import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs
 
 needs("read", "write");
 
-Deno.test("Collections equal a Map through every fault of the store, in one process", async () => {
+Deno.test("A Collection behaves like a Map under every store fault, in one process", async () => {
   for (let seed = 1; seed <= sampleOf(12); seed++) await checkInOneProcess(seed, 180);
 });
 
-Deno.test("Collections equal a Map while nodes come, leave, are killed and lose the store", async () => {
+Deno.test("A Collection behaves like a Map while nodes join, leave, are killed and lose the store", async () => {
   for (let seed = 1; seed <= (isLong ? 40 : shortened(4)); seed++) await checkInCluster(seed, 160);
 });
 
-Deno.test("Collections equal a Map through failed and lost commits, in a file", () =>
+Deno.test("A Collection behaves like a Map through failed and lost commits, on SQLite", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await checkOnDatabase(store, 1, 300);

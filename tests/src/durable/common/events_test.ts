@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 
-Deno.test("entities that are closed in order end their events without an alarm", async () => {
+Deno.test("a clean close() ends entities.events without emitting an event", async () => {
   await using system = new ActorSystem();
   const entities = await Entities.open(system, { store: new MemoryStore() });
   const events = Array.fromAsync(entities.events);

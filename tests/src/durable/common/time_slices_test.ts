@@ -29,11 +29,11 @@ async function runPieces(names: string[], ms: number): Promise<string> {
   return log.join(" ");
 }
 
-Deno.test("pieces rest after a slice, keep their order, and take turns by kind", async () => {
+Deno.test("CPU-bound tasks yield after a time slice, keep their order, and alternate between kinds", async () => {
   assertEquals(await runPieces(["a1", "a2", "a3", "a4", "a5", "a6", "b1"], 10), "a1 a2 | a3 a4 | b1 a5 | a6");
 });
 
-Deno.test("quick pieces do not rest", async () => {
+Deno.test("short tasks run within one time slice without yielding", async () => {
   assertEquals(await runPieces(KEYS, 1), KEYS.join(" "));
 });
 
@@ -73,7 +73,7 @@ for (const where of ["steps", "code"]) {
 }
 
 for (const how of ["its workflow is paused", "its process closes"]) {
-  Deno.test(`a step that rests does not begin once ${how}, and runs once afterwards`, async () => {
+  Deno.test(`a step waiting for a time slice does not start once ${how}, and runs once afterwards`, async () => {
     using seen = computations();
     const ran: string[] = [];
     const began = Promise.withResolvers<void>();

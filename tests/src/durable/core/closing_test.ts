@@ -75,7 +75,7 @@ const hostMailers = (nodes: Nodes) => (entities: Entities) => {
 };
 const giveUpsIn = ({ records }: ReturnType<typeof recordLog>) => records.filter(({ code }) => code === "close-gave-up");
 
-Deno.test("close gives up on a silent store a second after its timeout, and a call in flight is unknown", async () => {
+Deno.test("close() abandons an unresponsive store 1 s after its timeout, and a call in flight has an unknown outcome", async () => {
   using log = recordLog();
   await using nodes = new Nodes();
   const entities = await nodes.start("a", hostMailers(nodes));
@@ -88,7 +88,7 @@ Deno.test("close gives up on a silent store a second after its timeout, and a ca
   assertEquals([await outcome, giveUpsIn(log).length, nodes.failures], ["unknown StoreLostError", 1, []]);
 });
 
-Deno.test("a slow store that makes progress gets the last commits and all shards back", async () => {
+Deno.test("close() waits for a slow but progressing store to commit and to release all shards", async () => {
   using log = recordLog();
   await using nodes = new Nodes();
   const entities = await nodes.start("a", hostMailers(nodes));
@@ -100,7 +100,7 @@ Deno.test("a slow store that makes progress gets the last commits and all shards
   assertEquals([await Promise.all(replies), giveUpsIn(log)], [[1, 2, 3], []]);
 });
 
-Deno.test("a handler that outlasts the timeout is not taken for a silent store", async () => {
+Deno.test("close() does not mistake a handler that outlasts its timeout for an unresponsive store", async () => {
   using log = recordLog();
   await using nodes = new Nodes();
   const entities = await nodes.start("a", hostMailers(nodes));
@@ -110,7 +110,7 @@ Deno.test("a handler that outlasts the timeout is not taken for a silent store",
   assertEquals([await reply, giveUpsIn(log)], [1, []]);
 });
 
-Deno.test("close waits for a backlog that it has passed on for as long as the next owner answers", async () => {
+Deno.test("close() waits for forwarded messages as long as the shard's next owner keeps replying", async () => {
   using log = recordLog();
   await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
   const entities = await nodes.start("a", hostMailers(nodes));

@@ -5,7 +5,7 @@ import { Inspection } from "../../../../src/internal/reporting/inspection.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { add, live, Plain } from "../accounts.ts";
 
-Deno.test("whoever looks at a system sees a durable actor by its kind and key, whatever is in the key", async () => {
+Deno.test("Inspection shows a durable actor by its kind and key, whatever characters the key has", async () => {
   await live(new MemoryStore(), async (entities, clock, system) => {
     const keys = ["ada", "a/b", "<b>\n\u202e\u0007", "x".repeat(1_000)];
     for (const key of keys) await entities.at(Plain, key).send(add(1));
@@ -20,7 +20,7 @@ Deno.test("whoever looks at a system sees a durable actor by its kind and key, w
   });
 });
 
-Deno.test("a workflow is seen by its kind and key, too", async () => {
+Deno.test("Inspection shows a workflow by its kind and key", async () => {
   const Jobs = workflow<number, number>("job");
   await using system = new ActorSystem({ clock: new ManualClock() });
   await using entities = await Entities.open(system, { store: new MemoryStore() });

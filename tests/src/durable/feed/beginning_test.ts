@@ -28,7 +28,7 @@ async function open() {
 /** The store is quick; the read comes after the commit; the read comes between the commit and its confirmation. */
 const DELAYS = [{ loadMs: 0, commitMs: 0 }, { loadMs: 20, commitMs: 0 }, { loadMs: 10, commitMs: 20 }];
 
-Deno.test("last counts from the call of follow(), however slow the store is", async () => {
+Deno.test("the `last` option counts back from the moment follow() is called, however slow the store is", async () => {
   for (const delays of DELAYS) {
     await using app = await open();
     const { entities, clock } = app;
@@ -59,7 +59,7 @@ Deno.test("a reader gets the events and the deletion that were sent right after 
   assertEquals(tabs.map(({ seen }) => seen.join()), ["2,~deleted", "2,~deleted", "truncated,2,~deleted"]);
 });
 
-Deno.test("ready resolves without a read, and also when the stream is cancelled, aborted or closed", async () => {
+Deno.test("follow().ready resolves without a read, and also when the stream is cancelled, aborted or closed", async () => {
   await using app = await open();
   const follow = (key: string, signal?: AbortSignal) => app.entities.follow(Rooms, key, Log, { last: 0, signal });
   await follow("a").ready;
@@ -79,7 +79,7 @@ async function cluster() {
   return { nodes, owner, front, other, [Symbol.asyncDispose]: () => nodes[Symbol.asyncDispose]() };
 }
 
-Deno.test("in a cluster, a reader misses nothing of its own node, and after ready nothing of any node", async () => {
+Deno.test("in a cluster, follow() misses no event sent from its own node, and after `ready` none from any node", async () => {
   await using app = await cluster();
   const { nodes, owner, front, other } = app;
   for (const [round, reader] of [front, owner, front].entries()) {
@@ -98,7 +98,7 @@ Deno.test("in a cluster, a reader misses nothing of its own node, and after read
   }
 });
 
-Deno.test("on the connections of a real cluster, no message overtakes the reader that began before it", async () => {
+Deno.test("follow() sees the event of a message sent right after it, over real cluster connections", async () => {
   const [sim, store] = [new Simulation(), new MemoryStore({ shards: 2 })];
   const start = (host: string, seeds: string[]) =>
     sim.start(host, async (process) => {
@@ -120,7 +120,7 @@ Deno.test("on the connections of a real cluster, no message overtakes the reader
   assertEquals(tabs.map(({ seen }) => seen.map((text) => text[0])), Array(4).fill(["n"]));
 });
 
-Deno.test("if the owner goes while a reader begins, the reader gets the next message or is told of the gap", async () => {
+Deno.test("if the shard owner stops while follow() starts, the reader gets the next event or a truncation notice", async () => {
   const outcomes = new Set<string>();
   for (const fault of ["kill", "shutdown"]) {
     for (let ms = 0; ms <= 18; ms += 3) {
@@ -141,7 +141,7 @@ Deno.test("if the owner goes while a reader begins, the reader gets the next mes
   assertEquals([...outcomes].sort(), ["new", "truncated"]);
 });
 
-Deno.test("an owner of a release without marks is followed as before", async () => {
+Deno.test("follow() works with a shard owner of an older release that lacks feed.mark", async () => {
   await using app = await cluster();
   const { nodes, front } = app;
   nodes.network.intercept = (request) =>

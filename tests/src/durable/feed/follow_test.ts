@@ -66,7 +66,7 @@ Deno.test("a reader gets the past and then each new event, and a resume after an
   assertEquals(resumed.map(({ seen }) => seen), numbers(2, 7).map((from) => numbers(+from, 7)));
 });
 
-Deno.test("last begins with the latest events, and applies after a cursor only if that is reset", async () => {
+Deno.test("follow() with `last` starts at the latest events, and ignores `last` after a valid cursor", async () => {
   await using app = await open();
   const { entities, clock } = app;
   await say(entities, "a", ...numbers(1, 300));
@@ -82,7 +82,7 @@ Deno.test("last begins with the latest events, and applies after a cursor only i
   assertEquals(tabs.map(({ seen }) => seen), expected);
 });
 
-Deno.test("readers in step share each batch, and the first one has a cursor even without events", async () => {
+Deno.test("caught-up followers share each event batch, and the first batch has a cursor even if empty", async () => {
   await using app = await open();
   const { entities, feeds, clock } = app;
   await say(entities, "a", "1");
@@ -127,7 +127,7 @@ Deno.test("a stalled reader delays nobody, costs no more than the cache, and lat
   assertEquals(feeds.cache.length, 0);
 });
 
-Deno.test("the cache of a node is bounded, and readers get from the store what it has dropped", async () => {
+Deno.test("a node's event cache is bounded, and followers read evicted events from the store", async () => {
   await using app = await open();
   const { entities, feeds, clock } = app;
   const text = "x".repeat(200_000);
@@ -292,7 +292,7 @@ class Ticker extends Actor<Add | Ask> {
   }
 }
 
-Deno.test("following what has no events, or with a wrong cursor, says what to do", async () => {
+Deno.test("follow() throws a helpful error for a kind without events or an invalid cursor", async () => {
   const Jobs = workflow<number, number>("job");
   await using app = await open((entities) => {
     hostRooms(entities);
@@ -336,7 +336,7 @@ Deno.test("a watcher hears of each change, and a query that would write is rolle
   assertEquals([await feeds.query(Counters, "a", { type: "ask" }), changes], [101, 3]);
 });
 
-Deno.test("an in-memory actor changes with its messages, its timers and its end, but not with a query", async () => {
+Deno.test("watchers of an in-memory actor are notified of its messages, timers and stop, but not of queries", async () => {
   for (const idleTimeout of [10_000, Infinity]) {
     await using app = await open((entities) => entities.hostInMemory(Tickers, () => new Ticker(), { idleTimeout }));
     const { entities, feeds, clock } = app;
@@ -351,7 +351,7 @@ Deno.test("an in-memory actor changes with its messages, its timers and its end,
   }
 });
 
-Deno.test("presence comes as differences, at most every 100 ms, and only counts beyond 1,000 entries", async () => {
+Deno.test("presence is sent as deltas at most every 100 ms, and only as a count beyond 1,000 entries", async () => {
   await using app = await open();
   const { entities, clock } = app;
   const [ada, old] = [join(entities, "a", "ada"), join(entities, "a", "bob")];

@@ -36,7 +36,7 @@ function model(clock: Clock, text: string, gapMs = 10, cancel = () => {}): Reada
   });
 }
 
-Deno.test("output is shown while it is written, 50 ms share an event, and a reload at any item repeats nothing", async () => {
+Deno.test("step output is streamed in 50 ms batches, and resuming at any item repeats nothing", async () => {
   const text = "abcdefghijklmnopqrstuvwxyz";
   await using app = await open((question, { step }) =>
     step("ask", async ({ output }) => (await model(app.clock, question).pipeTo(output), "done"))
@@ -59,7 +59,7 @@ Deno.test("output is shown while it is written, 50 ms share an event, and a relo
   assertEquals(finished.items.slice(early.items.length), early.items.slice(-1));
 });
 
-Deno.test("a reader is reset at once if the store is from before its workflow wrote, and then gets the next one", async () => {
+Deno.test("an output reader is reset if the store is restored to before the output, and then gets the new run's output", async () => {
   const code: Code = (text, { step }) => step("ask", ({ output }) => output.getWriter().write(text).then(() => ""));
   await using lost = await open(code);
   await lost.answer.start("lost");
@@ -75,7 +75,7 @@ Deno.test("a reader is reset at once if the store is from before its workflow wr
   assertEquals(types, ["reset", "begun", "wrote", "ended"]);
 });
 
-Deno.test("a cancel stops the writing of a step that has abortOnCancel", async () => {
+Deno.test("cancel() stops the output of a step that has abortOnCancel", async () => {
   await using app = await open((question, { step }) =>
     step("ask", async ({ output, signal }) => (await model(app.clock, question).pipeTo(output, { signal }), ""), {
       abortOnCancel: true,
@@ -89,7 +89,7 @@ Deno.test("a cancel stops the writing of a step that has abortOnCancel", async (
   assertLessOrEqual((await items).flatMap((item) => item.type === "wrote" ? item.chunks : []).length, 11);
 });
 
-Deno.test("a retry replaces the text of its step only, even if it writes nothing", async () => {
+Deno.test("a retry replaces only its own step's output, even if it writes nothing", async () => {
   await using app = await open(async (_, { step }) => {
     await step("__proto__", ({ output }) => model(app.clock, "kept").pipeTo(output));
     await step("ask", ({ output, attempt }) => model(app.clock, attempt === 1 ? "first!" : "second").pipeTo(output));
@@ -125,7 +125,7 @@ Deno.test("writes that a step does not await are stored before its result or its
   assertEquals(page.end, { message: "Not today", detail: { code: 7 } });
 });
 
-Deno.test("a chunk is stored as it was when it was written", async () => {
+Deno.test("an output chunk is copied when written, so later mutations do not affect it", async () => {
   await using app = await open((_, { step }) =>
     step("count", ({ output }) => {
       const writer = output.getWriter();
@@ -139,7 +139,7 @@ Deno.test("a chunk is stored as it was when it was written", async () => {
   assertEquals(page.texts, { count: "012" });
 });
 
-Deno.test("a step writes the first output of its process while that waits for it to close", async () => {
+Deno.test("a step can write the process's first output while close() waits for the step", async () => {
   await using nodes = new Nodes();
   const [store, { clock }] = [new MemoryStore(), nodes];
   let tries = 0;
@@ -184,7 +184,7 @@ Deno.test("a chunk that cannot be stored holds the workflow, even if the step go
   assertThrows(() => app.entities.at(Answers, "k".repeat(1_000)).output(), RangeError, "999 characters");
 });
 
-Deno.test("a try that has timed out writes no more, and its source is cancelled", async () => {
+Deno.test("an attempt that has timed out writes no more output, and its source stream is cancelled", async () => {
   let cancels = 0;
   await using app = await open((_, { step }) =>
     step("ask", async ({ output, attempt }) => {
@@ -200,7 +200,7 @@ Deno.test("a try that has timed out writes no more, and its source is cancelled"
   assertEquals([page.texts, page.end, cancels], [{ ask: "new" }, "done", 1]);
 });
 
-Deno.test("a write that comes twice, or long after its try, changes nothing", async () => {
+Deno.test("a duplicate output write, or one from a superseded attempt, changes nothing", async () => {
   await using app = await open((_, { step }) =>
     step("ask", async ({ output, attempt }) => {
       await model(app.clock, attempt === 1 ? "old!" : "new", 100).pipeTo(output);
@@ -224,7 +224,7 @@ Deno.test("a write that comes twice, or long after its try, changes nothing", as
   assertEquals([await write(2, 3, "late"), page.texts], ["superseded", { ask: "new" }]);
 });
 
-Deno.test("a step that writes looks like any other to an operator, and a terminated one ends its stream", async () => {
+Deno.test("a step that writes output has a normal status, and terminate() ends its output stream", async () => {
   await using app = await open((text, { step }) =>
     step("ask", async ({ output }) => (await model(app.clock, text).pipeTo(output), ""))
   );
@@ -247,7 +247,7 @@ Deno.test("a workflow that writes nothing stores no output, and its readers get 
   assertEquals(await Array.fromAsync(app.entities.keys({ name: "cinema.output" })), []);
 });
 
-Deno.test("output outlasts a restart, and is deleted a day after the end, also by a process that never uses it", async () => {
+Deno.test("workflow output survives a restart and is deleted a day after the end, even by a process that never uses output", async () => {
   const [store, clock] = [new MemoryStore(), new ManualClock(1_000)];
   const code: Code = (text, { step }) =>
     step("ask", async ({ output }) => (await model(clock, text).pipeTo(output), text));
@@ -299,7 +299,7 @@ Deno.test("deleting a workflow deletes its output, and a new one with its key sh
   assertEquals(await Array.fromAsync(entities.keys({ name: "cinema.output" })), []);
 });
 
-Deno.test("neither a killed node nor one that only seems dead doubles the text of an answer", async () => {
+Deno.test("step output is not duplicated when its node is killed or suspended", async () => {
   for (const fault of ["kill", "suspension"]) {
     await using nodes = new Nodes();
     const { clock, network } = nodes;

@@ -35,7 +35,7 @@ test("subscribers on every node get the values in order, and nothing is stored",
   assertEquals([seen, ...later], [["early", ...values], ["reset", ...values], ["reset", ...values]]);
 });
 
-test("a turn that is repeated, rejected, failed or a live question publishes nothing", async ({ nodes, owner, seen }) => {
+test("a duplicate, rejected or failed turn publishes nothing, and neither does a live query", async ({ nodes, owner, seen }) => {
   for (const _ of [1, 2]) await nodes.run(ask(owner.at(Boards, "a", { idempotencyKey: "k" })).count());
   await assertRejects(() => nodes.run(show(owner, "reject")), Rejection);
   await assertRejects(() => nodes.run(show(owner, "fail")));
@@ -48,7 +48,7 @@ test("a turn that is repeated, rejected, failed or a live question publishes not
   assertEquals(seen, [1, 2]);
 });
 
-test("a lost push becomes a reset, even if nothing follows, but a late one does not", async ({ nodes, owner, seen }) => {
+test("a subscriber gets a reset for a lost push, even the last one, but not for a delayed one", async ({ nodes, owner, seen }) => {
   for (const fate of ["full", "lost", "sent"] as const) {
     nodes.network.pushFate = () => fate;
     await nodes.run(show(owner, fate));
@@ -59,7 +59,7 @@ test("a lost push becomes a reset, even if nothing follows, but a late one does 
   assertEquals(seen, ["full", "reset", "sent"]);
 });
 
-test("a renewal finds a lost value, and takes no new lease if none is lost", async ({ nodes, owner, seen }) => {
+test("a subscription's lease renewal detects a lost value, and keeps the lease if none was lost", async ({ nodes, owner, seen }) => {
   nodes.network.pushFate = () => "lost";
   await nodes.run(show(owner, "lost"));
   nodes.network.pushFate = () => "sent";
@@ -71,7 +71,7 @@ test("a renewal finds a lost value, and takes no new lease if none is lost", asy
   assertEquals([...operations], ["feed.renew"]);
 });
 
-test("through lost pushes, shutdowns and kills, no gap is without its reset", async ({ nodes, owner, front, seen }) => {
+test("a subscriber gets a reset for every gap caused by lost pushes, shutdowns and kills", async ({ nodes, owner, front, seen }) => {
   const random = new SeededRandom(1);
   nodes.network.pushFate = () => random.next() < 0.8 ? "sent" : random.next() < 0.5 ? "lost" : "full";
   for (let count = 1; count <= 90; count++) {
@@ -88,7 +88,7 @@ test("through lost pushes, shutdowns and kills, no gap is without its reset", as
   assertGreater(seen.filter((item) => Number(item) > 60).length, 5);
 });
 
-test("a reset replaces what a slow reader has left, and a burst that is too large", async ({ nodes, owner, front, seen }) => {
+test("a subscriber gets a reset in place of an oversized backlog or burst", async ({ nodes, owner, front, seen }) => {
   const slow = front.subscribe(Boards, "a");
   const large = "x".repeat(200_000);
   for (const value of [...Array(6).fill(large), "last"]) await nodes.run(show(front, value));

@@ -15,7 +15,7 @@ for (const [name, rule] of Object.entries(RULES)) {
     }));
 }
 
-Deno.test("a cursor from after a backup is reset once that is restored, also if its number is in use again", () =>
+Deno.test("a cursor newer than a restored backup is reset, even if its sequence number was reused", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/rooms.db`);
     const cursors = await serve(store, async (entities) => {

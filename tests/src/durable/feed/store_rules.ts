@@ -72,7 +72,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       assertEquals(new Set(seen), new Set(["first,last"]));
     }),
 
-  "a reader misses nothing of an actor that begins again after it was erased": (store) =>
+  "a reader misses no event of an actor that is recreated after deletion and compaction": (store) =>
     serve(store, async (entities) => {
       await say(entities, "a", "old");
       await entities.at(Rooms, "a").send({ type: "close" });
@@ -82,7 +82,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       assertEquals(await tab.until("new"), ["new"]);
     }),
 
-  "events that are numbered anew after a deletion are not taken for the old ones": async (store) => {
+  "a follower does not mistake a recreated actor's renumbered events for the old ones": async (store) => {
     const after = await serve(store, async (entities) => {
       await say(entities, "a", "1", "2");
       const tab = new Tab(entities, "a");
@@ -108,7 +108,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
     });
   },
 
-  "a compaction leaves the output of a workflow whole, and goes on with the actors behind it": (store) =>
+  "compact() keeps a workflow's output intact and still compacts the remaining actors": (store) =>
     serve(store, async (entities) => {
       const text = await writeLongOutput(entities);
       await say(entities, "a", ...numbers(1, 100));

@@ -13,7 +13,7 @@ interface Ring extends Message {
 }
 const Alarms = entity<Arm | Ring>("alarm");
 
-Deno.test("a timer goes off that becomes due while the store is asked for those before it", async () => {
+Deno.test("a timer fires if it becomes due while the store is being scanned for earlier timers", async () => {
   for (let gapMs = 1; gapMs <= 12; gapMs++) {
     const manual = new ManualClock();
     // As on a real clock, time passes between any two looks.

@@ -8,7 +8,7 @@ import { LAG_TICK_MS } from "../../../../src/limits.ts";
 import { at, Jobs, test } from "../workflow/jobs.ts";
 
 // The timer that notices a blocked event loop must not fail a test that checks for leaks.
-test("the steps of a workflow share one timer for the event loop, which ends with them", async () => {
+test("the steps of a workflow share one event loop lag timer, which is cancelled when they end", async () => {
   const { schedule } = backgroundClock;
   const timers = { set: 0, cancelled: 0 };
   backgroundClock.schedule = (ms, callback) => {
@@ -31,7 +31,7 @@ test("the steps of a workflow share one timer for the event loop, which ends wit
   }
 });
 
-test("an error that blames the store says once that the event loop has just been late", async () => {
+test("a store-unreachable error mentions recent event loop lag once", async () => {
   const sim = new Simulation({ seed: 1 });
   const loop = await sim.start("a", ({ clock }) => new EventLoop(clock));
   const textOf = (error: Error = new StoreError("unreachable", "Silent")) => loop.explain(loop.explain(error)).message;

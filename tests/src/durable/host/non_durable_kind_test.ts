@@ -24,7 +24,7 @@ class Sum extends Actor<Add> {
   }
 }
 
-Deno.test("an ordinary actor is there with the first message, and what it knows is gone when it was idle", async () => {
+Deno.test("an in-memory actor starts on its first message and loses its state after the idle timeout", async () => {
   await using system = new VirtualSystem();
   await using entities = await Entities.open(system);
   entities.hostInMemory(Sums, (key) => new Sum(key), { idleTimeout: 1_000 });
@@ -37,7 +37,7 @@ Deno.test("an ordinary actor is there with the first message, and what it knows 
   assertEquals(await entities.at(Sums, "a").send(add(1)), "a: 1");
 });
 
-Deno.test("an actor that always runs needs no message, and is started again when it has failed", async () => {
+Deno.test("an actor listed in `always` starts without a message and restarts after a failure", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system);
   const polls: string[] = [];
@@ -76,7 +76,7 @@ Deno.test("a durable actor is not hosted without a store, and the error says wha
   await assertRejects(() => entities.at(Sums, "a").send(add(1)), MailboxClosedError, '"sum" is not hosted here');
 });
 
-Deno.test("beside durable actors there can be ordinary ones; no name is used twice", async () => {
+Deno.test("hostInMemory() works with a store, and throws for a kind that is already hosted", async () => {
   await using system = new VirtualSystem();
   await using entities = await Entities.open(system, { store: new MemoryStore() });
   entities.hostInMemory(Sums, (key) => new Sum(key));

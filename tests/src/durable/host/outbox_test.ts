@@ -76,7 +76,7 @@ Deno.test("a backlog of any length is delivered in order, while it grows", async
   for (const key of keys) assertEquals(await process.notes(key), numbers(90));
 });
 
-Deno.test("tells that wait for one actor beyond the room in memory keep their order, and hold up nobody", async () => {
+Deno.test("tells to one actor that overflow the memory buffer keep their order and block no other actor", async () => {
   const store = new FaultyStore(new MemoryStore());
   store.fault = ({ actors }) => actors.has("script/stuck") ? "refused" : undefined;
   await using process = await Process.start(store);
@@ -140,7 +140,7 @@ Deno.test("in a cluster, tells to a kind without a host are reported, hold up no
   await nodes.run(Promise.all([a.close(), b.close()]));
 });
 
-Deno.test("a kind that is hosted a moment after the others is not reported", async () => {
+Deno.test("a tell to a kind that is hosted a moment later is not reported as failed", async () => {
   await using process = await Process.start(new MemoryStore());
   await process.act("sender", (ctx) => ctx.tell(Others, "a", note("1")));
   await process.clock.advance(1_000);

@@ -4,7 +4,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { ask, DurableMethodActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { hostTea, logOf } from "../stock.ts";
 
-Deno.test("a first projection warns of actors that had a plain state, and of no others", async () => {
+Deno.test("a new projection warns only about actors whose earlier state was stored without events", async () => {
   class Count {
     left = 10;
     id = crypto.randomUUID();

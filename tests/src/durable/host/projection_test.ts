@@ -10,7 +10,7 @@ needs("read", "write");
 
 const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
-test("a projection is told each event in order, from where it was when the process ended", async () => {
+test("a projection gets each event in order, and resumes from its cursor after a restart", async () => {
   const store = new MemoryStore();
   const told: unknown[] = [];
   for (const n of [1, 2]) {
@@ -29,7 +29,7 @@ test("a projection is told each event in order, from where it was when the proce
   assertEquals(told, [["ada", 1], ["bob", 10], ["ada", 100], ["ada", 2], ["bob", 20]]);
 });
 
-test("a projection is told that an actor was deleted, and what its successor does", async () => {
+test("a projection gets an actor's deletion and the events of the recreated actor", async () => {
   await live(new MemoryStore(), async (entities) => {
     const types: string[] = [];
     const told = entities.project("types", Kept, Balance, (events) => {
@@ -44,7 +44,7 @@ test("a projection is told that an actor was deleted, and what its successor doe
   });
 });
 
-test("an event on which a projection fails is told, holds up those after it, and is left out only on request", async () => {
+test("an event that fails a projection is reported, blocks later events, and is skipped only on request", async () => {
   const clock = new ManualClock();
   await live(new MemoryStore(), async (entities) => {
     const told: number[] = [];
@@ -71,7 +71,7 @@ test("an event on which a projection fails is told, holds up those after it, and
   }, clock);
 });
 
-test("a projection needs a kind that is hosted, its state, and a name of its own", async () => {
+test("project() requires a hosted kind, its state class and a unique name", async () => {
   await live(new MemoryStore(), async (entities) => {
     assertThrows(() => entities.project("a", { name: "nobody" }, Balance, () => {}), TypeError, "host it first");
     assertThrows(() => entities.project("a", Plain, Balance, () => {}), TypeError, "is not an instance of Balance");
@@ -185,7 +185,7 @@ test("a projection that hangs is reported, gets a signal, and delays close() by 
   assertEquals(count, 1);
 });
 
-test("the parts of a split event have ids and uids of their own, in order", async () => {
+test("a projection gets distinct ordered ids and uids for the parts of an event that a migration splits", async () => {
   const store = new MemoryStore();
   await live(store, async (entities) => {
     for (const n of [1, 2]) await entities.at(Kept, "ada").send(add(n));
@@ -219,7 +219,7 @@ Deno.test("a uid stays with its event through a restore and an import, and no la
     assertEquals([all.map((uids) => uids[0]), new Set(all.flat()).size], [[first, first, first], 4]);
   }));
 
-Deno.test("compact() names who holds it back; after it, a new projection is told once what it misses", () =>
+Deno.test("compact() names the projections that block it, and a later projection reports the missing events once", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await live(store, (entities) => entities.project("old", Kept, Balance, () => {}).caughtUp());
@@ -244,7 +244,7 @@ Deno.test("compact() names who holds it back; after it, a new projection is told
     assertEquals(events, [{ kind: "projection-incomplete", name: "late", entity: "kept", actors: 1 }]);
   }));
 
-test("a running projection that is retired stops, and its name begins anew", async () => {
+test("retireProjection() stops a running projection, and one with the same name starts from the beginning", async () => {
   await live(new MemoryStore(), async (entities) => {
     let count = 0;
     await entities.at(Kept, "ada").send(add(1));

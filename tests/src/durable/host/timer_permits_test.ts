@@ -17,12 +17,12 @@ async function logged(count: number, ms: number, isWorkflow = false): Promise<st
   return log.records.map(({ code, subject }) => `${code} ${subject}`);
 }
 
-Deno.test("timers that wait for slow handlers are logged once, with the kind of those", async () => {
+Deno.test("timers delayed by slow handlers are logged once, with the kind of the slow handlers", async () => {
   assertEquals(await logged(501, 10_000), ["timers-late check"]);
   assertEquals(await logged(3_000, 2_000), ["timers-late check"]);
 });
 
-Deno.test("a long burst of quick timers, a short wait and a backlog of workflows are not logged", async () => {
+Deno.test("timers-late is not logged for a burst of quick timers, a short delay or a workflow backlog", async () => {
   assertEquals(await logged(10_000, 400), []);
   assertEquals(await logged(1_000, 4_000), []);
   assertEquals(await logged(501, 10_000, true), []);

@@ -33,7 +33,7 @@ function newNode({ isFirst = true, isHostedElsewhere = false } = {}) {
   return { clock, table, events, reader, add };
 }
 
-Deno.test("A node looks once a second while idle, and often for ten seconds after a row", async () => {
+Deno.test("A node polls the inbox once a second while idle, and faster for ten seconds after a row", async () => {
   const { clock, table, add } = newNode();
   await clock.advance(60_000);
   assertEquals(table.looks, 60);
@@ -48,7 +48,7 @@ Deno.test("A node looks once a second while idle, and often for ten seconds afte
   assertEquals(table.looks, 60);
 });
 
-Deno.test("Another host takes the rows that the first has left for two seconds", async () => {
+Deno.test("A second node takes the inbox rows that the first has left for two seconds", async () => {
   const { clock, table, add } = newNode({ isFirst: false });
   add("counter");
   await clock.advance(1_900);
@@ -57,7 +57,7 @@ Deno.test("Another host takes the rows that the first has left for two seconds",
   assertEquals(table.rows.length, 0);
 });
 
-Deno.test("Rows that nobody takes are reported once, and are a trouble until they are gone", async () => {
+Deno.test("Undelivered inbox rows are reported once, and are listed as stuck until they are gone", async () => {
   for (const [isHostedElsewhere, ms, why] of [[false, 5_000, /not hosted/], [true, 40_000, /taken none/]] as const) {
     const { clock, table, events, reader, add } = newNode({ isHostedElsewhere });
     add("other");
@@ -72,7 +72,7 @@ Deno.test("Rows that nobody takes are reported once, and are a trouble until the
   }
 });
 
-Deno.test("A look that keeps failing is reported once, unless the store is away", async () => {
+Deno.test("An inbox poll that keeps failing is reported once, unless the store is unreachable", async () => {
   const { clock, table, events, reader } = newNode();
   table.error = new StoreError("unreachable", "away");
   await clock.advance(5_000);

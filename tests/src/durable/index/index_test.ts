@@ -31,7 +31,7 @@ async function assertFails(change: Promise<void>, text: string): Promise<void> {
   assertStringIncludes(`${(await assertRejects(() => change, Error)).cause}`, text);
 }
 
-Deno.test("a wrong declaration is refused", async () => {
+Deno.test("host() throws for an invalid index declaration", async () => {
   await using entities = await Entities.open();
   const wrong: [unknown, string][] = [
     [["cents"], "indexes must be an object"],
@@ -45,7 +45,7 @@ Deno.test("a wrong declaration is refused", async () => {
   for (const [indexes, text] of wrong) assertThrows(() => hostCarts(entities, { indexes } as never), TypeError, text);
 });
 
-Deno.test("a value that cannot be indexed fails its change, which names the field", async () => {
+Deno.test("a value that cannot be indexed fails the turn with an error that names the field", async () => {
   await deploy(await storeOf(1), async (entities) => {
     const wrong: [object, string][] = [
       [{ customer: ["ada"] }, '"customer" must be a string, a number, a boolean, a Date or null, but is an array'],
@@ -63,7 +63,7 @@ Deno.test("a value that cannot be indexed fails its change, which names the fiel
   });
 });
 
-Deno.test("wrong bounds and damaged cursors are refused, also after a restart", async () => {
+Deno.test("an index query rejects invalid bounds and corrupt cursors, also after a restart", async () => {
   const store = await storeOf(2);
   const [first] = await deploy(store, (entities) => Array.fromAsync(entities.list(Carts, { index: "byCustomer" })));
   const { cursor } = first!;
@@ -90,7 +90,7 @@ Deno.test("wrong bounds and damaged cursors are refused, also after a restart", 
   });
 });
 
-Deno.test("older actors with wrong values are named, keep working, and can be repaired or deleted", async () => {
+Deno.test("an index query names existing actors with unindexable values, which still work and can be fixed or deleted", async () => {
   using log = recordLog();
   const store = await storeOf(3);
   await deploy(store, (entities) => Promise.all(["0", "1"].map((key) => set(entities, key, { at: [] }))), {});
@@ -108,7 +108,7 @@ Deno.test("older actors with wrong values are named, keep working, and can be re
   });
 });
 
-Deno.test("a held actor is named, and an edited migration reaches the index when its actor is loaded", async () => {
+Deno.test("an index query names a held actor, and a corrected migration updates the index when the actor loads", async () => {
   using _log = recordLog();
   const store = await storeOf(1);
   const migrating = (state: NonNullable<Migration["state"]>) => ({ indexes: INDEXES, migrations: [{ state }] });
@@ -120,7 +120,7 @@ Deno.test("a held actor is named, and an edited migration reaches the index when
   }, migrating((old) => ({ ...old, customer: "eve" })));
 });
 
-Deno.test("an owner that knows nothing of indexes causes a build", async () => {
+Deno.test("an index is rebuilt after writes by a release without index support", async () => {
   const store = await storeOf(2);
   await deploy(store, keysIn);
   const older = await Writer.of(engineOf(store));
@@ -128,7 +128,7 @@ Deno.test("an owner that knows nothing of indexes causes a build", async () => {
   assertEquals(await deploy(store, keysIn), ["1", "new"]);
 });
 
-Deno.test("a lost answer of the store, a process without the kind and another index cause no build", async () => {
+Deno.test("an index is not rebuilt after a lost commit acknowledgement, a process without the kind, or adding another index", async () => {
   using _log = recordLog();
   const store = new FaultyStore(await storeOf(2));
   await deploy(store, async (entities) => {
@@ -147,7 +147,7 @@ Deno.test("a lost answer of the store, a process without the kind and another in
   });
 });
 
-Deno.test("a build shows its progress, loads no actor, and lets changes pass", async () => {
+Deno.test("an index build logs its progress, loads no actor, and does not block writes", async () => {
   using log = recordLog();
   await using system = new VirtualSystem();
   const { clock } = system;
@@ -166,7 +166,7 @@ Deno.test("a build shows its progress, loads no actor, and lets changes pass", a
   assert(!(await entities.inspect(Carts, "5").state()).isLoaded);
 });
 
-Deno.test("a build leaves the entries of an actor that is created again while it is read", async () => {
+Deno.test("an index build keeps the entries of an actor that is recreated while the build reads it", async () => {
   await using system = new VirtualSystem();
   const { clock } = system;
   const pause = () => new Promise<void>((resolve) => clock.schedule(10, resolve));
@@ -187,7 +187,7 @@ Deno.test("a build leaves the entries of an actor that is created again while it
   assertEquals(await keysIn(entities), ["0"]);
 });
 
-Deno.test("a loop that moves each actor to the end of the index ends", async () => {
+Deno.test("iterating list() terminates even if the loop moves each actor to the end of the index", async () => {
   await deploy(await storeOf(1_010), async (entities) => {
     let seen = 0;
     for await (const { key } of entities.list(Carts, { index: "byCustomer", limit: 1_500 })) {
@@ -224,7 +224,7 @@ Deno.test("an index sees a date that changes in place, and a state that a reject
   }
 });
 
-Deno.test("a node without the kind can query it, unless an owner lacks the index", async () => {
+Deno.test("a node that does not host a kind can query its index, unless a shard owner lacks the index", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
   await nodes.start("a", (entities) => hostCarts(entities));
   const web = await nodes.start("web", () => {});

@@ -12,7 +12,7 @@ import { playIndexes } from "./property.ts";
 needs("read", "write");
 
 for (const isShared of [false, true]) {
-  Deno.test(`a query equals a scan of all actors, in memory ${isShared ? "on two nodes" : "in one process"}`, async () => {
+  Deno.test(`an index query matches a scan of all actors, in memory ${isShared ? "on two nodes" : "in one process"}`, async () => {
     using _log = recordLog();
     await forSeeds(isLong ? 40 : 2, async (random) => {
       const time = new Nodes();
@@ -24,7 +24,7 @@ for (const isShared of [false, true]) {
   });
 }
 
-Deno.test("a query equals a scan of all actors, on SQLite", async () => {
+Deno.test("an index query matches a scan of all actors, on SQLite", async () => {
   using _log = recordLog();
   await forSeeds(isLong ? 20 : 1, (random) =>
     inFolder(async (folder) => {

@@ -55,7 +55,7 @@ Deno.test("an index that a migration keeps answers on every node during its depl
   }
 });
 
-Deno.test("a page misses nothing if one shard has all of it", async () => {
+Deno.test("a page of an index query is complete when all its entries are in one shard", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
   const entities = await nodes.start("a", (entities) => hostCarts(entities));
   const crowded = Array.from({ length: 400 }, (_, n) => `${n}`).filter((key) => shardOf(key, 8) === 0).slice(0, 20);
@@ -63,7 +63,7 @@ Deno.test("a page misses nothing if one shard has all of it", async () => {
   assertEquals(await nodes.run(keysIn(entities, { index: "byCents", limit: 20 })), crowded);
 });
 
-Deno.test("an owner that was replaced unawares does not answer from its outdated entries", async () => {
+Deno.test("a node that has unknowingly lost its shard does not answer index queries from stale entries", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
   const { clock } = nodes;
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });

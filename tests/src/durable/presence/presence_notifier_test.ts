@@ -29,7 +29,7 @@ async function run(store: Store | ((clock: ManualClock) => Store), body: (_: Pro
   await Promise.all([entities.close(), clock.advance(5_000)]);
 }
 
-Deno.test("after a restart the tabs have their whole time again, and an empty room leaves nothing behind", async () => {
+Deno.test("a restart renews the presence timeout of tabs, and an empty room leaves no presence record", async () => {
   const store = new MemoryStore();
   await run(store, ({ have }) => have(["ada", "bob"], 14_000));
   await run(store, async ({ clock, spy }) => {
@@ -44,7 +44,7 @@ Deno.test("after a restart the tabs have their whole time again, and an empty ro
   });
 });
 
-Deno.test("more than a page of rooms is restored, even if the first read fails", async () => {
+Deno.test("presence is restored for more than a page of rooms, even if the first read fails", async () => {
   const store = new FaultyStore(new MemoryStore({ forgets: false }));
   await run(store, async ({ entities, clock }) => {
     for (let key = 0; key < 1_001; key++) await report(entities, ["ada"], { key: `${key}` });
@@ -59,7 +59,7 @@ Deno.test("more than a page of rooms is restored, even if the first read fails",
   });
 });
 
-Deno.test("a kind without tabs reads only its stamps, and an unchanged room writes nothing", async () => {
+Deno.test("presence costs one read for a kind without tabs, and no write for an unchanged room", async () => {
   const store = new FaultyStore(new MemoryStore());
   let [reads, writes] = [0, 0];
   store.failsRead = (method) => (reads += Number(method === "rowsIn"), false);
@@ -85,7 +85,7 @@ Deno.test("a deleted room stays deleted through arrivals, departures and a resta
   });
 });
 
-Deno.test("a notice does not follow a deletion that is not stored yet", async () => {
+Deno.test("no presence notification is sent to an actor whose deletion is still being committed", async () => {
   const slow = (clock: ManualClock) =>
     Object.assign(new FaultyStore(new MemoryStore(), clock, new SeededRandom(1)), { pauseMs: 300 });
   await run(slow, async ({ entities, clock, have, spy, keys }) => {
@@ -102,7 +102,7 @@ Deno.test("a notice does not follow a deletion that is not stored yet", async ()
   });
 });
 
-Deno.test("a room that is created again gets the list again", () =>
+Deno.test("a recreated room actor gets the presence list again", () =>
   run(new MemoryStore(), async ({ entities, clock, have, spy }) => {
     const table = ask(entities.at(Tables, "t"));
     await have(["ada"]);
@@ -120,7 +120,7 @@ Deno.test("a room that deletes itself when it is empty begins anew with its next
     assertEquals([spy.lists, await keys()], [["ada", "", "bob", ""], []]);
   }));
 
-Deno.test("a failed notice is logged and sent again, also the last one", async () => {
+Deno.test("a failed presence notification is logged and retried, including the final one", async () => {
   using log = recordLog();
   await run(new MemoryStore(), async ({ have, spy }) => {
     spy.act = () => spy.lists.length % 2 === 1 && JSON.parse("");
@@ -131,7 +131,7 @@ Deno.test("a failed notice is logged and sent again, also the last one", async (
   assertEquals(log.records[0]!.code, "presence-failed");
 });
 
-Deno.test("a later owner does not vouch for a report that an earlier one has taken", async () => {
+Deno.test("a new shard owner does not confirm a presence report that the previous owner received", async () => {
   const store = new MemoryStore();
   let earlier: unknown;
   await run(store, async ({ entities }) => void (earlier = await report(entities, ["ada"])));
@@ -142,7 +142,7 @@ Deno.test("a later owner does not vouch for a report that an earlier one has tak
   });
 });
 
-Deno.test("a call that begins to wait during a failing notice does not wait for the pause after it", async () => {
+Deno.test("a call that waits for a failing presence notification skips the retry delay", async () => {
   using _log = recordLog();
   await run(new MemoryStore(), async ({ entities, have, spy }) => {
     spy.act = () => {
@@ -155,7 +155,7 @@ Deno.test("a call that begins to wait during a failing notice does not wait for 
   });
 });
 
-Deno.test("a missing handler is logged, until the room is empty", async () => {
+Deno.test("a missing presence handler is logged until the room is empty", async () => {
   using log = recordLog();
   const store = new MemoryStore();
   await run(store, async ({ entities, clock }) => {
@@ -166,7 +166,7 @@ Deno.test("a missing handler is logged, until the room is empty", async () => {
   assertEquals(log.records, []);
 });
 
-Deno.test("an owner that has lost its shard unawares does not pass its outdated list on", async () => {
+Deno.test("a node that has unknowingly lost its shard does not forward its stale presence list", async () => {
   const clock = new ManualClock(1_000);
   const database = new ReplicatedStore(clock, 1);
   await using nodes = new Nodes(database.store, clock);
@@ -180,7 +180,7 @@ Deno.test("an owner that has lost its shard unawares does not pass its outdated 
   assertEquals(spy.lists, ["ada", ""]); // by the turn that was not stored
 });
 
-Deno.test("a room ends with its system, even if the entities are not closed", async () => {
+Deno.test("presence tracking stops on system shutdown, even if the entities are not closed", async () => {
   using log = recordLog();
   const system = new VirtualSystem();
   const entities = await Entities.open(system, { store: new MemoryStore() });

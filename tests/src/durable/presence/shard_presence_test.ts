@@ -9,7 +9,7 @@ import { report, Spy, Tables } from "./tables.ts";
 
 needs("read", "write");
 
-Deno.test("stored tabs keep their order and a deleted room its deletion, also through an import", () =>
+Deno.test("stored presence keeps the order of tabs and the deletion of a room, also after an import", () =>
   inFolder(async (folder) => {
     runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("fixtures/attended.sql", import.meta.url)));
     await using store = await SqliteStore.open(`${folder}/store.db`);

@@ -4,7 +4,7 @@ import { reportOf } from "./tables.ts";
 
 const [OLD, NEW] = [{ gateway: "old", since: 1 }, { gateway: "new", since: 2 }];
 
-Deno.test("a tab follows its latest connection, whatever an earlier one still reports", { permissions: "none" }, () => {
+Deno.test("a tab's presence ignores reports from all but its latest connection", { permissions: "none" }, () => {
   const tabs = new PresentTabs([], 0);
   const steps: [now: number, users: string[], from: typeof OLD, endsAt: number][] = [
     [0, ["ada"], OLD, 15_000],
@@ -23,7 +23,7 @@ Deno.test("a tab follows its latest connection, whatever an earlier one still re
 });
 
 Deno.test(
-  "a late owner gives an unreported tab its time once more, but not a closed one",
+  "a late expiry check extends the presence of an unreported tab once, but not of a closed tab",
   { permissions: "none" },
   () => {
     const tabs = new PresentTabs(reportOf(["ada", "bob"]).tabs, 0);

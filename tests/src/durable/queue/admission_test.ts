@@ -36,7 +36,7 @@ test("scheduled runs that fail, or that their queue skips, are reported", async 
   );
 });
 
-test("the rate holds for workflows that were held or paused, or whose kind was not hosted", async () => {
+test("a queue's rate limit applies to workflows that were held, paused or not hosted", async () => {
   for (const cause of ["held", "paused", "unhosted"]) {
     const world = { ...newWorld(), options: { queue: { rate: { count: 1, per: MINUTE } } } };
     const [keys, begun] = [["a", "b", "c", "d"], [] as number[]];
@@ -62,7 +62,7 @@ async function withoutJobs({ store, clock }: ReturnType<typeof newWorld>): Promi
   await clock.advance(HOUR);
 }
 
-test("the starts of an actor and the calls of a workflow reach a mutex in their order", async () => {
+test("workflows started by an actor or called by a workflow enter a mutex queue in order", async () => {
   const numbers = Array.from({ length: 8 }, (_, n) => n);
   const Starters = entity<{ type: "go" }>("starter");
   class Starter extends DurableActor<{ type: "go" }, null[]> {

@@ -30,7 +30,7 @@ test("a slot passes from one quick job to the next in one commit", async () => {
   assertEquals(await idleTrips({ concurrency: 2 }, 20), 1);
 });
 
-test("no job goes ahead if the jobs are slow, run one at a time, or have another limit", async () => {
+test("a queue pre-admits no job if jobs are slow, run one at a time, or have another limit", async () => {
   assertEquals(await idleTrips({ concurrency: 2 }, 600), 3);
   assertEquals(await idleTrips({ concurrency: 1 }, 20), 3);
   const rate = { count: 1_000, per: 1_000 };
@@ -106,7 +106,7 @@ function playEvent(event: typeof EVENTS[number], concurrency: number, random: Se
 }
 
 for (const event of EVENTS) {
-  test(`quick jobs keep their limit and their order through this: ${event}`, async () => {
+  test(`quick jobs keep their concurrency limit and order (${event})`, async () => {
     for (let seed = 0; seed < (isLong ? 18 : 1); seed++) {
       await playEvent(event, [3, 1, 2][seed % 3]!, new SeededRandom(seed));
     }
@@ -115,7 +115,7 @@ for (const event of EVENTS) {
 
 const options = { queue: { concurrency: 2 } };
 
-test("a job that is ahead shows as waiting, and a cancel or a pause stops it before any of its code runs", async () => {
+test("a pre-admitted job shows as waiting, and cancel() or pause() stops it before its code runs", async () => {
   using _open = forceWindow();
   const [world, ran, worked] = [{ ...newWorld(), options }, new Set<string>(), [] as string[]];
   const code: Code = (
@@ -137,7 +137,7 @@ test("a job that is ahead shows as waiting, and a cancel or a pause stops it bef
   }, world);
 });
 
-test("after a crash, a job that was ahead is not undone, loses no try, and is not reported as repeated", async () => {
+test("after a crash, a pre-admitted job is not undone, loses no attempt, and is not reported as repeated", async () => {
   using _open = forceWindow();
   using log = recordLog();
   const [world, effects] = [{ ...newWorld(), options }, [] as string[]];
@@ -162,7 +162,7 @@ test("after a crash, a job that was ahead is not undone, loses no try, and is no
   assertEquals(log.records.filter(({ message }) => /\/job\/[cde]/.test(message)), []);
 });
 
-test("after a crash, a job that had a pass asks the queue again, or gives its slot back", async () => {
+test("after a crash, a pre-admitted job that was granted a slot requests it again or releases it", async () => {
   using _open = forceWindow();
   const [world, worked] = [{ ...newWorld(), options }, [] as string[]];
   const hangs: Code = (_, { key, step }) => step("work", () => "ab".includes(key) ? undefined : hang());
@@ -183,7 +183,7 @@ test("after a crash, a job that had a pass asks the queue again, or gives its sl
   }, world);
 });
 
-test("a job whose node knows no passes is not overtaken by those that are ahead behind it", async () => {
+test("a job on a node without pre-admission support is not overtaken by later pre-admitted jobs", async () => {
   using stack = new DisposableStack();
   stack.use(forceWindow());
   const { deliver } = ShardDispatchers.prototype;
@@ -201,7 +201,7 @@ test("a job whose node knows no passes is not overtaken by those that are ahead 
   });
 });
 
-test("the limit holds, and no slot is lost, at whichever commit a process with jobs ahead is killed", async () => {
+test("a queue with pre-admitted jobs keeps its limit and leaks no slot after a kill at any commit", async () => {
   using _open = forceWindow();
   const [keys, ran] = [keysUpTo(8), new Set<string>()];
   await killEverywhere({
@@ -223,7 +223,7 @@ test("the limit holds, and no slot is lost, at whichever commit a process with j
   }, sample(10));
 });
 
-test("a job with a pass tells its queue of a sleep in the commit that stores the sleep", async () => {
+test("a pre-admitted job notifies its queue of a sleep in the commit that stores the sleep", async () => {
   using _open = forceWindow();
   const reports = new Map<string, boolean>();
   const { clock, store: inner } = newWorld();
@@ -245,7 +245,7 @@ test("a job with a pass tells its queue of a sleep in the commit that stores the
   assertEquals(reports, new Map([["job/c", true]]));
 });
 
-test("the limit holds among nodes while one joins, one dies and one closes", async () => {
+test("a queue's concurrency limit holds while one node joins, one dies and one closes", async () => {
   using _quiet = recordLog();
   for (let seed = 0; seed < (isLong ? 20 : shortened(2)); seed++) {
     await using nodes = new Nodes(new MemoryStore({ forgets: false, shards: 7 }));

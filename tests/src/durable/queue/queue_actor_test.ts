@@ -69,7 +69,7 @@ test("a queue runs no more than its limit, in the order of the starts", () =>
     assertEquals([most, order], [2, "t0 t1 t2 t3 t4"]);
   }));
 
-test("groups take turns, and a lower priority goes first", () => {
+test("queue groups are served round-robin, and a lower priority number goes first", () => {
   const [a, b] = [{ group: "a", ms: MINUTE }, { group: "b", ms: MINUTE }];
   const tasks = { a1: a, a2: a, a3: a, late: { ...b, priority: 0.5 }, b1: b, b2: b, urgent: { ...a, priority: -1 } };
   return story(byTask({ limit: 1 }), tasks, ({ order }) => assertEquals(order, "a1 urgent b1 a2 b2 a3 late"));
@@ -89,13 +89,13 @@ test("a workflow whose group is busy is skipped, with the reason", () => {
   });
 });
 
-test("a workflow replaces the one of its group, and begins when that is undone", () =>
+test("with busy: replace, a workflow cancels the running one of its group and starts once that is undone", () =>
   story(byTask({ groupLimit: 1, busy: "replace" }), { a: {}, b: {}, c: { ms: 1 } }, ({ most, working }, outcomes) => {
     assertEquals(outcomes, ['The workflow was replaced by "b"', 'The workflow was replaced by "c"', "c"]);
     assertEquals([most, working.size], [1, 0]);
   }));
 
-test("a replacement ends the retries of a workflow and its child, but not of a step whose undo needs a result", async () => {
+test("busy: replace ends the retries of a workflow and its child, but not of a step whose undo needs a result", async () => {
   let [undone, outcomes] = [new Set<unknown>(), [] as unknown[]];
   await killEverywhere({
     before: () => undone = new Set(),
@@ -119,7 +119,7 @@ test("a replacement ends the retries of a workflow and its child, but not of a s
   }, sample());
 });
 
-test("a replacement also ends the retries of a workflow that was cancelled before", async () => {
+test("busy: replace also ends the retries of a workflow that was already cancelled", async () => {
   await live(async (n, { step, call }) => {
     if (n === 1) await call(Jobs, "child", 2);
     if (n === 2) await step("fail", () => Promise.reject(new Error("Down")));
@@ -154,7 +154,7 @@ test("parents that fill the queue lend their slots to one descendant at a time",
   });
 });
 
-test("a borrower respects the mutex of its own group, and passes that of an ancestor", () => {
+test("a child that borrows a slot obeys its own groupLimit, unless an ancestor holds that group's slot", () => {
   const child = { group: "y", ms: 1, children: [{ group: "x", ms: 1 }] };
   const tasks = { y: { group: "y", ms: MINUTE }, x: { group: "x", ms: 1, children: [child] } };
   const options = byTask({ limit: 2, groupLimit: 1, busy: "wait" });
@@ -168,12 +168,12 @@ test("a child does not replace its parent, and is not skipped because of it", as
   }
 });
 
-test("a parent lends its slot to a workflow that waited before it was called", () => {
+test("a parent lends its slot to a child that was already queued before call()", () => {
   const tasks = { first: { ms: MINUTE }, a: { ms: 1, children: [{ ms: 1 }] }, "a.0": { ms: 1 } };
   return story({ queue: { limit: 1 } }, tasks, ({ order }) => assertEquals(order, "first a.0 a"));
 });
 
-test("a slot is lent through a workflow of another kind, and is kept through again()", async () => {
+test("a queue slot is lent to a descendant via another kind of workflow, and is kept across again()", async () => {
   const [Loops, Relays] = [workflow<number>("loop"), workflow<null>("relay")];
   let seen = new Set<string>();
   await killEverywhere({
@@ -241,7 +241,7 @@ test("two queues that call each other block, the status shows it, and a timeout 
   }, sample());
 });
 
-test("a queue that the process after a kill adds, a week later, counts only the workflows that start then", async () => {
+test("a queue added a week after a kill counts only the workflows that start afterwards", async () => {
   let [record, processes, earlier] = [new Record(), 0, 0];
   const tasks = same(4, {});
   await killEverywhere({
@@ -307,7 +307,7 @@ test("a paused workflow keeps its place and then its slot, and a fork waits like
   });
 });
 
-test("a function that fails or returns nonsense holds its workflow, until a deployment mends it", async () => {
+test("a queue callback that throws or returns an invalid value holds its workflow until a deployment fixes it", async () => {
   const faults = [
     [{ group: () => JSON.parse("{") }, "the group function of its queue has failed: "],
     [{ group: () => undefined }, "must return a string or a finite number, but has returned undefined"],
@@ -330,7 +330,7 @@ test("a function that fails or returns nonsense holds its workflow, until a depl
   }
 });
 
-test("wrong options are refused when the kind is hosted", async () => {
+test("host() throws for invalid queue and timeout options", async () => {
   await new World().live({}, (entities) => {
     const refuses = (options: object, text: string) =>
       assertThrows(() => entities.host(Pauses, async () => {}, options), Error, text);
@@ -369,7 +369,7 @@ test("new limits apply at once to the workflows that wait, and stop none that ru
   assertEquals(working.size, 30);
 });
 
-test("keys and groups of any length and script stay apart", async () => {
+test("a queue keeps long Unicode keys and group names distinct", async () => {
   const world = new World();
   await world.live(byTask({ groupLimit: 1 }), async (entities) => {
     const long = "😀".repeat(499);
@@ -380,7 +380,7 @@ test("keys and groups of any length and script stay apart", async () => {
   });
 });
 
-test("random trees with cancels and terminations all end within the limits, and leave no slot taken", async () => {
+test("random workflow trees with cancels and terminations finish within the queue's limits and leak no slot", async () => {
   for (let seed = 1; seed <= (isLong ? 400 : shortened(8)); seed++) {
     const random = new SeededRandom(seed);
     const below = (n: number) => Math.floor(random.next() * n);
@@ -413,7 +413,7 @@ test("random trees with cancels and terminations all end within the limits, and 
   }
 });
 
-test("random trees whose steps fail or hang all end at their timeouts, and undo what they must", async () => {
+test("random workflow trees whose steps fail or hang end at their timeouts and run the required undos", async () => {
   const Trees = workflow<number>("tree");
   for (let seed = 1; seed <= (isLong ? 300 : shortened(6)); seed++) {
     const clock = new ManualClock();
@@ -447,7 +447,7 @@ test("random trees whose steps fail or hang all end at their timeouts, and undo 
   }
 });
 
-test("the limit holds for a cluster whose nodes are killed, and a node without the option finishes the queue", async () => {
+test("a queue's limit holds while nodes are killed, and a node without the queue option drains it", async () => {
   await using nodes = new Nodes(new MemoryStore({ forgets: false }));
   const record = new Record();
   const start = (id: string, options: Options) => nodes.start(id, (entities) => record.host(entities, options));
@@ -487,7 +487,7 @@ test("a mutex keeps the order of the starts while the node of its queue cannot b
   assertEquals(record.order, "t0 t1 t2 t3 t4 t5 t6 t7");
 });
 
-test("of nodes whose limits differ, the one that the queue has heard last counts", async () => {
+test("if nodes configure different limits, the queue uses the one it received last", async () => {
   await using nodes = new Nodes(new MemoryStore({ forgets: false }));
   const record = new Record();
   const one = await nodes.start("one", (entities) => record.host(entities, { queue: { limit: 1 } }));

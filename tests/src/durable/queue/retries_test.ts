@@ -22,7 +22,7 @@ function service(clock: Pick<ManualClock, "now">, isDown: (key: string) => boole
   return { code, calls, busiest };
 }
 
-test("a service that fails gets the rate and no more, and all workflows end when it is back", async () => {
+test("countRetries limits calls to a failing service to the rate, and all workflows finish when it recovers", async () => {
   const world = newWorld();
   const { clock } = world;
   const { code, calls, busiest } = service(clock, () => clock.now() < 20 * MINUTE);
@@ -36,7 +36,7 @@ test("a service that fails gets the rate and no more, and all workflows end when
   }, { ...world, options });
 });
 
-test("steps that always fail do not keep new workflows from the rate", async () => {
+test("steps that always fail do not starve new workflows of a rate-limited queue", async () => {
   const world = newWorld();
   const { code } = service(world.clock, (key) => key !== "healthy");
   await live(code, async (_, clock, entities) => {
@@ -48,7 +48,7 @@ test("steps that always fail do not keep new workflows from the rate", async () 
   }, { ...world, options });
 });
 
-test("retries that have missed their time in a pause or in downtime do not begin at once", async () => {
+test("rate-limited retries that became overdue in a pause or downtime do not start in a burst", async () => {
   const world = newWorld();
   const { code, busiest } = service(world.clock, () => true);
   await live(code, async (_, clock, entities) => {
@@ -64,7 +64,7 @@ test("retries that have missed their time in a pause or in downtime do not begin
   assertEquals(busiest(), 2);
 });
 
-test("a time that is far off outlasts a crash, and shows in the status", async () => {
+test("a retry time that the rate limit sets far ahead survives a crash and shows in the status", async () => {
   const world = newWorld();
   const hourly = { queue: { rate: { count: 1, per: 60 * MINUTE, countRetries: true } } };
   const { code, calls } = service(world.clock, () => calls.length === 1);
@@ -97,7 +97,7 @@ test("a retry waits while its queue cannot be reached, which is reported", async
   }, { clock, store, options, failures });
 });
 
-test("a timeout ends a step that waits for the rate", async () => {
+test("a workflow timeout ends a step whose retry waits for the rate limit", async () => {
   const world = newWorld();
   const { code, calls } = service(world.clock, () => true);
   const queue = { rate: { count: 1, per: 60 * MINUTE, countRetries: true } };
@@ -108,7 +108,7 @@ test("a timeout ends a step that waits for the rate", async () => {
   }, { ...world, options: { queue, timeout: 5 * MINUTE } });
 });
 
-test("without the option retries do not wait, and a wrong value is refused", async () => {
+test("retries ignore the rate limit without countRetries, and an invalid countRetries throws", async () => {
   const world = newWorld();
   const { code, busiest } = service(world.clock, () => true);
   const rate = { count: 2, per: MINUTE };

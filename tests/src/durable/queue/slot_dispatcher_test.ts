@@ -22,7 +22,7 @@ function deskWith(...keys: string[]): { dispatcher: SlotDispatcher; clock: Manua
   };
 }
 
-test("a free slot goes to the first job, whose pass only one delivery gets and only it can return", async () => {
+test("SlotDispatcher grants a free slot to the first job exactly once, and only that job can return it", async () => {
   const { dispatcher, states } = deskWith("a1", "a2", "a3");
   dispatcher.update({ spare: -2, stopped: ["other"], admitted: [] });
   assertEquals([await dispatcher.takePass(jobOf("a1")), dispatcher.takePass(jobOf("a1"))], [true, undefined]);
@@ -33,7 +33,7 @@ test("a free slot goes to the first job, whose pass only one delivery gets and o
   assertEquals(states(), "a1 done, a3 waits");
 });
 
-test("jobs that wait too long are recalled, and so are those whose admission was being stored", async () => {
+test("SlotDispatcher recalls pre-admitted jobs that wait too long, and those whose admission was being committed", async () => {
   const { dispatcher, clock, states } = deskWith("a1");
   await clock.advance(AHEAD.waitMs);
   dispatcher.update({ spare: 0, stopped: [], admitted: [jobOf("a2")] });
@@ -46,7 +46,7 @@ test("jobs that wait too long are recalled, and so are those whose admission was
   }
 });
 
-test("a new group recalls the jobs only if another group has a second turn among them", () => {
+test("a new group makes SlotDispatcher recall pre-admitted jobs only if another group has two of them", () => {
   const cases = [[["a1", "b1"], "c1", false], [["a1", "a2"], "a3", false], [["a1", "a2"], "c1", true]] as const;
   for (const [keys, newcomer, recalls] of cases) {
     const { dispatcher, states } = deskWith(...keys);

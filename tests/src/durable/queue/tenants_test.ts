@@ -14,7 +14,7 @@ const LIMITS: Record<string, QueueOptions<unknown>> = {
 };
 
 for (const [name, limits] of Object.entries(LIMITS)) {
-  test(`with ${name}, a new process loads the rows of many groups in a few trips, and keeps their turns`, async () => {
+  test(`with ${name}, a new process loads many queue groups in few round trips and keeps their round-robin order`, async () => {
     const [keys, tenants] = [keysUpTo(300), 100];
     const world = { store: new MemoryStore({ forgets: false }), clock: new ManualClock() };
     const options = { queue: { concurrency: 10, group: (key: unknown) => Number(key) % tenants, ...limits } };
@@ -61,6 +61,6 @@ test("jobs go on while thousands of starts wait to join their queue", async () =
   assertLess((await playBurst(2_500)).longestGapMs, 1_000);
 });
 
-test("no end overtakes the tells to a queue that keeps up", async () => {
+test("job completions do not overtake other tells to a queue that has no backlog", async () => {
   assertEquals((await playBurst(0)).hurried, 0);
 });

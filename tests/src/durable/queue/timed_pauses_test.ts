@@ -20,7 +20,7 @@ async function pauseOf(entities: Entities): Promise<unknown[]> {
   return [isPaused, pausedUntil];
 }
 
-test("a pause with an end ends by itself, at whichever commit the process is killed", async () => {
+test("pauseQueue({ until }) expires by itself after a kill at any commit", async () => {
   await killEverywhere({
     async run(entities) {
       entities.host(Jobs, tellsHour, options);
@@ -32,7 +32,7 @@ test("a pause with an end ends by itself, at whichever commit the process is kil
   }, sample());
 });
 
-test("of two pauses with an end the later holds, and a time that has passed changes nothing", () =>
+test("the later of two pauseQueue({ until }) times wins, and a past time changes nothing", () =>
   live(tellsHour, async (job, clock, entities) => {
     await clock.advance(HOUR);
     const pause = (hour: number) => entities.pauseQueue(Jobs, { until: hour * HOUR });
@@ -44,7 +44,7 @@ test("of two pauses with an end the later holds, and a time that has passed chan
     assertEquals(await job.result(), 4);
   }, { options }));
 
-test("a pause with an end does not end an operator's pause, whichever came first", async () => {
+test("a timed queue pause does not end an indefinite one, whichever came first", async () => {
   for (const pauses of [[{ until: HOUR }, {}], [{}, { until: HOUR }]]) {
     await live(tellsHour, async (job, clock, entities) => {
       await entities.pauseQueue(Jobs, pauses[0]);
@@ -57,7 +57,7 @@ test("a pause with an end does not end an operator's pause, whichever came first
   }
 });
 
-test("resumeQueue ends a pause early, and its end does not cut a later pause short", async () => {
+test("resumeQueue() ends a timed pause early, and the old end time does not shorten a later pause", async () => {
   const world = { ...newWorld(), options };
   await live(tellsHour, async (job, _, entities) => {
     await entities.pauseQueue(Jobs, { until: HOUR });
@@ -72,7 +72,7 @@ test("resumeQueue ends a pause early, and its end does not cut a later pause sho
   }, world);
 });
 
-test("an end that is no time is refused, and so is a duration", () =>
+test("pauseQueue() rejects an `until` that is invalid or is a duration", () =>
   live(tellsHour, async (_job, _clock, entities) => {
     const pause = (until: unknown) => () => entities.pauseQueue(Jobs, { until: until as number });
     await assertRejects(pause(30_000), RangeError, "until 30000: until must be a Date or a time such as Date.now()");
@@ -117,7 +117,7 @@ Deno.test("the recipe of the manual obeys Retry-After in seconds or as a date, f
   }
 });
 
-test("a pause that was meant to end, but got no time, is logged", () =>
+test("pauseQueue() logs a warning if `until` is undefined or passed outside an options object", () =>
   live(tellsHour, async (_job, _clock, entities) => {
     const warns = async (given: unknown): Promise<boolean> => {
       using log = recordLog();

@@ -98,19 +98,19 @@ async function orderOf(wait: "retry" | "sleep", returning: string[], fresh: stri
   return began.join(" ");
 }
 
-test("a retry goes to the back of the line, and a job that has slept keeps its place", async () => {
+test("a retried job goes to the back of the queue, and a job that has slept keeps its place", async () => {
   assertEquals(await orderOf("retry", ["old"], ["new"]), "new old");
   assertEquals(await orderOf("sleep", ["old"], ["new"]), "old new");
 });
 
-test("jobs return through the priorities and the turns of the groups", async () => {
+test("jobs that re-enter the queue after a retry or sleep obey priorities and group round-robin", async () => {
   const group = (key: unknown) => `${key}`[0]!;
   assertEquals(await orderOf("retry", ["4", "2"], ["3", "1"], { priority: Number }), "1 2 3 4");
   assertEquals(await orderOf("sleep", ["a1", "a2", "a3"], ["b1", "b2"], { group }), "a1 b1 a2 b2 a3");
   assertEquals(await orderOf("sleep", ["a1", "a2", "b1", "b2"], [], { group }), "a1 b1 a2 b2");
 });
 
-test("a rate holds up no job that returns, unless it counts retries", async () => {
+test("the rate limit does not delay a retried job unless countRetries is set", async () => {
   for (const countRetries of [false, true]) {
     await live(
       (_, { step }) => step("s", ({ attempt }) => attempt > 1 ? hang() : fail()),
@@ -127,7 +127,7 @@ test("a rate holds up no job that returns, unless it counts retries", async () =
   }
 });
 
-test("a report or an answer that comes late changes nothing", async () => {
+test("a stale message between a job and its queue changes nothing", async () => {
   class Straggler extends DurableActor<{ type: "go" }, object> {
     go(_: unknown, ctx: DurableContext<{ type: "go" }>): void {
       const work = { is: "idle", report: 1 };
@@ -157,7 +157,7 @@ test("a job that goes to sleep gives its slot up, wherever the process is killed
   });
 });
 
-test("jobs that poll starve no later one", async () => {
+test("jobs that poll in a loop do not starve a later job", async () => {
   const world = queued({ concurrency: 1 }, { store: new MemoryStore({ forgets: false }), clock: new ManualClock() });
   await live(async (key, { step, sleep }) => {
     while (key !== "late") await step("poll", () => delay(world.clock, 100)).then(() => sleep(1));
@@ -168,7 +168,7 @@ test("jobs that poll starve no later one", async () => {
   }, world);
 });
 
-test("limit and groupLimit still count idle jobs, and busy replaces one", async () => {
+test("limit and groupLimit count idle jobs, and busy: replace cancels an idle job", async () => {
   for (const queue of [{ limit: 1 }, { groupLimit: 1 }, { groupLimit: 1, busy: "replace" as const }]) {
     await live(WAITS["a message"]!, async (job, clock, entities) => {
       for (const key of ["a", "b"]) await start(entities, key).then(() => clock.advance(100));
@@ -178,7 +178,7 @@ test("limit and groupLimit still count idle jobs, and busy replaces one", async 
   }
 });
 
-test("after a crash, a cancel drops the step that waits for the queue, and the undo waits for it", async () => {
+test("after a crash, cancel() drops a step that waits for a queue slot, and the undo waits for a slot", async () => {
   const [world, effects] = [queued({ concurrency: 1 }), [] as string[]];
   const code: Code = async (_, { step, sleep }) => {
     await step("charge", () => effects.push("charge"), { undo: () => effects.push("refund") });
@@ -201,7 +201,7 @@ test("after a crash, a cancel drops the step that waits for the queue, and the u
   }, world);
 });
 
-test("a new concurrency frees the slots of jobs that sleep, and after its removal they obey the limit", async () => {
+test("adding `concurrency` frees the slots of sleeping jobs, and after its removal they obey `limit`", async () => {
   const world = { store: new MemoryStore({ forgets: false }), clock: new ManualClock() };
   const limit = ADMISSIONS_PER_TURN_MAX + 1;
   let [working, most, done] = [0, 0, 0];
@@ -221,7 +221,7 @@ test("a new concurrency frees the slots of jobs that sleep, and after its remova
   assertEquals([done, most], [limit + 2, 3]);
 });
 
-test("a process that closes does not pass its slots through the backlog", async () => {
+test("a closing process does not keep admitting jobs from the queue's backlog", async () => {
   const world = queued({ concurrency: 2 });
   let begun = 0;
   await live((key, { step }) => {
@@ -244,7 +244,7 @@ test("the default of maxSteps rises with the concurrency", async () => {
   assertEquals(begun, STEPS_MAX + 1);
 });
 
-test("a backlog that has passed a queue without a bound is warned of once", async () => {
+test("a queue without a limit warns once when admitted jobs pile up behind maxSteps", async () => {
   const cases = [[{}, 1, 1], [{}, 3, 0], [{ concurrency: 3 }, 1, 0], [{ limit: 3 }, 1, 0], [undefined, 1, 0]] as const;
   for (const [queue, maxSteps, warnings] of cases) {
     using log = recordLog();

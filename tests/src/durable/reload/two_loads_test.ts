@@ -121,7 +121,7 @@ test("a workflow that replays after a reload recognizes a rejection of the earli
 for (const isProduction of [false, true]) {
   const where = isProduction ? "in production" : "after a reload";
   test(
-    `each load gets its own classes ${where}, in replies, actors and workflows`,
+    `each loaded copy of a program gets its own classes ${where}, in replies, actors and workflows`,
     isProduction,
     async (path, warnings) => {
       const [one, two] = [await load(first, path), await load(second, path)];
@@ -146,7 +146,7 @@ for (const isProduction of [false, true]) {
   );
 }
 
-test("in production a later load shares the running entities, and interrupts nothing", true, async (path, warnings) => {
+test("in production, a second copy of a program shares the running entities", true, async (path, warnings) => {
   const one = await load(first, path);
   await using _ = one.entities;
   await one.entities.at(one.Slows, "a").start();
@@ -174,7 +174,7 @@ test("in production a later load shares the running entities, and interrupts not
 });
 
 test(
-  "in production a later load waits for the first to host, and says if it does not",
+  "in production, a second loaded copy of a program waits for the first to host a kind, and reports if it does not",
   true,
   async (path, warnings) => {
     const hosting = Promise.withResolvers<void>();

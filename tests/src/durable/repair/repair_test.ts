@@ -33,15 +33,15 @@ async function live(store: Store, act: (entities: Entities, clock: ManualClock) 
 const alone = (store: Store) =>
   live(store, (entities, clock) => repairStory(store, [entities], () => clock.advance(0.1)));
 
-Deno.test("an operator finds and repairs troubles in memory", () => alone(new MemoryStore()));
+Deno.test("an operator finds and repairs failing deliveries in a MemoryStore", () => alone(new MemoryStore()));
 
-Deno.test("an operator finds and repairs troubles in SQLite", () =>
+Deno.test("an operator finds and repairs failing deliveries in SQLite", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await alone(store);
   }));
 
-Deno.test("an operator finds and repairs troubles from a node that hosts nothing", async () => {
+Deno.test("an operator finds and repairs failing deliveries from a node that hosts nothing", async () => {
   const sim = new Simulation({ seed: 1 });
   const store = new MemoryStore({ shards: 8 });
   const nodes: Entities[] = [];
@@ -93,7 +93,7 @@ Deno.test("a held actor shows its stored state and events, reading writes nothin
   });
 });
 
-Deno.test("a large state is read in parts", () =>
+Deno.test("inspect().state() reads a large state in pages", () =>
   live(new MemoryStore({ forgets: false }), async (entities) => {
     entities.host(Carts, () => new Cart());
     const items = Array.from({ length: 1_100 }, (_, n) => n === 0 ? "😀".repeat(5_000) : `item ${n}`);
@@ -148,7 +148,7 @@ Deno.test("the rows of a collection are read in pages, and checked against new c
   );
 });
 
-Deno.test("a tell that is dropped stays so after a kill, and those behind it arrive", async () => {
+Deno.test("a tell that an operator drops stays dropped after a kill, and later tells arrive", async () => {
   await killEverywhere({
     run: async (entities) => {
       entities.host(Carts, () => new Cart(new Set(["gin"])));
@@ -166,7 +166,7 @@ Deno.test("a tell that is dropped stays so after a kill, and those behind it arr
   });
 });
 
-Deno.test("checkHistories names a field whose type has changed, and no union or null", async () => {
+Deno.test("checkHistories() reports a field whose type has changed, but not a union or null", async () => {
   class Tab extends DurableActor<{ type: "fill" }, object> {
     fill() {
       Object.assign(this.state, { total: 5, items: ["a"], to: { zip: 1 }, limit: "none", note: "Hi", gone: null });

@@ -16,7 +16,7 @@ const WEDNESDAY = Date.parse("2027-03-10T10:17:23Z");
 const idle = () => Promise.resolve();
 const minuteOf = (time: number) => new Date(time).toISOString().slice(5, 16);
 
-test("the expression of another scheduler runs when its author meant", async () => {
+test("cron expressions in the dialects of other schedulers run at the intended times", async () => {
   const meant = {
     "0/15 * * * *": "03-10T10:30 03-10T10:45 03-10T11:00",
     "0 0/5 * * * ?": "03-10T10:20 03-10T10:25",
@@ -57,7 +57,7 @@ test("the expression of another scheduler runs when its author meant", async () 
   assertEquals(failures, []);
 });
 
-test("a range that passes the end of its field keeps the pace of its step", async () => {
+test("a cron range that wraps around keeps its step interval", async () => {
   for (let from = 1; from < 24; from += 2) {
     for (let to = 0; to < from; to += 3) {
       for (const step of [1, 2, 5, 7]) {
@@ -72,13 +72,13 @@ test("a range that passes the end of its field keeps the pace of its step", asyn
   await Promise.resolve();
 });
 
-test("an expression in the standard form is kept as it is", async () => {
+test("standardForm() leaves a standard cron expression unchanged", async () => {
   const standard = ["@Daily ", "0 9 13 * fri", "0 9 * * SAT-SUN", "0 0 9 ? * 2", "0 30 ? * * MON", "0 ? * ? *\r"];
   assertEquals(standard.map(standardForm), standard);
   await Promise.resolve();
 });
 
-test("an expression with several meanings, or none, is refused with what to write instead", async () => {
+test("an ambiguous or invalid cron expression throws with a suggested replacement", async () => {
   const refused = {
     "0 12 * * ? *": 'write "cron(0 12 * * ? *)"',
     "*/5 * * * ? *": 'write "cron(*/5 * * * ? *)"',

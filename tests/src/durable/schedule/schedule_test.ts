@@ -83,7 +83,7 @@ test("pause, trigger, backfill, resume and delete run each instant once, whereve
   }, sample(20));
 });
 
-test("the instants of the downtime after a kill run as missed says, and each of the others is reported", async () => {
+test("scheduled runs missed after a kill follow the `missed` option, and skipped ones are reported", async () => {
   // A kill at hour 4, 5 or 6 is followed by 3.5 hours without a process.
   for (
     const [missed, expected] of [["all", /^4567$/], ["last", /^(45?6?)?7$/], ["none", /^(4(5(67?)?)?)?$/]] as const
@@ -115,7 +115,7 @@ test("the instants of the downtime after a kill run as missed says, and each of 
   }
 });
 
-test("a time of day that the clocks skip or repeat runs once, wherever it is killed", async () => {
+test("a scheduled time that daylight saving skips or repeats runs once, after a kill at any commit", async () => {
   let keys = new Map<string, string>();
   await killEverywhere({
     before: () => keys = new Map(),
@@ -135,7 +135,7 @@ test("a time of day that the clocks skip or repeat runs once, wherever it is kil
   }, sample());
 });
 
-test("a change takes effect at once and a failed run ends nothing, wherever it is killed", async () => {
+test("a schedule change applies immediately and a failed run does not end the schedule, after a kill at any commit", async () => {
   let [runs, isChanged] = [new Map<string, string>(), false];
   await killEverywhere({
     before: () => [runs, isChanged] = [new Map(), false],
@@ -177,7 +177,7 @@ test("a run that is held, or waits in a queue, keeps its schedule busy, wherever
   }
 });
 
-test("a run whose step keeps failing is replaced, wherever it is killed", async () => {
+test("a schedule replaces a run whose step keeps failing, after a kill at any commit", async () => {
   let outcome = "";
   await killEverywhere({
     run: async (entities) => {
@@ -194,7 +194,7 @@ test("a run whose step keeps failing is replaced, wherever it is killed", async 
   }, sample());
 });
 
-test("after a week of downtime, a process that never calls set runs what missed says, and reports the rest", async () => {
+test("after a week of downtime, a stored schedule applies `missed` without set() and reports the skipped runs", async () => {
   const week = "from 1970-01-01T02:00:00.000Z to 1970-01-0";
   for (
     const [missed, count, first, report] of [
@@ -217,7 +217,7 @@ test("after a week of downtime, a process that never calls set runs what missed 
   }
 });
 
-test("every missed instant is counted, and a short outage drops none", async () => {
+test("a schedule counts every missed run, and skips none after a short outage", async () => {
   const world = newWorld();
   const log: string[] = [];
   const code = logging(log, world.clock);
@@ -231,7 +231,7 @@ test("every missed instant is counted, and a short outage drops none", async () 
   assertEquals([log, status!.skipped], [["48@48.02"], 2 * 24 * 60 - 1]);
 });
 
-test("a change takes effect at once, a failed run does not end the schedule, and its status says so", async () => {
+test("a schedule change applies immediately, and a failed run shows in the status without ending the schedule", async () => {
   await live((input) => Promise.reject(new Rejection(`no ${input}`)), async (_, clock, entities) => {
     const schedule = scheduleOf(entities);
     assertEquals([await schedule.status(), await schedule.pause(), await schedule.delete()], [undefined, false, false]);
@@ -250,7 +250,7 @@ test("a change takes effect at once, a failed run does not end the schedule, and
   });
 });
 
-test("a held run keeps its schedule busy, each skip is an event, and a fork keeps the instant", async () => {
+test("a held run keeps its schedule busy, each skip emits an event, and a fork keeps scheduledAt", async () => {
   let isFixed = false;
   const code: Code = (_, { scheduledAt }) =>
     isFixed ? Promise.resolve(scheduledAt) : Promise.reject(new Error("a bug"));
@@ -282,7 +282,7 @@ test("a run that waits in the queue of its kind keeps its schedule busy", async 
   }, { ...world, options: { queue: { limit: 1 } } });
 });
 
-test("on a cluster each instant runs once: set by all nodes, through a death, and after all have closed", async () => {
+test("in a cluster, each scheduled time runs once when all nodes call set(), one dies, or all restart", async () => {
   await using nodes = new Nodes();
   const runs = new Map<string, string>();
   const host = (entities: Entities) =>
@@ -320,7 +320,7 @@ test("set() outlasts the death of the node that has the schedule, before or whil
   }
 });
 
-test("a story that leaves a schedule running is told to end it", async () => {
+test("killEverywhere() throws if the scenario leaves a schedule active", async () => {
   const run = async (entities: Entities) => {
     entities.host(Jobs, () => Promise.resolve());
     await scheduleOf(entities).set({ cron: "* * * * *" });
@@ -328,7 +328,7 @@ test("a story that leaves a schedule running is told to end it", async () => {
   await assertRejects(() => killEverywhere({ run, after: () => {} }), Error, "the schedule job/s is still active");
 });
 
-test("wrong options are refused, and change nothing", async () => {
+test("a schedule rejects invalid options and stays unchanged", async () => {
   await live(() => Promise.resolve(), async (_, clock, entities) => {
     const schedule = scheduleOf(entities);
     for (
@@ -355,7 +355,7 @@ test("wrong options are refused, and change nothing", async () => {
   });
 });
 
-test("at a change of clocks a time of day runs once, and an hourly text keeps its pace", async () => {
+test("at a daylight saving change, a daily cron runs once and an hourly cron keeps its interval", async () => {
   for (
     const [cron, timeZone, from, expected] of [
       ["30 2 * * *", "Europe/Berlin", "2027-03-27T00:00", "27T01:30 28T01:00 29T00:30"],
@@ -384,7 +384,7 @@ test("at a change of clocks a time of day runs once, and an hourly text keeps it
   }
 });
 
-test("the next instant is the same from wherever it is asked for", async () => {
+test("a cron calendar's next() yields the same times from any starting point around a daylight saving change", async () => {
   const changes = {
     "Europe/Berlin": "2027-10-31T01:00Z",
     "Australia/Lord_Howe": "2027-04-03T15:00Z",

@@ -52,7 +52,7 @@ class Sum extends DurableActor<Add, Total> {
 }
 const host = (entities: Entities) => entities.host(Sums, () => new Sum(new Total()));
 
-Deno.test("errors of an actor on another node are the same as here", async () => {
+Deno.test("an actor on another node fails with the same errors as a local one", async () => {
   const store = new MemoryStore();
   await using nodes = new Nodes(store);
   const a = await nodes.start("a", () => {});
@@ -71,7 +71,7 @@ Deno.test("errors of an actor on another node are the same as here", async () =>
   assertEquals(await nodes.run(sum.send(add(1))), 2);
 });
 
-Deno.test("a client that tries again with its idempotency key is answered once, by whichever node", async () => {
+Deno.test("a message retried with its idempotency key is handled once, through whichever node", async () => {
   await using nodes = new Nodes();
   const [a, b] = [await nodes.start("a", host), await nodes.start("b", host)];
   const send = (entities: Entities) => entities.at(Sums, "ada", { idempotencyKey: "k" }).send(add(5));
@@ -81,7 +81,7 @@ Deno.test("a client that tries again with its idempotency key is answered once, 
   assertEquals(await nodes.run(send(a)), 5);
 });
 
-Deno.test("doSend() says that the mailbox of another node has the message, trySend() that it is on its way", async () => {
+Deno.test("to an actor on another node, doSend() confirms delivery to the mailbox and trySend() only sending", async () => {
   await using nodes = new Nodes();
   const a = await nodes.start("a", () => {});
   await nodes.start("b", host);
@@ -97,7 +97,7 @@ Deno.test("doSend() says that the mailbox of another node has the message, trySe
   assertEquals(await nodes.run(waiting), "aborted");
 });
 
-Deno.test("a kind lives on the nodes that host it", async () => {
+Deno.test("the shards of a kind are placed only on the nodes that host it", async () => {
   await using nodes = new Nodes();
   const Jobs = entity<Add>("job");
   const web = await nodes.start("web", host);
@@ -112,7 +112,7 @@ Deno.test("a kind lives on the nodes that host it", async () => {
   assertEquals([taken("web"), taken("worker")], [new Set(["sum"]), new Set(["job"])]);
 });
 
-Deno.test("a projection is told the events of all shards, each by the node that has it, and none is lost", async () => {
+Deno.test("a projection gets the events of every shard on its owner node, and loses none", async () => {
   await using nodes = new Nodes();
   const told = new Map<number, string>();
   const into = (id: string) => (events: readonly { readonly id: number; readonly key: string }[]) => {
@@ -139,7 +139,7 @@ Deno.test("a projection is told the events of all shards, each by the node that 
 
 const Trips: Workflow<string, string> = workflow<string, string>("trip");
 
-Deno.test("a workflow runs on a node that hosts it, goes on elsewhere when that ends, and is reached from all", async () => {
+Deno.test("a workflow runs on a hosting node, moves when that node closes, and is reachable from all nodes", async () => {
   await using nodes = new Nodes();
   const steps: string[] = [];
   const open = (entities: Entities, id: string) =>
@@ -203,7 +203,7 @@ Deno.test("a workflow that newer code has begun waits for a node with that code"
   await nodes.run(closing);
 });
 
-Deno.test("a store for one process is refused with a node, and the error says what to use", () =>
+Deno.test("Entities.open() rejects a single-process store with a cluster node, and names the alternative", () =>
   inFolder(async (folder) => {
     await using system = new VirtualSystem();
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
@@ -253,7 +253,7 @@ Deno.test("without a store ordinary actors are reached by key from all nodes, ea
   }
 });
 
-Deno.test("an actor that always runs is on one node, and on another as soon as that has ended", async () => {
+Deno.test("an actor listed in `always` runs on one node, and moves as soon as that node dies", async () => {
   for (const store of [null, new MemoryStore()]) {
     await using nodes = new Nodes(store);
     const log: string[] = [];
@@ -272,7 +272,7 @@ Deno.test("an actor that always runs is on one node, and on another as soon as t
   }
 });
 
-Deno.test("with a store an actor that always runs ends where the store is not reached, before another one starts it", async () => {
+Deno.test("an actor listed in `always` stops on a node that loses the store before another node starts it", async () => {
   await using nodes = new Nodes();
   const log: string[] = [];
   const open = (entities: Entities, id: string) =>
@@ -287,7 +287,7 @@ Deno.test("with a store an actor that always runs ends where the store is not re
   assertEquals(log.slice(-2), [`-${first}`, `+${other}`]);
 });
 
-Deno.test("a full mailbox on another node lets its senders wait, and refuses those who are too many", async () => {
+Deno.test("a full mailbox on another node blocks senders, and rejects the excess with MailboxFullError", async () => {
   await using nodes = new Nodes(null);
   const gate = Promise.withResolvers<void>();
   class Slow extends Actor<Where> {

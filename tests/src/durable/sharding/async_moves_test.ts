@@ -98,7 +98,7 @@ class Cluster extends Nodes {
   }
 }
 
-Deno.test("shards that move under 40 s of backlog fail no message, keep the order, and are quiet", async () => {
+Deno.test("shards that move with 40 s of backlog fail no message, keep the order, and report nothing", async () => {
   await using cluster = new Cluster(4);
   const [a, sender] = [await cluster.host("a"), await cluster.start("sender", () => {})];
   const keys = upTo(6).map((n) => `key ${n}`);
@@ -135,7 +135,7 @@ Deno.test("a message that is sent while forwarded ones are on their way does not
   assertEquals(cluster.trouble, []);
 });
 
-Deno.test("a stream of messages keeps its order if the next owner is of a release that expects no forwarding", async () => {
+Deno.test("messages keep their order when a shard moves to an older release without forwarding support", async () => {
   await using cluster = new Cluster(1);
   const [a, b] = await cluster.hostTwo();
   cluster.network.intercept = (request) => request.type === "owns" && request.backlog ? { kind: "moved" } : undefined;
@@ -190,7 +190,7 @@ Deno.test("a shard moves although its long handlers overlap, and ask other actor
   assertEquals([cluster.runs.length, cluster.runs.at(-1)!.node, cluster.trouble], [24, "b", []]);
 });
 
-Deno.test("the last node drains its backlog", async () => {
+Deno.test("the last node to close handles all its queued messages", async () => {
   await using cluster = new Cluster(1);
   const a = await cluster.host("a");
   const sent = upTo(5).map((n) => a.at(Workers, "ada").send(work(n, 100)));
@@ -198,7 +198,7 @@ Deno.test("the last node drains its backlog", async () => {
   assertEquals(await cluster.until(Promise.all([...sent, a.close()])), [...upTo(5), undefined]);
 });
 
-Deno.test("a lost shard fails the turn that is running, does not repeat it, and passes the rest on", async () => {
+Deno.test("losing a shard fails the running turn without repeating it, and forwards the queued messages", async () => {
   await using cluster = new Cluster(1);
   const [a, b] = await cluster.hostTwo();
   const [running, ...queued] = upTo(4).map((n) => a.at(Workers, "ada").send(work(n, 20_000), NO_LIMIT));

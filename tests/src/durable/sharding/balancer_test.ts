@@ -87,7 +87,7 @@ function sharesOf(nodes: Nodes): Record<string, number> {
   }));
 }
 
-Deno.test("a new node has its share within 15 s, a few shards at a time, and no ask fails or waits for long", async () => {
+Deno.test("a new node gets its share of shards gradually within 15 s, and no ask fails or waits long", async () => {
   await using nodes = new Nodes();
   const a = await nodes.start("a", host);
   const client = new Client(nodes, a);
@@ -133,7 +133,7 @@ Deno.test("after the proven death of a node its actors answer at once; only asks
   assert(Math.max(...client.tookMs) < 150, `the slowest ask took ${Math.max(...client.tookMs)} ms`);
 });
 
-Deno.test("the shards of a node that is only silent are taken when the store has not heard it for its lease", async () => {
+Deno.test("the shards of an unresponsive node are taken over when its lease expires", async () => {
   await using nodes = new Nodes();
   const [a] = [await nodes.start("a", host), await nodes.start("b", host)];
   await nodes.clock.advance(1_000);
@@ -167,7 +167,7 @@ Deno.test("messages of one sender keep their order while the shard moves", async
   for (const key of ids) assertEquals(await nodes.run(a.at(Counters, key).send({ type: "read" })), expected, key);
 });
 
-Deno.test("timers go off on another node when theirs has ended, also if nobody sends anything there", async () => {
+Deno.test("timers fire on another node after their owner stops, without any message to the actor", async () => {
   for (const end of ["shut down", "killed"]) {
     await using nodes = new Nodes();
     const [a, b] = [await nodes.start("a", host), await nodes.start("b", host)];

@@ -97,7 +97,7 @@ Deno.test("a projection that hangs holds up neither a move nor the handover of a
   assertEquals(count(nodes, "b", "shard-taken"), 4);
 });
 
-Deno.test("a batch that ends soon is not delivered again by the next owner", async () => {
+Deno.test("a projection batch that finishes soon after a handover starts is not redelivered by the next owner", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
   const seen: string[] = [];
   const { entities: a } = await projecting(nodes, "a", { ms: 200, seen });

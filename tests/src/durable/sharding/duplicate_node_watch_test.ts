@@ -75,7 +75,7 @@ Deno.test("a timer that a process with the same id has set fires after that proc
   assertEquals(ringing.includes("first"), true);
 });
 
-Deno.test("a restart with the same id is not reported, and answers at once", async () => {
+Deno.test("a node restarted with the same id is not reported as a duplicate, and replies immediately", async () => {
   await using before = new Nodes();
   await using after = new Nodes(before.store, before.clock);
   const host = (entities: Entities) => entities.host(Exports, (_, { step }) => step("copy", () => "copied"));

@@ -18,7 +18,7 @@ class Counter extends DurableActor<Add, { total: number }> {
 }
 const host = (entities: Entities) => entities.host(Counters, () => new Counter({ total: 0 }));
 
-Deno.test("each node reaches the one actor of a key", async () => {
+Deno.test("all nodes reach the same actor instance for a key", async () => {
   await using nodes = new Nodes();
   const [a, b, c] = [await nodes.start("a", host), await nodes.start("b", host), await nodes.start("c", host)];
   await nodes.clock.advance(2_000);
@@ -28,7 +28,7 @@ Deno.test("each node reaches the one actor of a key", async () => {
   }
 });
 
-Deno.test("two clusters that use one store are told of, since they do not reach each other's actors", async () => {
+Deno.test("two separate clusters that share one store are reported", async () => {
   await using nodes = new Nodes();
   await nodes.start("a", host);
   await using others = new Nodes(nodes.store, nodes.clock);

@@ -51,7 +51,7 @@ function replicated(): { nodes: Nodes; database: ReplicatedStore } {
   return { nodes: new Nodes(database.store, clock), database };
 }
 
-Deno.test("after a failover, tells and timers whose turns were lost come again, without any message", async () => {
+Deno.test("after a database failover, tells and timers whose commits were lost are redelivered unprompted", async () => {
   const { nodes, database } = replicated();
   await using _ = nodes;
   const a = await nodes.start("a", hosting(Payers));

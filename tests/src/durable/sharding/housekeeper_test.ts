@@ -19,21 +19,21 @@ async function tidied(livingAt: (now: number) => string[], silent = ""): Promise
   return log;
 }
 
-Deno.test("A node that is alone tidies at its start, and then once an hour", async () => {
+Deno.test("A single node runs housekeeping at startup and then hourly", async () => {
   assertEquals(await tidied((now) => now < 20 * MINUTE ? [] : ["a"]), ["a 20", "a 60", "a 120"]);
 });
 
-Deno.test("Of many replicas that each live for three minutes, one tidies in each hour", async () => {
+Deno.test("Among replicas that each live for three minutes, one runs housekeeping each hour", async () => {
   const livingAt = (now: number) => [0, 1, 2].map((n) => `n${Math.floor(now / MINUTE) + n}`);
   assertEquals(await tidied(livingAt), ["n0 0", "n61 60", "n122 120"]);
 });
 
-Deno.test("Another node tidies if the chosen one has died, or never tidies", async () => {
+Deno.test("Another node runs housekeeping if the chosen node dies or never runs it", async () => {
   assertEquals(await tidied((now) => now < 10_000 ? ["a", "b", "c"] : ["b", "c"], "a"), ["b 0", "c 60", "b 120"]);
   assertEquals(await tidied(() => ["b", "a"], "a"), ["b 60"]);
 });
 
-Deno.test("Rounds do not overlap, and a failure is reported unless the node is closing", async () => {
+Deno.test("Housekeeping rounds do not overlap, and a failure is reported unless the node is closing", async () => {
   const [events, rounds]: [string[], (() => void)[]] = [[], []];
   const tidy = () => new Promise<void>((_, reject) => rounds.push(reject));
   const keeper = new Housekeeper({ tidy }, "a", ({ kind }) => events.push(kind));

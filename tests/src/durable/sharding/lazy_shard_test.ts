@@ -79,7 +79,7 @@ Deno.test("shards without work are owned, counted and handed over unopened, and 
   assertEquals([(await nodes.run(b.at(Jobs, "0").status())).kind, opened.count], ["done", 1]);
 });
 
-Deno.test("a shard that was idle for a minute becomes dormant under its claim, and loses no timer", async () => {
+Deno.test("a shard that is idle for a minute becomes dormant, keeps its owner and loses no timer", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
   using opened = counting(WorkflowPlan.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000, keep: 200_000 }));
@@ -129,7 +129,7 @@ Deno.test("a shard stays open for as long as its kind keeps a journal loaded", a
   assertEquals(viewOf(a).kinds[0]!.loaded, 1);
 });
 
-Deno.test("a shard stays open if a workflow has run in it while it was asking the store", async () => {
+Deno.test("a shard stays open if a workflow ran in it during its idle check of the store", async () => {
   let answer: Promise<void> | undefined;
   const store = interceptedStore(new MemoryStore({ shards: 1 }), {
     call: (call, method) =>
@@ -162,7 +162,7 @@ Deno.test("a dormant shard fires its timers on time", async () => {
   assertEquals(await nodes.run(a.count(Jobs)), 0);
 });
 
-Deno.test("a shard with an unfinished workflow opens at once, so the gauges have it", async () => {
+Deno.test("a shard with an unfinished workflow opens immediately, so that metrics count the workflow", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
   await useAll(nodes, "wait");
   using opened = counting(WorkflowPlan.prototype, "open");
@@ -185,7 +185,7 @@ Deno.test("a shard with a tell of an ended workflow delivers it without a caller
   assertEquals(notes, 1);
 });
 
-Deno.test("a shard whose first look at the store fails is opened, and does its work", async () => {
+Deno.test("a shard opens and does its work if its initial check for pending work fails", async () => {
   let isFailing = false;
   const store = interceptedStore(new MemoryStore({ shards: SHARDS }), {
     call: (call, method) => isFailing && method === "countRuns" ? Promise.reject(new Error("Away")) : call(),
@@ -214,7 +214,7 @@ Deno.test("a restart of the store ends the claims of dormant shards, which are t
   assert(await nodes.run(a.at(Jobs, "new").start("end")));
 });
 
-Deno.test("a dormant shard that has closed refuses a caller who found it just before", async () => {
+Deno.test("a dormant shard that was just released rejects a caller that still references it", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
   await useAll(nodes, "end");
   const kinds = new Set<ShardedKind>();
@@ -234,7 +234,7 @@ Deno.test("a dormant shard that has closed refuses a caller who found it just be
   assertEquals(shard.isOpen, false);
 });
 
-Deno.test("placing the kinds of nodes that come and go costs no more than in proportion to their number", async () => {
+Deno.test("the cost of shard placement as nodes join and leave is at most linear in the number of kinds", async () => {
   const placings = async (count: number): Promise<number> => {
     using placed = counting(ShardedKind.prototype, "setHosts");
     const [sim, store] = [new Simulation({ seed: 1 }), new MemoryStore({ shards: SHARDS })];

@@ -104,7 +104,7 @@ for (const event of ["failover", "failover and close", "failed commit and close"
   });
 }
 
-Deno.test("a node that has bounced a message bounces those behind it too, even if it has the shard again", async () => {
+Deno.test("a node that has bounced a message also bounces the later ones, even if it regains the shard", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const random = new SeededRandom(seed);
     const clock = new ManualClock(1_000);

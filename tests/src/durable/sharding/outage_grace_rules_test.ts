@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { agreesToSpare, standingOf } from "../../../../src/durable/sharding/outage_grace_rules.ts";
 
-Deno.test("A node without a lease is spared only while every rival has promised it", { permissions: "none" }, () => {
+Deno.test("A node without a lease gets outage grace only while all peers grant it", { permissions: "none" }, () => {
   const table = [
     [true, [undefined], "leased"],
     [false, [], "spared"],
@@ -14,7 +14,7 @@ Deno.test("A node without a lease is spared only while every rival has promised 
   }
 });
 
-Deno.test("A node spares another only in an outage that both have", { permissions: "none" }, () => {
+Deno.test("A node grants a peer outage grace only if both have lost the store", { permissions: "none" }, () => {
   const table = [
     ["both lack the store", true, true, Infinity, true],
     ["it has just returned", true, false, 4_999, true],

@@ -82,7 +82,7 @@ test("The only replica finishes its steps in an outage, and stores their results
   await sim.assertEachRanOnce(a);
 });
 
-test("No step begins without a lease, and the backlog continues with the next one", async (sim) => {
+test("No step starts without a lease, and the backlog resumes with the next lease", async (sim) => {
   const a = await sim.host("a", { maxSteps: 1 });
   await sim.startJobs(a, () => 4_000);
   const outage = sim.cutOff("a");
@@ -92,7 +92,7 @@ test("No step begins without a lease, and the backlog continues with the next on
   await sim.assertEachRanOnce(a);
 });
 
-test("A replica that was replaced unawares begins no step when it gets a lease again", async (sim) => {
+test("A replica that has unknowingly lost its shards starts no step when it regains a lease", async (sim) => {
   await sim.startJobs(await sim.host("a", { maxSteps: 1 }), () => 12_000);
   const outage = sim.cutOff("a");
   await sim.advance(11_000);
@@ -115,7 +115,7 @@ test("Replicas that all lack the store keep their steps, though one returns befo
   await sim.assertEachRanOnce(a);
 });
 
-test("A shard that waits to move to a replica is not taken by it during a truce", async (sim) => {
+test("A shard that is due to move is not taken over during the outage grace period", async (sim) => {
   const a = await sim.host("a");
   await sim.startJobs(a, () => LONG_MS);
   await sim.host("b");
@@ -129,7 +129,7 @@ test("A shard that waits to move to a replica is not taken by it during a truce"
   await sim.assertEachRanOnce(a);
 });
 
-test("A replica that returns first does not take over the ordinary actors of one that it spares", async (sim) => {
+test("The first replica to regain the store does not take over the in-memory actors of one in its grace period", async (sim) => {
   class Counter extends MethodActor {
     add(): void {}
   }
@@ -161,7 +161,7 @@ test("A replica that alone lacks the store loses its steps to the other", async 
   assertEquals([sim.unaborted("a"), sim.unaborted("b")], [KEYS.length, 0]);
 });
 
-test("A truce ends for a replica that does not return with the other", async (sim) => {
+test("The outage grace period ends for a replica that stays cut off after the other regains the store", async (sim) => {
   await sim.pair();
   const outage = sim.cutOff("a");
   sim.cutOff("b");

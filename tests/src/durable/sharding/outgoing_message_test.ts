@@ -43,7 +43,7 @@ Deno.test("send() and trySend() keep their order while a shard is first taken an
   assertEquals(notes, upTo(100));
 });
 
-Deno.test("trySend() to a slow actor of another node says that there is no room, and loses nothing", async () => {
+Deno.test("trySend() to a slow actor on another node returns full and loses no accepted message", async () => {
   await using nodes = new Nodes(null);
   const notes: number[] = [];
   const ready = Promise.withResolvers<void>();
@@ -77,7 +77,7 @@ Deno.test("closed entities refuse messages at once, also to keys and kinds that 
   }
 });
 
-Deno.test("trySend() drops and reports what no node hosts, and is limited before an owner has confirmed its shard", async () => {
+Deno.test("trySend() drops and reports messages for an unhosted kind, and is bounded until a shard's owner is confirmed", async () => {
   await using nodes = new Nodes(null);
   const notes: number[] = [];
   const log = (await nodes.start("sender", () => {})).at(Logs, "ada");
@@ -91,7 +91,7 @@ Deno.test("trySend() drops and reports what no node hosts, and is limited before
   assertEquals(notes, upTo(TRIED_MAX));
 });
 
-Deno.test("a host that offers no version, and so does not know the request, is not asked whether it owns", async () => {
+Deno.test("a node of a release without version announcements gets messages without an ownership check", async () => {
   await using nodes = new Nodes(null);
   nodes.network.predateVersions("old");
   const notes: number[] = [];

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import * as owns from "../../../../src/durable/sharding/owns_requests.ts";
 import { textOfValue } from "../../../../src/spi.ts";
 
-Deno.test("the requests that travel as owns have the texts that released nodes read", () => {
+Deno.test("`owns` requests keep the wire format that released nodes read", () => {
   const requests = [
     owns.ownershipRequest("cart", 3),
     owns.projectionRequest("cart", 3, "totals"),

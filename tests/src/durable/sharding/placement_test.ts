@@ -17,7 +17,7 @@ function loadsOf(places: readonly string[]): number[] {
   return [...loads.values()];
 }
 
-Deno.test("keys have the same shard for ever: stores are divided by it", () => {
+Deno.test("shardOf() returns fixed shards for known keys, because stored data depends on them", () => {
   assertEquals(["", "ada", "bob", "Ada 🛒"].map((key) => shardOf(key, 64)), [11, 14, 22, 12]);
 });
 
@@ -27,21 +27,21 @@ Deno.test("keys that are alike are spread over all shards", () => {
   assert(Math.min(...counts) > 850 && Math.max(...counts) < 1_150, `${counts}`);
 });
 
-Deno.test("every node places each shard alike, whatever the order in which it knows the nodes", () => {
+Deno.test("assignShards() gives the same placement for any order of the nodes", () => {
   const five = nodes(5);
   assertEquals(assignShards("cart", 64, five), assignShards("cart", 64, five.toReversed()));
   assertEquals(assignShards("cart", 64, []), []);
   assertEquals(new Set(assignShards("cart", 64, nodes(1))), new Set(["node-0"]));
 });
 
-Deno.test("no node gets much more than its share", () => {
+Deno.test("assignShards() gives no node much more than its fair share", () => {
   for (const count of [2, 3, 5, 10, 30]) {
     const loads = loadsOf(assignShards("cart", 64, nodes(count)));
     assert(Math.max(...loads) <= Math.ceil(1.25 * 64 / count), `${count} nodes: ${loads}`);
   }
 });
 
-Deno.test("a node that comes moves little more than its own share", () => {
+Deno.test("adding a node moves few more shards than its fair share", () => {
   let moved = 0;
   let share = 0;
   for (let kind = 0; kind < 50; kind++) {
@@ -78,7 +78,7 @@ Deno.test("no shard is placed on older code than it has had, in a rolling deploy
 const places = Array.from({ length: 20 }, (_, index) => index < 10 ? "a" : "b");
 const all = places.map((_, index) => index);
 
-Deno.test("a node gives up what others should have, a tenth at a time, when the nodes were the same for a while", () => {
+Deno.test("a node releases misplaced shards a tenth at a time, once membership is stable", () => {
   const situation = { self: "a", places };
   const stableMs = STABLE_MS;
   assertEquals(shardsToGiveUp(situation, { open: all, leaving: 0, stableMs }), [10, 11]);
@@ -88,7 +88,7 @@ Deno.test("a node gives up what others should have, a tenth at a time, when the 
   assertEquals(shardsToGiveUp(situation, { open: [1, 2, 3], leaving: 0, stableMs }), []);
 });
 
-Deno.test("a node takes the shards that it should have and that nobody has", () => {
+Deno.test("a node claims the shards that are assigned to it and have no live owner", () => {
   const owned = [
     { kind: "cart", index: 0, epoch: 1, owner: undefined },
     { kind: "cart", index: 1, epoch: 2, owner: "a" },

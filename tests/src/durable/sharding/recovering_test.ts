@@ -72,7 +72,7 @@ Deno.test("timers go off in a shard whose release did not reach the store", asyn
   assertEquals(rung, new Set(KEYS));
 });
 
-Deno.test("a message that was repeated in vain after its owner was lost is not reported as not delivered", async () => {
+Deno.test("an ask whose retries fail after its owner was lost rejects with OwnerLostError, not as undelivered", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
   const a = await nodes.start("a", () => {});
   const b = await nodes.start("b", hosting(() => nodes.network.cut("a", "b", true)));

@@ -74,7 +74,7 @@ class Replicas extends Simulation {
   }
 }
 
-Deno.test("a shard stays for a long step, is reported, keeps working, and moves afterwards", async () => {
+Deno.test("a shard whose move waits for a long step is reported, keeps working, and moves afterwards", async () => {
   using log = recordLog();
   const sim = new Replicas();
   const a = await sim.host("a");
@@ -90,7 +90,7 @@ Deno.test("a shard stays for a long step, is reported, keeps working, and moves 
   sim.assertNoneRepeated();
 });
 
-longTest("a shard that has waited for an hour is a warning", async () => {
+longTest("a shard that has waited an hour to move is logged as a warning", async () => {
   using log = recordLog();
   const sim = new Replicas();
   await sim.startAll(await sim.host("a"), keys("long"), { steps: ["upload"], ms: 7_200_000 });
@@ -165,7 +165,7 @@ Deno.test("replicas that all close at once finish their steps, and store starts 
 });
 
 for (const [hosts, ms] of [["ab", 15_000], ["abc", 15_000], ["abc", 45_000]] as const) {
-  Deno.test(`a step that blocks for ${ms} ms is named, and runs at most once on each of ${hosts.length}`, async () => {
+  Deno.test(`a step that blocks the event loop for ${ms} ms is logged, and runs at most once on each of ${hosts.length} nodes`, async () => {
     using log = recordLog();
     const sim = new Replicas();
     const all = new Map<string, Entities>();
@@ -183,7 +183,7 @@ for (const [hosts, ms] of [["ab", 15_000], ["abc", 15_000], ["abc", 45_000]] as 
   });
 }
 
-Deno.test("a replica that was blocked takes the shards of a dead one in the end", async () => {
+Deno.test("a replica whose event loop was blocked eventually takes over a dead replica's shards", async () => {
   using _log = recordLog();
   const sim = new Replicas();
   const a = await sim.host("a");

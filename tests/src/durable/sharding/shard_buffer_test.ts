@@ -46,7 +46,7 @@ function bufferTo(
   return { clock, buffer, log, notes };
 }
 
-Deno.test("messages that come back are sent to the next location in their order, and later ones wait for them", async () => {
+Deno.test("ShardBuffer resends bounced messages to the next owner in order, ahead of later messages", async () => {
   const location = { at: "a" as string | undefined };
   const { clock, buffer, log, notes: [one, two, three, four] } = bufferTo(location);
   buffer.send(one!);
@@ -93,7 +93,7 @@ Deno.test("messages to a new owner wait for those to the old one, unless that ha
   assertEquals(log.at(-1), "3 to c");
 });
 
-Deno.test("while it is not known where to, everything waits", async () => {
+Deno.test("ShardBuffer holds all messages while the shard's owner is unknown", async () => {
   const location = { at: undefined as string | undefined };
   const { clock, buffer, log, notes: [one, two] } = bufferTo(location);
   buffer.send(one!);
@@ -105,7 +105,7 @@ Deno.test("while it is not known where to, everything waits", async () => {
   assertEquals(log, ["1 to a", "2 to a"]);
 });
 
-Deno.test("what comes back again and again is tried less and less often, until there is news", async () => {
+Deno.test("ShardBuffer backs off a repeatedly bounced message until wake() is called", async () => {
   const { clock, buffer, log, notes: [one] } = bufferTo({ at: "a" });
   buffer.send(one!);
   for (let ms = 0; ms < 5_000; ms += 5) {
@@ -119,7 +119,7 @@ Deno.test("what comes back again and again is tried less and less often, until t
   one!.end("done");
 });
 
-Deno.test("what nobody waits for any more is not sent, and does not stay in memory", () => {
+Deno.test("ShardBuffer discards messages that their senders have abandoned", () => {
   const { buffer, log, notes: [one, two] } = bufferTo({ at: undefined });
   buffer.send(one!);
   one!.isOver = true;

@@ -30,7 +30,7 @@ function setUp() {
   return { clock, shared, open, start, [Symbol.asyncDispose]: () => system.shutdown() };
 }
 
-Deno.test("the last process has the store, and the one before closes", async () => {
+Deno.test("without a cluster, a new process takes over the store and the previous one closes", async () => {
   await using world = setUp();
   const first = await world.start();
   assertEquals(await first.add(), 1);
@@ -43,7 +43,7 @@ Deno.test("the last process has the store, and the one before closes", async () 
 });
 
 for (const apartMs of [0, 300, 2_000]) {
-  Deno.test(`of two processes that start ${apartMs} ms apart the later one stays, and the idle one closes`, async () => {
+  Deno.test(`of two unclustered processes that start ${apartMs} ms apart, the later keeps the store and the idle one closes`, async () => {
     await using world = setUp();
     const first = await world.start();
     await world.clock.advance(apartMs);
@@ -54,14 +54,14 @@ for (const apartMs of [0, 300, 2_000]) {
   });
 }
 
-Deno.test("of processes that open at the same moment one stays", async () => {
+Deno.test("exactly one of several unclustered processes that open a store simultaneously stays open", async () => {
   await using world = setUp();
   const all = await Promise.all([world.start(), world.start(), world.start()]);
   await world.clock.advance(4_000);
   assertEquals(await Promise.all(all.filter(({ closed }) => closed.length === 0).map(({ add }) => add())), [1]);
 });
 
-Deno.test("a process goes on when a claim of its own arrives late, or one of a process that has ended", async () => {
+Deno.test("an unclustered process survives a delayed shard claim of its own or of a dead process", async () => {
   await using world = setUp();
   const only = await world.start();
   await world.clock.advance(1_000);
@@ -74,7 +74,7 @@ Deno.test("a process goes on when a claim of its own arrives late, or one of a p
   }
 });
 
-Deno.test("a process goes on beside a later one that hosts none of its kinds", async () => {
+Deno.test("an unclustered process keeps running when a later one opens the store without hosting its kinds", async () => {
   await using world = setUp();
   const service = await world.start();
   await service.add();
@@ -104,7 +104,7 @@ Deno.test("takeOver: false is refused while other entities use a store for one p
   await using _ = await Entities.open(system, { store, takeOver: false });
 });
 
-Deno.test("a process is refused while a cluster uses the store, and leaves no lease behind", async () => {
+Deno.test("an unclustered process cannot open a store that a cluster uses, and leaves no lease behind", async () => {
   await using world = setUp();
   await world.shared.renewLease("shop-1");
   await assertRejects(() => world.open(), StoreError, "the nodes shop-1 use it");

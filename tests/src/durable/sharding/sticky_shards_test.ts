@@ -50,7 +50,7 @@ Deno.test("a job that is woken just within a minute keeps its worker while it wa
   assertEquals(sim.loans, 0);
 });
 
-Deno.test("a borrowed shard stays through the sleep of its job, and then goes back", async () => {
+Deno.test("a borrowed shard stays while its job sleeps, and then returns to its lender", async () => {
   const sim = await Workers.with({ a: {}, b: {} });
   const [video, clip] = sim.keysOn("a") as [string, string];
   await sim.begin([video], { ms: 1_000 });
@@ -63,7 +63,7 @@ Deno.test("a borrowed shard stays through the sleep of its job, and then goes ba
   assertEquals([sim.hostsOf(clip), sim.hostsOf(next)], [["b", "b"], ["a"]]);
 });
 
-Deno.test("only the first return of a job from a sleep goes before new jobs", async () => {
+Deno.test("a job takes priority over new jobs only after its first sleep", async () => {
   const sim = await Workers.with({ a: {}, b: {} });
   const [poller, ...others] = sim.keysOn("a").slice(0, 5) as [string];
   await sim.begin(sim.keysOn("b").slice(0, 1), { ms: 60_000 });
@@ -96,7 +96,7 @@ Deno.test("sleeping jobs move to a worker that joins, and never to one that was 
   assertEquals(keys.map((key) => sim.hostsOf(key)[1]), keys.map(expected));
 });
 
-Deno.test("a move that waits for a step is called off if its shard then belongs to an earlier worker", async () => {
+Deno.test("a shard move that waits for a step is cancelled if the shard is reassigned to a pre-existing worker", async () => {
   const { sim, before, later, shifted } = await fleetWithShift();
   const brief = upTo(99).map((n) => `f${n}`).find((host) => placeOf(shifted, [...before, host]) === host)!;
   await sim.begin([shifted], { ms: 10_000, steps: 2 });
@@ -108,7 +108,7 @@ Deno.test("a move that waits for a step is called off if its shard then belongs 
   assertEquals(new Set(sim.hostsOf(shifted)), new Set(placeOf(shifted, before)));
 });
 
-Deno.test("many shards with sleeping jobs do not keep another from going back", async () => {
+Deno.test("borrowed shards with sleeping jobs do not prevent an idle one from returning to its lender", async () => {
   const sim = await Workers.with({ a: {}, b: { maxSteps: 9 } });
   const [video, ...sleepers] = sim.keysOn("a").slice(0, 9) as [string];
   const [clip, next] = ["clip", "next"].map((prefix) => sim.keysOn("a", prefix)[9]!) as [string, string];
@@ -137,7 +137,7 @@ Deno.test("a worker that closes hands its sleeping jobs over, and counts as new 
   assertEquals([sim.hostsOf(video), sim.hostsOf(clip)], [["b", "a"], ["a", "b"]]);
 });
 
-Deno.test("a borrower that closes hands its sleeping job over while another of its steps still runs", async () => {
+Deno.test("a closing worker hands over a borrowed sleeping job while another of its steps still runs", async () => {
   const sim = await Workers.with({ a: {}, b: { maxSteps: 2 } });
   const [video, clip] = sim.keysOn("a") as [string, string];
   await sim.begin([sim.keysOn("b")[0]!], { ms: 9_000 });

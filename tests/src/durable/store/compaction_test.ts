@@ -20,7 +20,7 @@ for (const [name, rule] of Object.entries({ ...COMPACTION_RULES, ...ENDED_STEPS_
     }));
 }
 
-Deno.test("stored notes of ended steps take effect, and compact() removes expired replies only in real time", () =>
+Deno.test("stored markers of finished steps purge their replies, and compact() purges expired replies only on a real clock", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/visits.db`);
     await assertEndedStepsGo(store);

@@ -78,7 +78,7 @@ async function open(store: Database) {
 
 /** By the name of their test. `stored` returns everything that the database has, as text. */
 export const ENDED_STEPS_RULES: Record<string, (store: Database, stored: () => Promise<string>) => Promise<void>> = {
-  "nothing of a deleted actor stays for the steps that have called it, however they ended": async (store, stored) => {
+  "a deleted actor leaves no stored replies for steps that called it, however they ended": async (store, stored) => {
     const ways = ["tell", "retried tell", "cancelled", "skipped", "terminated", "undo terminated", "rerun", "forked"];
     {
       await using earlier = await open(store);
@@ -100,7 +100,7 @@ export const ENDED_STEPS_RULES: Record<string, (store: Database, stored: () => P
     assertEquals((await stored()).match(/secret [a-z ]+|Secret Lane|ended-step/g), null);
   },
 
-  "a call is handled once although other steps have ended, and the original of its fork is deleted": async (store) => {
+  "a step's call is still deduplicated after other steps end and its fork's original is deleted": async (store) => {
     {
       await using shop = await open(store);
       await Promise.all(["tell", "waiting"].map(shop.start));

@@ -74,7 +74,7 @@ rule(
   },
 );
 
-rule("A store writes no rows for a former owner, nor with a duplicate", async (engine) => {
+rule("A store writes no rows for a fenced owner or for a duplicate message", async (engine) => {
   const old = await Writer.of(engine);
   await old.write(rowsTurn("k/a", "x", [[A, "1"]]));
   const writer = await Writer.of(engine);
@@ -96,7 +96,7 @@ rule("A store orders the keys of rows as JavaScript does, and keeps any text", a
   assertEquals(await engine.rowsAt("k/'\\é", "x", rows.map(([key]) => key), PAGE_LENGTH), expected);
 });
 
-rule("A store ends a read of rows at its bounds, its limit and its length", async (engine) => {
+rule("A row range read stops at its bounds, its row limit and its size limit", async (engine) => {
   await (await Writer.of(engine)).write(rowsTurn("k/a", "x", [[A, "11"], [B, '"😀"'], [C, "33"], [D, "44"]]));
   const read = (span: Partial<Span>, max?: number) => textsIn(engine, "k/a", "x", span, max);
   assertEquals(await read({ low: B, high: D }), ['"😀"', "33"]);

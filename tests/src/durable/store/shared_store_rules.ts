@@ -29,7 +29,7 @@ async function taken(shard: SharedShard, node: string, over?: number): Promise<C
 const written = (stream: string, text = "{}") => turn(stream, { state: state(text) });
 
 rule(
-  "A shard has one owner: others hear who that is, until it was silent for its lease",
+  "take() of an owned shard returns the current owner until its lease expires",
   async ({ store, silence }) => {
     const shard = store.shard("cart", 3);
     await store.renewLease("a");
@@ -41,7 +41,7 @@ rule(
 );
 
 rule(
-  "An owner that has ended loses its shards at once: where it left, and where its epoch is named",
+  "A shard can be taken immediately if its owner has ended its lease or the taker names its epoch",
   async ({ store }) => {
     const [first, second] = [store.shard("cart", 0), store.shard("cart", 1)];
     await store.renewLease("a");
@@ -54,7 +54,7 @@ rule(
 );
 
 rule(
-  "A node that takes its own shard again gets another epoch, and the one before writes nothing",
+  "A node that takes its own shard again gets a new epoch, and the old epoch is fenced",
   async ({ store }) => {
     const shard = store.shard("cart", 0);
     await store.renewLease("a");
@@ -65,7 +65,7 @@ rule(
   },
 );
 
-rule("A shard that was given back is free, unless somebody else has taken it", async ({ store }) => {
+rule("release() frees a shard, unless another node has taken it since", async ({ store }) => {
   const shard = store.shard("cart", 0);
   await store.renewLease("a");
   await store.renewLease("b");
@@ -89,7 +89,7 @@ rule(
   },
 );
 
-rule("A commit of nothing says whether the claim holds", async ({ store }) => {
+rule("An empty commit reports whether the shard claim is still valid", async ({ store }) => {
   const shard = store.shard("cart", 0);
   const old = await taken(shard, "a");
   assertEquals((await shard.commit(old, batch(old))).kind, "stored");
@@ -98,7 +98,7 @@ rule("A commit of nothing says whether the claim holds", async ({ store }) => {
   assertEquals((await shard.commit(claim, batch(claim))).kind, "stored");
 });
 
-rule("Shards have positions, events and messages of their own", async ({ store }) => {
+rule("Each shard has its own commit position, events and outbox", async ({ store }) => {
   const [one, other] = [store.shard("cart", 0), store.shard("cart", 1)];
   const [mine, theirs] = [await taken(one, "a"), await taken(other, "a")];
   const tells = [{ target: "cart/y", text: "{}" }];
@@ -110,7 +110,7 @@ rule("Shards have positions, events and messages of their own", async ({ store }
 });
 
 rule(
-  "A message of another shard goes with the turn that handles it, and only one turn can take it",
+  "A tell from another shard is deleted by the commit that handles it, and a second commit is a duplicate",
   async ({ store }) => {
     const [one, other] = [store.shard("cart", 0), store.shard("order", 0)];
     const [mine, theirs] = [await taken(one, "a"), await taken(other, "b")];
@@ -125,7 +125,7 @@ rule(
   },
 );
 
-rule("The shards that were ever taken are known with their owners", async ({ store }) => {
+rule("owned() lists every shard that was ever taken, with its owner", async ({ store }) => {
   await store.renewLease("a");
   const claim = await taken(store.shard("cart", 5), "a");
   const free = await taken(store.shard("cart", 6), "a");
@@ -138,7 +138,7 @@ rule("The shards that were ever taken are known with their owners", async ({ sto
   ]);
 });
 
-rule("The nodes that live are known, and the time of the store", async ({ store, silence }) => {
+rule("renewLease() returns the live nodes and the store's time", async ({ store, silence }) => {
   await store.renewLease("a");
   const { now, nodes } = await store.renewLease("b");
   assertEquals([...nodes].sort(), ["a", "b"]);
@@ -150,7 +150,7 @@ rule("The nodes that live are known, and the time of the store", async ({ store,
   assertEquals(later.now > now, true);
 });
 
-rule("A heartbeat names the one of its node that it has replaced", async ({ store }) => {
+rule("renewLease() returns the id of the same node's previous heartbeat", async ({ store }) => {
   const first = await store.renewLease("a");
   await store.renewLease("b");
   const second = await store.renewLease("a");
@@ -168,7 +168,7 @@ rule("Keys are listed over all shards in their order, in pages", async ({ store 
   assertEquals(await store.keys("cart", { prefix: "", after: "c", limit: 3 }), ["d", "e"]);
 });
 
-rule("A cursor only moves forward, so that an owner that is late takes nothing back", async ({ store }) => {
+rule("A projection cursor only moves forward, so a stale owner cannot rewind it", async ({ store }) => {
   const shard = store.shard("cart", 0);
   await taken(shard, "a");
   await shard.moveCursor("search", 2_048);

@@ -45,7 +45,7 @@ rule("ExclusiveStore.commit stores nothing for another epoch, claim id or positi
   assertEquals(await write(late), "stored");
 });
 
-rule("ExclusiveStore.commit stores everything of a batch, and of each row the last word", async (engine) => {
+rule("ExclusiveStore.commit stores a whole batch, and the last write to each row wins", async (engine) => {
   const writer = await Writer.of(engine);
   const timer = (name: string, dueAt: number, text = "{}") => [name, { name, dueAt, text }] as const;
   await writer.write(
@@ -77,7 +77,7 @@ rule("ExclusiveStore.commit stores everything of a batch, and of each row the la
 });
 
 rule(
-  "A message between actors is handled once, and what comes with it a second time is not stored",
+  "A store rejects a commit that handles the same tell a second time",
   async (engine) => {
     const writer = await Writer.of(engine);
     await writer.write(turn("k/a", { tells: [{ target: "k/b", text: "t" }] }));
@@ -98,7 +98,7 @@ rule(
 );
 
 rule(
-  "An answer is kept until its time is over, and no turn with the same key is stored before",
+  "A store keeps a reply until it expires, and rejects turns with the same idempotency key until then",
   async (engine) => {
     const writer = await Writer.of(engine);
     const add = (id: string, at: number, text: string): Turn =>
@@ -119,7 +119,7 @@ rule(
 );
 
 rule(
-  "A deleted actor has no state and no timers; its answers and messages stay, and a later turn begins anew",
+  "Deleting an actor removes its state and timers but keeps its replies and tells, and a later turn starts afresh",
   async (engine) => {
     const writer = await Writer.of(engine);
     const timers = new Map([["x", { name: "x", dueAt: 5, text: "{}" }]]);
@@ -150,7 +150,7 @@ rule(
 );
 
 rule(
-  "Events of a deleted actor go when every projection was told of them, and its numbers go on",
+  "A deleted actor's events are purged once every projection has read them, and sequence numbers continue",
   async (engine) => {
     const writer = await Writer.of(engine);
     await writer.write(turn("k/a", { state: state("0"), events: [event(1)] }));
@@ -170,7 +170,7 @@ rule(
 );
 
 rule(
-  "A state can take the place of all events before it, which go when every projection was told of them",
+  "A state can supersede all earlier events, which are purged once every projection has read them",
   async (engine) => {
     const writer = await Writer.of(engine);
     await writer.write(turn("k/a", { state: state("0"), events: [event(1), event(2)], snapshot: state("2", 2) }));
@@ -194,7 +194,7 @@ rule(
   },
 );
 
-rule("An answer that is spent goes with the turn that says so, whoever gave it", async (engine) => {
+rule("A stored reply is deleted by the commit that marks it as spent, even another actor's", async (engine) => {
   const writer = await Writer.of(engine);
   await writer.write(turn("k/a", { answered: answer("x", 0) }), turn("k/b", { answered: answer("x", 0) }));
   const spent = [{ stream: "k/a", id: "x" }, { stream: "k/nobody", id: "x" }];
@@ -203,7 +203,7 @@ rule("An answer that is spent goes with the turn that says so, whoever gave it",
 });
 
 rule(
-  "ExclusiveStore.settle says at which position an epoch ended, and gives the next claim to its owner alone",
+  "ExclusiveStore.settle returns the final position of an epoch, and a new claim only to its current owner",
   async (engine) => {
     const first = await Writer.of(engine);
     await first.write(turn("k/a", { state: state("1") }));
@@ -218,32 +218,35 @@ rule(
   },
 );
 
-rule("Timers that are due come in their order, in pages, and the next one is known", async (engine) => {
-  const writer = await Writer.of(engine);
-  const timer = (name: string, dueAt: number) => new Map([[name, { name, dueAt, text: "{}" }]]);
-  await writer.write(
-    turn("k/b", { timers: timer("y", 5) }),
-    turn("k/b", { timers: timer("x", 5) }),
-    turn("k/a", { timers: timer("z", 5) }),
-    turn("k/c", { timers: timer("x", -7) }),
-    turn("k/d", { timers: timer("x", 10) }),
-    turn("k/e", { timers: timer("x", 30) }),
-  );
-  const due = await engine.dueTimers(10.5, undefined);
-  const names = ["k/c x", "k/a z", "k/b x", "k/b y", "k/d x"];
-  assertEquals(due.map(({ stream, name }) => `${stream} ${name}`), names);
-  for (const [at, timer] of due.entries()) {
-    assertEquals((await engine.dueTimers(10.5, timer)).length, names.length - 1 - at);
-  }
-  assertEquals([await engine.nextTimerAt(9), await engine.nextTimerAt(10), await engine.nextTimerAt(30)], [
-    10,
-    30,
-    undefined,
-  ]);
-});
+rule(
+  "dueTimers() returns timers in order and in pages, and nextTimerAt() returns the next due time",
+  async (engine) => {
+    const writer = await Writer.of(engine);
+    const timer = (name: string, dueAt: number) => new Map([[name, { name, dueAt, text: "{}" }]]);
+    await writer.write(
+      turn("k/b", { timers: timer("y", 5) }),
+      turn("k/b", { timers: timer("x", 5) }),
+      turn("k/a", { timers: timer("z", 5) }),
+      turn("k/c", { timers: timer("x", -7) }),
+      turn("k/d", { timers: timer("x", 10) }),
+      turn("k/e", { timers: timer("x", 30) }),
+    );
+    const due = await engine.dueTimers(10.5, undefined);
+    const names = ["k/c x", "k/a z", "k/b x", "k/b y", "k/d x"];
+    assertEquals(due.map(({ stream, name }) => `${stream} ${name}`), names);
+    for (const [at, timer] of due.entries()) {
+      assertEquals((await engine.dueTimers(10.5, timer)).length, names.length - 1 - at);
+    }
+    assertEquals([await engine.nextTimerAt(9), await engine.nextTimerAt(10), await engine.nextTimerAt(30)], [
+      10,
+      30,
+      undefined,
+    ]);
+  },
+);
 
 rule(
-  "Keys come in the order of their characters, also beyond the first 65,536, by prefix and in pages",
+  "keys() lists in code point order, also beyond the BMP, by prefix and in pages",
   async (engine) => {
     const writer = await Writer.of(engine);
     // "｡" is before "😀" as a character, and after it in JavaScript's order.
@@ -317,7 +320,7 @@ async function checkPages(engine: ExclusiveStore, count: number): Promise<readon
   return events.map(({ length }) => length);
 }
 
-rule("Everything is read in pages of rows, which together have each row once", async (engine) => {
+rule("Paged reads of events, tells and timers return each row exactly once", async (engine) => {
   const writer = await Writer.of(engine);
   const count = 2 * PAGE_ROWS;
   const turns = Array.from({ length: count }, (_, at) => [
@@ -328,7 +331,7 @@ rule("Everything is read in pages of rows, which together have each row once", a
   assertEquals(await checkPages(engine, count), [PAGE_ROWS, PAGE_ROWS, 0]);
 });
 
-rule("Many actors are read at once, however large they are", async (engine) => {
+rule("A store loads many large actors concurrently", async (engine) => {
   const writer = await Writer.of(engine);
   const texts = Array.from({ length: 12 }, (_, at) => JSON.stringify(`${at}`.repeat(PAGE_LENGTH / 4)));
   for (const [at, text] of texts.entries()) await writer.write(turn(`k/${at}`, { state: state(text) }));
@@ -383,7 +386,7 @@ rule("a store lists the states that the actors of a kind had before their first 
 });
 
 rule(
-  "a store that removes events knows which projections hold them back, and which actors lack them",
+  "a store reports which projections block event removal, and how many actors were compacted",
   async (engine) => {
     const writer = await Writer.of(engine);
     await writer.write(turn("k/a", { state: state("{}"), events: [event(1)] }), turn("k/b", { events: [event(1)] }));

@@ -57,7 +57,7 @@ for (const [name, [change, isStored]] of Object.entries(CHANGES)) {
   });
 }
 
-Deno.test("a large state keeps the objects that it has twice, however its turns move and replace them", () =>
+Deno.test("a large state keeps shared references, however its turns move and replace the objects", () =>
   forSeeds(30, (random) => {
     const state = { list: Array.from({ length: 60 }, () => ({ pad: "x".repeat(80) })) };
     const anyPlace = () => random.below(state.list.length);

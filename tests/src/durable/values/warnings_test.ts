@@ -66,7 +66,7 @@ Deno.test("a getter in a large state is warned of in the turn that adds it, and 
   assertEquals(log, ["The getter cart.count", 2, 2]);
 });
 
-Deno.test("a getter is found wherever a turn adds it to a large state", async () => {
+Deno.test("a getter logs a warning wherever a turn adds it to a large state", async () => {
   class Holder {
     cart;
     constructor(cart: object) {
@@ -90,7 +90,7 @@ Deno.test("a getter is found wherever a turn adds it to a large state", async ()
   for (const [path, ...processes] of cases) assertEquals(await logOf(processes), [`The getter ${path}`]);
 });
 
-Deno.test("a getter is found although its value is that of the field that it replaces", async () => {
+Deno.test("a getter in the state logs a warning even if it returns the value of the field that it replaces", async () => {
   for (const [name, size] of [["small", 0], ["large", 1_000]] as const) {
     for (const reads of [[], [idle, idle, idle]]) {
       const field = name + reads.length;
@@ -107,7 +107,7 @@ Deno.test("a symbol in a new object of a large state is warned of, unless it is 
   assertEquals(await logOf([[fill, hidden, shown]]), ["The field b[0][Symbol(shown)]"]);
 });
 
-Deno.test("a getter that is defined on an old object of a large state is found by a later turn", async () => {
+Deno.test("a getter defined on an existing object of a large state logs a warning in a later turn", async () => {
   const define: Turn = ({ list }) => void Object.defineProperty(list[3], "id", { get: () => 3 });
   assertEquals(await logOf([[fill, define, ...Array(TURNS_PER_SEARCH).fill(idle)]]), ["The getter list[3].id"]);
 });
@@ -120,12 +120,12 @@ Deno.test("a getter of the initial state is warned of only in a place where a lo
   assertEquals(await logOf([[archive]], initial), ["The getter old.initial"]);
 });
 
-Deno.test("an item at -1 fails the turn that sets it, although a large state keeps its text", async () => {
+Deno.test("setting array index -1 in a large state fails the turn, although the JSON is unchanged", async () => {
   const { cause } = await assertRejects(() => logOf([[fill, ({ list }) => void (list[-1] = 1)]]), Error);
   assertMatch(String(cause), /list\["-1"\] is a named field of an array/);
 });
 
-Deno.test("a getter in a row is warned of", async () => {
+Deno.test("a getter in a collection row logs a warning", async () => {
   const setSmall: Turn = (_, rows) => void rows.set("a", cartWith("inRow"));
   assertEquals(await logOf([[idle, setSmall]]), ["The getter inRow"]);
   const setLarge: Turn = (_, rows) => void rows.set("a", { list: many(1_000), cart: cartWith("inLargeRow") });
@@ -141,7 +141,7 @@ Deno.test("a getter that a registered class does not store, and a sealed object,
   assertEquals(await logOf([[seal, seal], [seal]], () => ({ limits: { most: 1 } })), [2, 3, 4]);
 });
 
-Deno.test("a method that hides the state is warned of", async () => {
+Deno.test("host() warns about an actor method named state, which shadows the stored state", async () => {
   class Room extends (DurableActor as any) {
     state() {}
   }

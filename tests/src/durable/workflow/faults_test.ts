@@ -11,7 +11,7 @@ import { engineOf } from "../engines.ts";
 /** What a promise rejects with, the test looks at later. */
 function isSeenBelow(): void {}
 
-test("what a step has done is not done again when the code after it was mended", async () => {
+test("a completed step is not repeated after a bug in the following code is fixed", async () => {
   const world = { store: new MemoryStore(), clock: new ManualClock() };
   const charged: string[] = [];
   const charge = ({ idempotencyKey }: StepContext) => void charged.push(idempotencyKey);
@@ -41,7 +41,7 @@ test("what a step has done is not done again when the code after it was mended",
   }
 });
 
-test("what was taken back, or given up, is so for the next process, too", async () => {
+test("completed undos and exhausted steps are not repeated after a restart", async () => {
   const world = { store: new MemoryStore(), clock: new ManualClock() };
   const calls: string[] = [];
   let isDown = true;
@@ -67,7 +67,7 @@ test("what was taken back, or given up, is so for the next process, too", async 
   assertEquals(await live(code, later, world), []);
 });
 
-test("a step that was given up and cannot be taken back yet is not tried again by the next process", async () => {
+test("an exhausted step whose undo still fails is not retried after a restart", async () => {
   const world = { store: new MemoryStore(), clock: new ManualClock() };
   const calls: string[] = [];
   const call = (what: string) => () => {
@@ -83,7 +83,7 @@ test("a step that was given up and cannot be taken back yet is not tried again b
   assertEquals(calls, ["a", "-a", "-a"]);
 });
 
-test("a message that came just before the process died is heard by the next one", async () => {
+test("a message that arrives just before a kill is received after the restart", async () => {
   let text: unknown;
   await killEverywhere({
     run: async (entities) => {
@@ -100,7 +100,7 @@ test("a message that came just before the process died is heard by the next one"
   });
 });
 
-test("a message that comes after its time is kept for the next receive(), whether the code has heard of it or not", async () => {
+test("a message that misses a receive() timeout during downtime is kept for the next receive()", async () => {
   const code: Code = async (_, { receive }) => {
     const first = await receive("note", { timeout: 1_000 });
     return [first?.text ?? "nothing", (await receive("note")).text];
@@ -117,7 +117,7 @@ test("a message that comes after its time is kept for the next receive(), whethe
   }, world);
 });
 
-test("that a time is over is stored with what the code does then: a sleep and a step are two turns", async () => {
+test("the end of a sleep is committed with the next step's start, so a sleep and a step take two turns", async () => {
   const store = new FaultyStore(new MemoryStore({ forgets: false }));
   const code: Code = async (_, { sleep, step }) => {
     await sleep(86_400_000);
@@ -133,7 +133,7 @@ test("that a time is over is stored with what the code does then: a sleep and a 
   }, { store });
 });
 
-test("a workflow that is held when it wakes is told of once, whatever other timers go off", async () => {
+test("a workflow that fails after waking emits one held event, whatever other timers fire", async () => {
   const clock = new ManualClock();
   const code: Code = async (isBroken, { sleep, step }) => {
     await sleep(1_000);
@@ -159,7 +159,7 @@ test("a workflow that is held when it wakes is told of once, whatever other time
   }, { clock });
 });
 
-test("steps that end together are not done again where the code fails with the first of them", async () => {
+test("steps that finish together are not repeated if the workflow throws after the first of them", async () => {
   const world = { store: new MemoryStore({ forgets: false }), clock: new ManualClock() };
   const done: string[] = [];
   const code = (mistake: () => void): Code => async (_, { step }) => {
@@ -204,7 +204,7 @@ test("a message and a cancel may come at any moment while a step ends", async ()
   });
 });
 
-test("a workflow that is held because of its code takes back what it did when it is cancelled", async () => {
+test("cancel() undoes the steps of a workflow that is held by a bug in its code", async () => {
   const world: string[] = [];
   await live(async (_, { step }) => {
     await step("charge", () => void world.push("charged"), { undo: () => void world.push("refunded") });
@@ -219,7 +219,7 @@ test("a workflow that is held because of its code takes back what it did when it
   assertEquals(world, ["charged", "refunded"]);
 });
 
-test("a person settles a step whose result cannot be kept, and an undo that is refused", async () => {
+test("skip() resolves a step whose result is too large, and an undo that is rejected", async () => {
   const world: string[] = [];
   await live(async (_, { step }) => {
     const file = await step("load", () => "x".repeat(2_000_000), {
@@ -251,7 +251,7 @@ test("a person settles a step whose result cannot be kept, and an undo that is r
   assertEquals(world, ["charged for a file", "refunded"]);
 });
 
-test("a step that never settles is given up after its time, tried again, and holds up no others", async () => {
+test("a step that hangs times out, is retried, and blocks no other workflow", async () => {
   const aborted: string[] = [];
   let tries = 0;
   const code: Code = async (n, { step }) =>
@@ -275,7 +275,7 @@ test("a step that never settles is given up after its time, tried again, and hol
   assertEquals(aborted, Array(2).fill("There was no answer within 10000 ms"));
 });
 
-test("what a step has asked a durable actor is done once, also if the machine was off for a month", async () => {
+test("a step's call to a durable actor takes effect once, even after a month of downtime", async () => {
   const world = { store: new MemoryStore(), clock: new ManualClock() };
   let isOff = true;
   let key = "";
@@ -303,7 +303,7 @@ test("what a step has asked a durable actor is done once, also if the machine wa
   assertEquals(await engineOf(world.store).answered("counter/shelf", `add ${key} 1`), undefined);
 });
 
-test("a step that goes on after its end cannot send anything more", async () => {
+test("code that outlives its step cannot send messages through the step's at()", async () => {
   let late: Promise<unknown> | undefined;
   await live(async (_, { step }) =>
     await step("take", ({ at }) => {
@@ -347,7 +347,7 @@ test("a process that was stopped in the middle of a step, and was replaced meanw
   assertEquals(world, ["shipped"]);
 });
 
-test("whoever waits for a result is told when the entities are closed", async () => {
+test("pending result() calls reject when the entities close", async () => {
   const results = await live(async (_, { sleep }) => await sleep(1_000), async (job, clock, entities) => {
     const results = [job.result(), at(entities, "never begun").result()].map((result) =>
       result.catch((error) => error.message)
@@ -362,7 +362,7 @@ test("whoever waits for a result is told when the entities are closed", async ()
   ]);
 });
 
-test("thousands of steps side by side are asked for together, and their results stored in few commits", async () => {
+test("thousands of parallel steps are started together and stored in few commits", async () => {
   const store = new MemoryStore({ forgets: false });
   await live(async (count, { step }) => {
     const all = await Promise.all(Array.from({ length: count as number }, (_, n) => step("row", () => n)));
@@ -395,7 +395,7 @@ test("a rejection keeps its detail, where code catches it and where it ends the 
   });
 });
 
-test("steps have any names, and no two the same", async () => {
+test("steps may have any name, and repeated names are kept distinct", async () => {
   const names = [
     "a",
     "a",
@@ -423,7 +423,7 @@ test("steps have any names, and no two the same", async () => {
   assertEquals(undone, names.toReversed());
 });
 
-test("what makes no sense is refused with a reason", async () => {
+test("invalid arguments and results in a workflow fail with an error that gives the reason", async () => {
   const cases: readonly [code: Code, error: string][] = [
     [
       (_, { step }) => step("a", "oops" as never),
@@ -473,7 +473,7 @@ test("what makes no sense is refused with a reason", async () => {
   });
 });
 
-test("messages that nobody takes are refused beyond a limit", async () => {
+test("send() rejects once 1,000 unreceived messages wait for a workflow", async () => {
   await live(async (_, { sleep }) => await sleep(1_000), async (job) => {
     await job.start(1);
     const note: Note = { type: "note", text: "" };
@@ -482,7 +482,7 @@ test("messages that nobody takes are refused beyond a limit", async () => {
   }, { store: new MemoryStore({ forgets: false }) });
 });
 
-test("code that is not needed any more leaves its place, so that the others keep theirs", async () => {
+test("an undefined entry in `older` retires a version without renumbering the others", async () => {
   const world = { store: new MemoryStore(), clock: new ManualClock() };
   const codeOf = (name: string): Code => async (_, { sleep, step }) => {
     await sleep(1_000);

@@ -90,7 +90,7 @@ for (
 }
 
 Deno.test({
-  name: "A workflow that sleeps, and waits for a message in vain, goes on once, wherever the process is killed twice",
+  name: "A workflow with a sleep and a timed-out receive() continues exactly once after two kills at any commits",
   permissions: "none",
   async fn() {
     const Letters = workflow<string, string, Message & { type: "answer" }>("letter");
@@ -114,7 +114,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Three bookings side by side are all there or none, wherever the process is killed twice",
+  name: "Three parallel bookings all succeed or are all undone after two kills at any commits",
   permissions: "none",
   async fn() {
     const Trips = workflow<string, string[]>("trip");
@@ -143,8 +143,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "Of a step that gives something else each time, the result that was stored counts for what follows and for its undo",
+  name: "Later code and the undo see the stored result of a non-deterministic step, despite kills",
   permissions: "none",
   async fn() {
     const key = `/ ' "; -- % ?#\n\u202e😀 __proto__`;

@@ -15,7 +15,7 @@ function fractionsIn(value: unknown, path = ""): string[] {
   return Object.entries(value).flatMap(([name, field]) => fractionsIn(field, `${path}.${name}`));
 }
 
-test("ctx.now is whole, and a timer still waits for its whole delay", async () => {
+test("ctx.now is an integer on a fractional clock, and a timer still waits its full delay", async () => {
   const rings: number[] = [];
   class Alarm extends DurableMethodActor<object> {
     set(_: object, ctx: DurableContextOf<Alarm>): number {
@@ -35,7 +35,7 @@ test("ctx.now is whole, and a timer still waits for its whole delay", async () =
   }, { clock: new ManualClock(START) });
 });
 
-test("the times of workflows, queues and schedules are whole", async () => {
+test("the timestamps of workflows, queues and schedules are integers on a fractional clock", async () => {
   const code: Code = async (what, { step, sleep, call }) => {
     if (what === "sleeps") await sleep(1e6 + 0.5);
     if (what === "calls") await call(Jobs, "child", "ends");

@@ -32,7 +32,7 @@ async function live<T>(
 }
 const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
-test("a workflow does its steps in order, once, and gives its result to everybody", async () => {
+test("a workflow runs its steps once and in order, and returns its result to every caller", async () => {
   const done: string[] = [];
   const store = new MemoryStore();
   const code: Code = async (cents, { step }) => {
@@ -51,7 +51,7 @@ test("a workflow does its steps in order, once, and gives its result to everybod
   assertEquals(done, ["reserved", "900 paid"]);
 });
 
-test("a Rejection takes back what was done, the last step first, and is what the result rejects with", async () => {
+test("a Rejection undoes the completed steps in reverse order, and result() rejects with it", async () => {
   const world: string[] = [];
   await live(async (cents, { step }) => {
     await step("reserve", () => void world.push("reserved"), { undo: () => world.push("given back") });
@@ -99,7 +99,7 @@ test("a step that fails is tried again with the same key, and the status says wh
   assertEquals(/^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/.test(keys[0]!), true);
 });
 
-test("a sleep and a message are waited for, also when everything is off meanwhile", async () => {
+test("sleep() and receive() survive restarts and downtime", async () => {
   const store = new MemoryStore();
   const clock = new ManualClock();
   const code: Code = async (_, { step, sleep, receive }) => {

@@ -119,14 +119,14 @@ const Sheets = entity<Sheet>("sheet");
 const endOf = (rate: number) => ({ calls: 10 * rate, capacity: 10 * CAPACITY });
 
 for (const [factor, seconds, test] of [[1.2, 50, longTest], [2.4, 27, Deno.test], [5, 42, longTest]] as const) {
-  test(`at ${factor} times what the store can commit, the excess is refused, and a later burst is not`, async () => {
+  test(`at ${factor} times the store's commit capacity, excess asks are shed and a later burst succeeds`, async () => {
     await using service = await Service.start();
     assertShed(await service.offer(factor * CAPACITY, seconds), service.begun, endOf(factor * CAPACITY));
     assertEquals(countOf(await service.offer(900, 0.1), "ok"), 90);
   });
 }
 
-longTest("async handlers that overload the store are refused", async () => {
+longTest("asks to async handlers are shed when they overload the store", async () => {
   await using service = await Service.start();
   assertShed(await service.offer(100, 45, (id) => service.sheet(id).fetch({ id })), service.begun, endOf(100));
 });
@@ -139,7 +139,7 @@ Deno.test("callers on another node are refused when the store is overloaded", as
   assertShed(await service.offer(40, 30), service.begun, endOf(40));
 });
 
-Deno.test("a hot key spares its neighbour, tells and patient asks, and delays no read", async () => {
+Deno.test("load shedding for a hot key spares other keys, tells and asks with long timeouts, and delays no read", async () => {
   await using service = await Service.start();
   const { clock, entities } = service;
   const others: Promise<string>[] = [];
@@ -157,7 +157,7 @@ Deno.test("a hot key spares its neighbour, tells and patient asks, and delays no
   assertEquals(service.begun.filter((id) => id === -2).length, 13);
 });
 
-Deno.test("handlers that overload the CPU are refused, and a burst right afterwards is not", async () => {
+Deno.test("asks are shed while handlers overload the CPU, and a burst right afterwards succeeds", async () => {
   await using service = await Service.start({ turnMs: 0, commitMs: 200 });
   const compute = (id: number) => service.sheet(id % 10).compute({ id });
   const outcomes = await offer(service.clock, { rate: 60, seconds: 25 }, compute);
@@ -180,14 +180,14 @@ Deno.test("a burst that the store can commit within its timeouts succeeds, also 
   assertEquals(countOf(await service.offer(900, 0.1), "ok"), 90);
 });
 
-Deno.test("a store that is only far away takes its usual load again soon after a stall", async () => {
+Deno.test("throttling ends soon after a stall if the store only has high latency", async () => {
   await using service = await Service.start({ turnMs: 0, commitMs: 1_800 });
   service.clock.schedule(3_000, () => service.commitMs = 6_000);
   service.clock.schedule(5_000, () => service.commitMs = 1_800);
   assertEquals(countOf((await service.offer(20, 30)).slice(-200), "ok"), 200);
 });
 
-Deno.test("a store that has become slow for any number of turns is not throttled for ever", async () => {
+Deno.test("throttling ends if the store's commits stay slow regardless of batch size", async () => {
   await using service = await Service.start({ turnMs: 0 });
   await service.offer(10, 1);
   service.commitMs = 1_000;
@@ -195,7 +195,7 @@ Deno.test("a store that has become slow for any number of turns is not throttled
   assertEquals(countOf((await service.offer(10, 100)).slice(-100), "ok"), 100);
 });
 
-Deno.test("a throttled handler gets the answer of an actor that it asks", async () => {
+Deno.test("a handler can still ask another actor while asks are throttled", async () => {
   await using service = await Service.start({ turnMs: 0 });
   await service.stall();
   outcomeOf(service.sheet("first").pass({ hops: 0 }));
@@ -203,7 +203,7 @@ Deno.test("a throttled handler gets the answer of an actor that it asks", async 
   assertEquals(await service.offer(10, 0.1, () => service.sheet(0).pass({ hops: 1 })), ["ok"]);
 });
 
-Deno.test("asks that time out in front of a stalled store are not delivered, and hold up no tell", async () => {
+Deno.test("asks that time out waiting for a stalled store are not delivered and block no tell", async () => {
   await using service = await Service.start({ commitMs: 30_000 });
   await service.offer(10, 0.1);
   const outcomes = Promise.all(upTo(3).map((n) => outcomeOf(service.sleep(n).then(() => service.count(n + 1)))));
@@ -213,7 +213,7 @@ Deno.test("asks that time out in front of a stalled store are not delivered, and
   assertEquals([await outcomes, service.begun], [["unknown", "not-delivered", "not-delivered"], [0, 1, -2, -3]]);
 });
 
-Deno.test("a caller on another node that gives up at the last moment throttles all but patient asks", async () => {
+Deno.test("a remote caller that aborts just before its timeout triggers throttling, except of asks with long timeouts", async () => {
   const service = new Service();
   await using nodes = new Nodes(service.store, service.clock);
   await nodes.start("a", (entities) => service.host(entities));
@@ -234,7 +234,7 @@ Deno.test("a caller on another node that gives up at the last moment throttles a
   await nodes.clock.advance(5_000);
 });
 
-Deno.test("asks that wait for a store hear at once that it is lost", async () => {
+Deno.test("throttled asks fail immediately as not delivered when the store is lost", async () => {
   using _log = recordLog();
   await using service = await Service.start({ commitMs: 6_000 });
   await service.offer(10, 0.1);
@@ -244,7 +244,7 @@ Deno.test("asks that wait for a store hear at once that it is lost", async () =>
   assertEquals(outcomes, ["not-delivered", "not-delivered", "not-delivered"]);
 });
 
-Deno.test("throttled handlers do not block the event loop together", async () => {
+Deno.test("handlers released by the ask throttle run one at a time, without blocking the event loop", async () => {
   await using service = await Service.start({ turnMs: 0 });
   await service.stall();
   for (const id of upTo(20)) outcomeOf(service.sheet(id).render({ id: id + 1 }));

@@ -19,6 +19,6 @@ async function admittedAfter(turns: number): Promise<number> {
   return gate.waiting;
 }
 
-Deno.test("a line admits one turn without a known pace, and otherwise what fits", async () => {
+Deno.test("the commit queue admits one turn while throughput is unknown, and otherwise as many as it can commit in time", async () => {
   assertEquals(await Promise.all([0, 100].map(admittedAfter)), [1, 150]);
 });

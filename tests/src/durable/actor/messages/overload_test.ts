@@ -26,7 +26,7 @@ async function start(pauseMs: number, begun: number[] = []): Promise<Process & {
   return Object.assign(process, { store });
 }
 
-Deno.test("an ask that is given up while its actor loads is not delivered", async () => {
+Deno.test("an ask that times out or is aborted while its actor loads is not delivered", async () => {
   const begun: number[] = [];
   await using process = await start(1_000, begun);
   const { entities, clock } = process;
@@ -45,7 +45,7 @@ Deno.test("an ask that is given up while its actor loads is not delivered", asyn
   assertEquals([await Promise.all(calls), begun.toSorted()], [outcomes, [3, 5]]);
 });
 
-Deno.test("an overloaded async handler answers as many as it can, and takes a burst again afterwards", async () => {
+Deno.test("an overloaded async handler keeps its throughput, and accepts a burst afterwards", async () => {
   for (const rate of [12, 20, 50]) {
     const begun: number[] = [];
     await using process = await start(0, begun);
@@ -58,7 +58,7 @@ Deno.test("an overloaded async handler answers as many as it can, and takes a bu
   }
 });
 
-Deno.test("a few slow calls cost a mostly idle actor little more than the asks that time out", async () => {
+Deno.test("after a few slow calls, a mostly idle actor sheds hardly any asks beyond those that time out", async () => {
   for (const [slowCalls, timeouts] of [[1, 0], [2, 2], [3, 28], [5, 80]] as const) {
     await using process = await start(0);
     let slowLeft: number = slowCalls;
@@ -76,7 +76,7 @@ Deno.test("a few slow calls cost a mostly idle actor little more than the asks t
   }
 });
 
-Deno.test("an ask that times out through its own work starts no refusals", async () => {
+Deno.test("an ask that times out in its own slow handler does not trigger load shedding", async () => {
   await using process = await start(0);
   const call = (ms: number) => outcomeOf(worker(process.entities).work({ id: 0, ms }));
   const first = [call(30), call(4_990)];
@@ -85,7 +85,7 @@ Deno.test("an ask that times out through its own work starts no refusals", async
   assertEquals(await process.run(Promise.all([...first, ...behind])), ["ok", "unknown", ...behind.map(() => "ok")]);
 });
 
-Deno.test("callers on another node hear of the refusal", async () => {
+Deno.test("callers on another node are refused when an async handler is overloaded", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
   const begun: number[] = [];
   await nodes.start("a", (entities) => entities.host(Workers, () => new Worker(nodes.clock, begun)));
@@ -95,14 +95,14 @@ Deno.test("callers on another node hear of the refusal", async () => {
   assertShed(outcomes, begun, { calls: 200, capacity: 100 });
 });
 
-Deno.test("a short timeout starts no refusals for callers with more time", async () => {
+Deno.test("an ask with a short timeout does not trigger load shedding for asks with longer ones", async () => {
   await using process = await start(0);
   const call = (id: number) => worker(process.entities).work({ id, ms: 100 }, id === 10 ? { timeout: 1_050 } : {});
   const outcomes = await process.run(Promise.all(upTo(48).map(call).map(outcomeOf)));
   assertEquals([outcomes[10], countOf(outcomes, "ok")], ["unknown", 47]);
 });
 
-Deno.test("more loads than the store can serve are refused, and leave no actors behind", async () => {
+Deno.test("asks are shed when actor loads exceed the store's capacity, and their actors do not stay in memory", async () => {
   const begun: number[] = [];
   await using process = await start(1_000, begun);
   const isTold = (id: number) => id % 200 === 0;
@@ -120,7 +120,7 @@ Deno.test("more loads than the store can serve are refused, and leave no actors 
   assert(loaded <= outcomes.length - countOf(outcomes, "refused"));
 });
 
-Deno.test("asks leave the line when they time out, unless a tell needs their actor", async () => {
+Deno.test("a queued actor load is dropped when its ask times out, unless a tell needs the actor", async () => {
   const begun: number[] = [];
   await using process = await start(10_000, begun);
   for (const id of upTo(600)) outcomeOf(worker(process.entities, id).count({ id }));
@@ -131,13 +131,13 @@ Deno.test("asks leave the line when they time out, unless a tell needs their act
   assertEquals(begun, [-1]);
 });
 
-Deno.test("an ask does not wait for all the loads of a burst of tells", async () => {
+Deno.test("an ask does not wait for all the actor loads that a burst of tells has queued", async () => {
   await using process = await start(1_000);
   for (const id of upTo(3_000)) await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
   await process.run(worker(process.entities).count({ id: -1 }));
 });
 
-Deno.test("a loop of doSend over many keys waits for the store", async () => {
+Deno.test("doSend() to thousands of keys applies backpressure while the store loads the actors", async () => {
   await using process = await start(100);
   let id = 0;
   const loop = async () => {
@@ -166,7 +166,7 @@ Deno.test("a burst of starts succeeds, and delays only calls to its own workflow
   assertEquals([await process.run(cancelled), await process.run(job("left").start())], [true, true]);
 });
 
-Deno.test("no further start joins a line whose starts time out, and a status keeps its timeout", async () => {
+Deno.test("start() is refused while queued starts time out, and status() keeps its timeout", async () => {
   await using process = await start(8_000);
   const job = (key: unknown) => process.entities.at(Jobs, `${key}`);
   const starts = Promise.all(upTo(2_010).map((key) => outcomeOf(job(key).start())));
@@ -198,7 +198,7 @@ Deno.test("a status without a timeout waits for a slow store", async () => {
   assertEquals((await status).kind, "none");
 });
 
-Deno.test("an async handler may tell more actors than doSend starts at a time", async () => {
+Deno.test("an async handler can tell more actors than the concurrency limit of doSend()", async () => {
   await using process = await start(0);
   class Sender extends DurableMethodActor<{ sent: number }> {
     async fan(): Promise<number> {
@@ -213,7 +213,7 @@ Deno.test("an async handler may tell more actors than doSend starts at a time", 
   assertEquals(await process.run(ask(process.entities.at(Senders, "a")).fan()), 1);
 });
 
-Deno.test("idle actors leave early when all shards together have too many", async () => {
+Deno.test("idle actors are unloaded early when the total across shards exceeds the limit", async () => {
   using stack = new DisposableStack();
   stack.adopt({ ...CROWD }, (usual) => void Object.assign(CROWD, usual));
   Object.assign(CROWD, { most: 20 });
@@ -230,7 +230,7 @@ Deno.test("idle actors leave early when all shards together have too many", asyn
   assertEquals(await loadsOfRound(), 20);
 });
 
-Deno.test("a full connection refuses asks once one has timed out, except those with more time", async () => {
+Deno.test("a saturated connection sheds asks after one times out, except those with longer timeouts", async () => {
   assertEquals(REMOTE_ASKS_MAX, ASKS_MAX);
   await using nodes = new Nodes(new MemoryStore({ shards: 1, forgets: false }));
   await nodes.start("a", (entities) => entities.host(Workers, () => new Worker(nodes.clock, [])));

@@ -10,7 +10,7 @@ class Invoice extends DurableMethodActor<{ due: Temporal.Instant | null }> {
 }
 const Invoices = entity<Invoice>("invoice");
 
-Deno.test("a path through the getter of a class is indexed by its value", async () => {
+Deno.test("an index path through a class getter indexes the getter's value", async () => {
   for (const due of [null, new Temporal.Instant(0n)]) {
     await using entities = await Entities.open();
     entities.host(Invoices, () => new Invoice({ due }), { indexes: { byDue: ["due.epochMilliseconds"] } });
@@ -20,7 +20,7 @@ Deno.test("a path through the getter of a class is indexed by its value", async 
   }
 });
 
-Deno.test("a getter that throws is a wrong value, and what all objects inherit is absent", () => {
+Deno.test("an index treats a throwing getter as invalid, and members of Object.prototype as absent", () => {
   class Price {
     get cents(): number {
       throw new Error("No currency");

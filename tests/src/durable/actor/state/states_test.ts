@@ -72,7 +72,7 @@ const count: Handler = (state, actor) => {
 
 // ---------------------------------------------------------------------------------------------------------- values
 
-test("host() refuses an initial state that would change, and names the field", async (world) => {
+test("host() rejects an initial state that would not survive serialization, and names the field", async (world) => {
   class Money {
     get euros() {
       return 0;
@@ -120,7 +120,7 @@ test("a change that leaves the JSON the same is stored, in small and large state
   }
 });
 
-test("what is in a map or a set is tidied, linked and checked like the rest of a state", async () => {
+test("values in a Map or Set are normalized, keep shared references and are validated like the rest of the state", async () => {
   for (const padding of ["", "x".repeat(100_000)]) {
     const world = new World();
     const make = actorWith(() => ({ padding, by: new Map(), open: new Set(), list: [] }), (state, _, { isBad }) => {
@@ -139,7 +139,7 @@ test("what is in a map or a set is tidied, linked and checked like the rest of a
   }
 });
 
-test("a getter of the initial state is never refused, and makes no tags", async () => {
+test("a getter in the initial state is always accepted, and adds no type tags to the stored state", async () => {
   for (const at of [0, new Date(0)]) {
     const world = new World();
     const initial = () => ({
@@ -155,7 +155,7 @@ test("a getter of the initial state is never refused, and makes no tags", async 
   }
 });
 
-test("a date in the initial state that is the present time is stored once it is read", async (world) => {
+test("an initial state with the current Date is stored on its first read", async (world) => {
   let now = Date.now();
   const make = actorWith(() => ({ since: new Date(now) }), (state) => state.since);
   const first = await world.run(make);
@@ -176,7 +176,7 @@ test("an idempotency key tells messages apart by their dates, maps and bigints",
   });
 });
 
-test("a map or a date that is changed beside the events fails the turn", async () => {
+test("changing a Map or Date of an event-sourced state outside an event fails the turn", async () => {
   for (const change of [(state: any) => state.by.set(1, 2), (state: any) => state.at.setTime(5)]) {
     const initial = () => Object.assign(new Tally(), { by: new Map(), at: new Date(0) });
     const make = actorWith(initial, (state, actor) => (count(state, actor, {}), change(state), 0));
@@ -208,7 +208,7 @@ test("undefined fields, -0 and later getters are the same before and after a res
   assertEquals([await world.run(make, 3), await world.run(make)], [[[], false, 2], [[], false, 2]]);
 });
 
-test("an object that a handler puts in two places, or makes without a prototype, stays so", async (world) => {
+test("shared references and null prototypes in the state survive a restart", async (world) => {
   const make = actorWith(() => ({ all: [] }), (state) => {
     if (state.all.length === 0) state.all.push(state.words = Object.create(null));
     state.words.constructor = (state.words.constructor ?? 0) + 1;
@@ -217,7 +217,7 @@ test("an object that a handler puts in two places, or makes without a prototype,
   assertEquals([await world.run(make), await world.run(make, 2)], [1, 3]);
 });
 
-test("what only events can restore gets no snapshot, and stays right through a new release", async (world) => {
+test("an unserializable event-sourced state gets no snapshot, and stays correct after a deployment", async (world) => {
   class Visitors {
     seen: any = null;
     counted(): void {
@@ -241,7 +241,7 @@ test("a state's toJSON() does not decide what is stored", async (world) => {
   assertEquals([await world.run(make, 120), await world.run(make)], [125, 126]);
 });
 
-test("a handler can reply with a state of a class, or reject with it", async (world) => {
+test("a handler can use a class instance state as its reply or as the detail of a Rejection", async (world) => {
   class Doubled extends Tally {
     get twice() {
       return 2 * this.n + 1;
@@ -270,7 +270,7 @@ test("the detail of a rejection is a copy, in which a class that is not register
   });
 });
 
-test("a named field of an array is refused", async () => {
+test("a state array with a non-index property fails the turn", async () => {
   for (const [length, key] of [[2, "bob"], [2, -1], [5_000, -1]] as const) {
     const make = actorWith(() => ({ list: Array(length).fill(0) }), (state) => state.list[key] = state.n = 1);
     assertStringIncludes(await new World().run(make), "is a named field of an array");
@@ -292,7 +292,7 @@ test("a constant that handlers assign never carries one actor's data to another"
 
 // ------------------------------------------------------------------------------------------ changes outside events
 
-test("a change outside an event is refused after a load, with a type's first message, and at a snapshot", async (world) => {
+test("a state change outside an event is detected after a load, on a type's first message and at a snapshot", async (world) => {
   let cheatsAt = 0;
   const make = actorWith(() => new Tally(), (state, actor) => {
     if (state.n === cheatsAt) state.extra = 1;
@@ -336,7 +336,7 @@ test("an event whose error is caught fails the turn only if it has changed the s
   });
 });
 
-test("an event that draws a random value is refused", async (world) => {
+test("an event method that uses Math.random() fails the turn", async (world) => {
   class Lottery extends Tally {
     override counted(): void {
       this.n = Math.random();
@@ -369,7 +369,7 @@ test("fields, the constructor and started() see the stored state, also after a r
   });
 });
 
-test("a constructor that writes to the state only makes the initial one", async (world) => {
+test("state writes in the constructor affect only the initial state", async (world) => {
   class Counter extends DurableActor<any, { n: number; log: number[] }> {
     readonly #log: number[];
     constructor() {
@@ -390,7 +390,7 @@ test("a constructor that writes to the state only makes the initial one", async 
   assertStringIncludes(`${cause}`, "a field of the actor still refers to an earlier state");
 });
 
-test("a field that keeps a replaced part of the state is found, unless that part has only moved", async (world) => {
+test("an instance field that refers to a replaced part of the state fails the turn, unless that part only moved", async (world) => {
   const make = (keepsOld: boolean) => () =>
     new (class extends DurableActor<any, any> {
       readonly #items = this.state.items;
@@ -455,7 +455,7 @@ test("a helper method named terminated gets a warning, and no message calls it",
 
 // --------------------------------------------------------------------------------------------------- initial values
 
-test("an initial value that is drawn is stored once it is read, and other reads create no actor", async () => {
+test("a random or time-based initial value is stored when read, and other reads create no actor", async () => {
   const draws = [
     () => crypto.randomUUID(),
     () => Date.now(),
@@ -477,7 +477,7 @@ test("an initial value that is drawn is stored once it is read, and other reads 
   }
 });
 
-test("a choice that equals the default does not follow a later default", async (world) => {
+test("a field explicitly set to its default keeps its value when the default changes", async (world) => {
   await world.run(actorWith(() => ({ theme: "light" }), (state) => state.theme = "light"));
   assertEquals(await world.run(actorWith(() => ({ theme: "dark" }), (state) => state.theme)), "light");
 });
@@ -505,7 +505,7 @@ test("a migration runs once for each actor, even if the actor is only read", asy
   assertEquals(await read(), await read());
 });
 
-test("a new field begins with its default wherever the snapshot fell, and counts the past after a rebuild", async (world) => {
+test("a new field starts at its default wherever the snapshot is, and reflects past events after a rebuild", async (world) => {
   class Counted extends Tally {
     sales = 0;
     token = crypto.randomUUID();
@@ -523,7 +523,7 @@ test("a new field begins with its default wherever the snapshot fell, and counts
   }
 });
 
-test("an actor whose first events are gone is not rebuilt, and that is reported; one that was deleted before is", async (world) => {
+test("a rebuild skips and reports an actor whose first events are gone, but rebuilds a recreated one", async (world) => {
   const state = { seq: 7, version: 0, text: '{"n":7}', missing: "" };
   await (await Writer.of(engineOf(world.store))).write(turn("thing/a", { state }));
   const options = { migrations: [{ rebuild: true }] };
@@ -544,7 +544,7 @@ test("an actor whose first events are gone is not rebuilt, and that is reported;
   ]);
 });
 
-test("a rollback of a new field does not lose what was counted in it", async (world) => {
+test("a new field keeps its value when its release is rolled back and deployed again", async (world) => {
   class Points extends Tally {
     points = 0;
     override counted(): void {
@@ -566,7 +566,7 @@ class Basket {
 }
 const fill: Handler = (_, actor) => actor.persist({ type: "counted" });
 
-test("a migration that only adds sees all earlier events, wherever the snapshot fell and in a rebuild", async (world) => {
+test("an additive migration sees all earlier events, wherever the snapshot is and in a rebuild", async (world) => {
   const adding = {
     state: ({ items }: any) => ({ items: items.map((item: any) => ({ ...item, old: true })), gold: items.length > 10 }),
   };
@@ -581,7 +581,7 @@ test("a migration that only adds sees all earlier events, wherever the snapshot 
   }
 });
 
-test("a migration that converts items is not applied to those that today's events have made", async (world) => {
+test("a state migration does not convert items that the current event methods have created", async (world) => {
   await world.run(actorWith(() => new Basket(), fill), 2);
   class Cents extends Basket {
     override counted(): void {
@@ -593,7 +593,7 @@ test("a migration that converts items is not applied to those that today's event
   assertEquals(await world.run(read, 1, { migrations: [{ state }] }), [{ price: 100 }, { price: 100 }]);
 });
 
-test("a migration that sets a field of items otherwise than today's events do holds the actor", async (world) => {
+test("the actor is held if a migration and the current event methods disagree on an item's field", async (world) => {
   await world.run(actorWith(() => new Basket(), fill), 2);
   class Dollars extends Basket {
     override counted(fields?: any): void {
@@ -607,7 +607,7 @@ test("a migration that sets a field of items otherwise than today's events do ho
   assertEquals(await world.run(read, 1, { migrations: [{ state, events }] }), "EUR");
 });
 
-test("an event that lacks a field and so makes NaN holds the actor; another NaN is left alone", async (world) => {
+test("a stored event whose missing field yields NaN holds the actor, but other NaNs do not", async (world) => {
   const making = (counted: (fields: any) => number) =>
     actorWith(() =>
       new (class extends Tally {
@@ -628,7 +628,7 @@ test("a migration that forgets the other fields holds the actor; one that drops 
   assertEquals(await world.run(make, 1, { migrations: [{ state: ({ b: _, ...rest }: any) => rest }] }), [2, 1]);
 });
 
-test("a constant within a new object is not shared either", async (world) => {
+test("a constant nested in a new state object cannot leak data between actors", async (world) => {
   const empty = { items: [] };
   const make = actorWith(
     () => ({}),
@@ -647,14 +647,14 @@ test("a converter that changes an event and forgets to return it holds the actor
   await assertRejects(() => world.live(make, send, { migrations }), ActorHeldError, "returns nothing");
 });
 
-test("a rename without a migration is reported, and a withdrawn default of another type is not given", async (world) => {
+test("a field renamed without a migration is reported, and an old default of another type is not applied", async (world) => {
   await world.run(actorWith(() => ({ euros: 0 }), (state) => ++state.euros));
   await world.run(actorWith(() => ({ euros: 0, tags: "" }), () => {}), 0);
   assertEquals(await world.run(actorWith(() => ({ cents: 0, tags: [] }), (state) => state.tags)), []);
   assertStringIncludes(world.failures.join(), "its field euros: The code has dropped it, and tags begins");
 });
 
-test("events of format 1 keep counting in a field that their base state lacks", async (world) => {
+test("format 1 events are replayed into a field that their stored base state lacks", async (world) => {
   const events = [1, 2].map((seq) => ({ seq, version: 0, name: "counted", text: "{}", at: 0 }));
   const state = { seq: 0, version: 0, text: "{}", missing: "" };
   await (await Writer.of(engineOf(world.store))).write(turn("thing/a", { state, events }));
@@ -663,7 +663,7 @@ test("events of format 1 keep counting in a field that their base state lacks", 
 
 // --------------------------------------------------------------------------------------------------------- retries
 
-test("a duplicate gets a rejection of the same class, with its fields and methods, after a restart", async (world) => {
+test("a duplicate message gets a rejection with the same class, fields and methods after a restart", async (world) => {
   class Conflict extends Rejection<{ room: number }> {}
   class Taken extends Conflict {
     override name = "Taken";
@@ -689,7 +689,7 @@ test("a duplicate gets a rejection of the same class, with its fields and method
   assertEquals(again.hint(), "Try room 8");
 });
 
-test("a duplicate's rejection is not an instance of another class of the same name", async (world) => {
+test("the rejection for a duplicate message is not an instance of another class with the same name", async (world) => {
   const [Thrown, Other] = [1, 2].map(() => class Namesake extends Rejection {});
   const make = actorWith(() => ({}), () => {
     throw new Thrown!("No");
@@ -701,7 +701,7 @@ test("a duplicate's rejection is not an instance of another class of the same na
   });
 });
 
-test("content is equal whatever the order of its fields, and an answer of format 1 still matches", async (world) => {
+test("a message's content hash ignores field order, and idempotency records of format 1 still match", async (world) => {
   const content = textHash('{"type":"run","b":1,"a":2}');
   assertEquals(content, "1ie2pgg11od3iz");
   const answered = { id: "run old", content, answer: '{"reply":"7"}', at: 0, until: 1e9 };

@@ -112,7 +112,7 @@ Deno.test("an async handler holds the mailbox, and all of its changes are stored
   assertEquals(commits, [1]);
 });
 
-Deno.test("an async handler does not begin on a change that the store refuses", async () => {
+Deno.test("an async handler does not start if the commit of the preceding turn fails", async () => {
   await using world = await open();
   const seen: number[] = [];
   world.store.fault = () => "full";
@@ -121,7 +121,7 @@ Deno.test("an async handler does not begin on a change that the store refuses", 
   assertEquals(seen, []);
 });
 
-Deno.test("a throw and a time-out change nothing, also if the handler goes on", async () => {
+Deno.test("an async handler that throws or times out changes nothing, even if it keeps running", async () => {
   await using world = await open(undefined, 20);
   let signal!: AbortSignal;
   const failed = await causeOf(world.send(async ({ s, rows }, ctx) => {
@@ -153,7 +153,7 @@ Deno.test("a handler that waits for real I/O does not time out because a test's 
   assertEquals([await world.send(({ s }) => s.n), world.events], [1, []]);
 });
 
-Deno.test("a Rejection leaves the other fields alone when nothing of the handler is running", async () => {
+Deno.test("a Rejection keeps the instance fields if the handler has no work still running", async () => {
   await using world = await openCold();
   const refuse = async () => {
     await world.sleep(5);
@@ -232,7 +232,7 @@ function lazyClient() {
     });
 }
 
-Deno.test("a callback in the context of a successful turn counts for the running one, if there is one", async () => {
+Deno.test("a callback in the async context of a finished turn acts on the running turn, and throws if there is none", async () => {
   await using world = await open();
   const query = lazyClient();
   let box!: Box;
@@ -243,7 +243,7 @@ Deno.test("a callback in the context of a successful turn counts for the running
   assertEquals([await world.send(({ rows }) => rows.count()), causesIn(world.events)], [3, ["unawaited"]]);
 });
 
-Deno.test("a callback in the context of a successful turn can persist for the running one", async () => {
+Deno.test("a callback in the async context of a finished turn can persist events in the running turn", async () => {
   class Tally {
     n = 0;
     added(): void {
@@ -283,7 +283,7 @@ Deno.test("a row that is changed after its handler has returned is reported once
   }
 });
 
-Deno.test("a late change is reported for the last of many rows, for a large row, and for one that was set", async () => {
+Deno.test("a row change after the turn is reported for the last of many rows, a large row and a newly set row", async () => {
   const text = "x".repeat(100_000);
   const picks: ((rows: Box["rows"]) => Promise<{ n: number } | undefined>)[] = [
     async (rows) => (await Promise.all(Array.from({ length: 1_000 }, (_, n) => rows.read(n)))).at(-1),
@@ -306,7 +306,7 @@ Deno.test("a late change is reported for the last of many rows, for a large row,
   }
 });
 
-Deno.test("a row whose getter gives another value is not taken for a late change", async () => {
+Deno.test("a row whose getter returns a new value is not reported as changed after its turn", async () => {
   await using world = await open();
   let n = 0;
   await world.send(({ rows }) => rows.set(1, Object.defineProperty({ n }, "n", { get: () => n })));
@@ -315,7 +315,7 @@ Deno.test("a row whose getter gives another value is not taken for a late change
   assertEquals(world.events, []);
 });
 
-Deno.test("the rows of an idle actor are checked and let go once other actors have used many", async () => {
+Deno.test("an idle actor's rows are checked for late changes and released once other actors have used many rows", async () => {
   await using world = await open();
   const [row, text] = [{ n: 0 }, "x".repeat(RECENT_ROWS_LENGTH_MAX / 8)];
   await world.send(({ rows }) => rows.set(1, row));
@@ -327,7 +327,7 @@ Deno.test("the rows of an idle actor are checked and let go once other actors ha
   assertEquals(causesIn(world.events), ["unawaited"]);
 });
 
-Deno.test("a later turn can await a promise of a rejected one; fields are reset once that uses the state", async () => {
+Deno.test("a turn can await a promise from a rejected turn, and instance fields are reset if that uses the state", async () => {
   await using world = await open();
   let shared!: Promise<unknown>;
   const share = (work: (box: Box) => unknown) =>
@@ -340,7 +340,7 @@ Deno.test("a later turn can await a promise of a rejected one; fields are reset 
   assertEquals([await world.send(({ field }) => field), causesIn(world.events)], [0, ["unawaited"]]);
 });
 
-Deno.test("a listener of the signal of a rejected handler changes nothing", async () => {
+Deno.test("an abort listener of a rejected handler cannot change the state", async () => {
   await using world = await open();
   await assertRejects(() => world.send((box, { signal }) => (signal.onabort = () => box.s.n++, refuse())), Rejection);
   assertEquals(await world.send(({ s }) => s.n), 0);
@@ -359,7 +359,7 @@ async function openIndexed() {
   return { world, send: (script: Script) => world.until(world.entities.at(Kind, "a").send(run(script))) };
 }
 
-Deno.test("an index that started() derives refers to the state after a Rejection", async () => {
+Deno.test("an instance field that started() points into the state is still current after a Rejection", async () => {
   const indexed = await openIndexed();
   await using world = indexed.world;
   await assertRejects(() => indexed.send(refuse), Rejection);
@@ -367,7 +367,7 @@ Deno.test("an index that started() derives refers to the state after a Rejection
   assertEquals([first, causesIn(world.events)], [{ isDone: true }, ["stale-field"]]);
 });
 
-Deno.test("a Rejection that resets the fields of an actor with an index is reported once", async () => {
+Deno.test("a Rejection that resets instance fields which point into the state is reported once", async () => {
   const indexed = await openIndexed();
   await using world = indexed.world;
   await assertRejects(() => world.send(refuse), Rejection);
@@ -379,7 +379,7 @@ Deno.test("a Rejection that resets the fields of an actor with an index is repor
   assertStringIncludes(JSON.stringify(world.events), "got a new instance");
 });
 
-Deno.test("what a rejected handler has left running changes no object of an index", async () => {
+Deno.test("leftover work of a rejected handler cannot change the state through an instance field", async () => {
   const changes: ((box: Box, state: Box["s"]) => unknown)[] = [
     (box) => box.s.n++,
     (box) => box.first!.isDone = true,
@@ -413,7 +413,7 @@ Deno.test("what a rejected handler has left running changes no object of an inde
   }
 });
 
-Deno.test("a field that a handler has pointed into the state is never stale in silence", async () => {
+Deno.test("an instance field that a handler points into the state never goes stale unreported", async () => {
   const finish = (box: Box) => ((box.first ??= box.s.items[0]!).isDone = true, box.s.items[0]);
   let items: unknown[] = [];
   const uses: [Script, boolean][] = [[finish, true], [() => items.push(1), true], [(box) => box.first!.isDone, false]];
@@ -429,7 +429,7 @@ Deno.test("a field that a handler has pointed into the state is never stale in s
   }
 });
 
-Deno.test("a state with events keeps its objects after a Rejection, and late work cannot persist", async () => {
+Deno.test("an event-sourced state keeps its objects after a Rejection, and leftover work cannot persist events", async () => {
   class Tally {
     counts = { n: 0 };
     added(): void {
@@ -478,7 +478,7 @@ Deno.test("reads settle in the order of their calls, and see the turn's own writ
   assertEquals(result, [[7, 2, 5], 10, [8, 7], { n: 100 }]);
 });
 
-Deno.test("a row that a rejected handler has overwritten unseen is still there", async () => {
+Deno.test("a row that a rejected handler overwrote without reading it keeps its value", async () => {
   await using world = await openCold();
   const refused = world.send(async ({ rows }) => {
     rows.set(3, { n: -1 });
@@ -489,7 +489,7 @@ Deno.test("a row that a rejected handler has overwritten unseen is still there",
   assertEquals(await world.send(({ rows }) => rows.read(3)), { n: 3 });
 });
 
-Deno.test("a read of the wrong sort, or one that is not awaited, fails the turn whatever is cached", async () => {
+Deno.test("a row read with the wrong sync or async method, or without await, fails the turn even if cached", async () => {
   await using world = await open();
   const failureOf = async (message: Run) => {
     await world.send(({ rows }) => rows.set(1, { n: 1 }));
@@ -507,7 +507,7 @@ Deno.test("a read of the wrong sort, or one that is not awaited, fails the turn 
   assertStringIncludes(await failureOf(run(({ rows }) => rows.read({} as never))), "the limit must be");
 });
 
-Deno.test("a read that the store fails voids the turn, although the handler catches that", async () => {
+Deno.test("a store error in a row read fails the turn even if the handler catches it", async () => {
   await using world = await openCold();
   world.store.failsRead = (method) => method === "rowsIn";
   const sent = world.send(async ({ s, rows }) => s.n = (await rows.read(4).catch(() => ({ n: -1 })))!.n);
@@ -515,7 +515,7 @@ Deno.test("a read that the store fails voids the turn, although the handler catc
   assertEquals(await world.send(({ s }) => s.n), 0);
 });
 
-Deno.test("handlers that wait hold a bounded number of rows together", async () => {
+Deno.test("the total size of rows held by waiting async handlers is bounded", async () => {
   const text = "x".repeat(1_000_000);
   const keys = Array.from({ length: 6 }, (_, at) => `${at}`);
   await using world = await open();
@@ -555,7 +555,7 @@ Deno.test("ctx.now is the turn's start, a timer counts from its call, and the si
   assertEquals([times, signal.aborted], [[1_000, 1_150], true]);
 });
 
-Deno.test("an overdue async timer runs ahead of a message, and a failure there counts as a try", async () => {
+Deno.test("an overdue async timer runs before a new message, and its failure counts as an attempt", async () => {
   await using world = await open();
   const log: string[] = [];
   const failing = run(() => (log.push("timer"), Promise.reject(new Error("A bug"))));
@@ -567,7 +567,7 @@ Deno.test("an overdue async timer runs ahead of a message, and a failure there c
   assertEquals(world.events.map((event) => event.kind === "delivery-failed" && event.isRetried), [false]);
 });
 
-Deno.test("a handler that a close abandons is aborted, and changes nothing", async () => {
+Deno.test("close() aborts a handler that outlasts its timeout, and discards the handler's changes", async () => {
   const first = await open();
   let signal!: AbortSignal;
   first.box.trySend(run(async ({ s }, ctx) => {
@@ -618,7 +618,7 @@ Deno.test("a handler that returns a promise without async is awaited once, with 
   assertEquals(await next.send(async ({ s, rows }) => [s.n, await rows.read(0)]), [10, { n: 11 }]);
 });
 
-Deno.test("only the first call of such a handler begins on a change that is refused, and it fails with it", async () => {
+Deno.test("a non-async handler that returns a promise runs ahead of a failing commit only once, and fails with it", async () => {
   await using world = await open();
   await world.send(() => {});
   let calls = 0;
@@ -630,7 +630,7 @@ Deno.test("only the first call of such a handler begins on a change that is refu
   }
 });
 
-Deno.test("a first call that rejects or times out changes nothing, although its work goes on", async () => {
+Deno.test("a non-async handler whose first promise rejects or times out changes nothing, though its work continues", async () => {
   for (const isRejected of [true, false]) {
     await using world = await open(undefined, 20);
     const sent = world.box.send(runSync((box) => {
@@ -656,7 +656,7 @@ Deno.test("given() awaits a handler that returns a promise without async", async
   assertEquals(state.n, 1);
 });
 
-Deno.test("a rejection renews the instance if it undoes rows, and not if it has only read them", async () => {
+Deno.test("a Rejection recreates the actor instance if it rolls back rows, but not if they were only read", async () => {
   const cases: [use: (box: Box, row: { n: number }) => unknown, field: number][] = [
     [() => {}, 1],
     [({ rows }) => rows.set(2, { n: 0 }), 0],

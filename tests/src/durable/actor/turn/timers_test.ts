@@ -27,14 +27,14 @@ Deno.test("timers of one type are told apart by their names, also after a restar
   assertEquals(await process.notes("a"), ["z", "x again", "unnamed"]);
 });
 
-Deno.test("a time in the past is due at once", async () => {
+Deno.test("runLater() with a negative delay fires immediately", async () => {
   await using process = await Process.start(new MemoryStore());
   await process.act("a", (ctx) => ctx.runLater(-HOUR, note("late")));
   await process.clock.advance(0);
   assertEquals(process.tried, ["late"]);
 });
 
-Deno.test("wrong names, wrong limits and too many timers are refused", async () => {
+Deno.test("runLater() throws for invalid names, invalid limits and too many timers", async () => {
   await using process = await Process.start(new MemoryStore());
   const causeOf = async (run: Parameters<typeof act>[0]) =>
     `${(await assertRejects(() => process.act("a", run), ActorFailedError)).cause}`;
@@ -91,7 +91,7 @@ Deno.test("a rejected timer is reported once, also when it runs ahead of a messa
   );
 });
 
-Deno.test("a reader of the events gets the failures instead of onUnobservedFailure", async () => {
+Deno.test("timer failures go to a reader of entities.events instead of onUnobservedFailure", async () => {
   await using process = await Process.start(new MemoryStore());
   const events = process.record();
   await process.act("a", (ctx) => ctx.runLater(10, note("bug")));
@@ -103,7 +103,7 @@ Deno.test("a reader of the events gets the failures instead of onUnobservedFailu
   assertEquals(process.failures, []);
 });
 
-Deno.test("a failed scan is reported, and loses no timer or tell", async () => {
+Deno.test("a failed store scan for timers or tells is reported and loses none", async () => {
   for (const broken of ["dueTimers", "nextTimerAt", "tells"]) {
     const store = new MemoryStore();
     const [first, second] = ["first", "second"].map((text) => JSON.stringify(note(text)));
@@ -122,7 +122,7 @@ Deno.test("a failed scan is reported, and loses no timer or tell", async () => {
   }
 });
 
-Deno.test("timers that fail or have no kind keep their back-off and are not read again, at any number", async () => {
+Deno.test("any number of timers that fail or whose kind is not hosted keep their backoff and are not reread", async () => {
   const store = engineOf(new MemoryStore());
   // Few of these fill the room for retries.
   const text = JSON.stringify(note("x".repeat(RETRIES_LENGTH_MAX / 128)));

@@ -90,7 +90,7 @@ test("a renamed field is migrated, once for each state", async () => {
   }
 });
 
-test("an event that is called otherwise now, or is several, leads to the same state", async () => {
+test("events that a migration renames or splits replay to the same state", async () => {
   const store = new MemoryStore();
   await live(store, () => new Kept(new Total()), [5, 7]);
   class Steps extends Total {
@@ -116,7 +116,7 @@ test("an event that is called otherwise now, or is several, leads to the same st
   assertEquals(await live(store, () => new Counted(new Steps()), [1], { migrations: [renamed, split] }), [14]);
 });
 
-test("a plain state gets events later, also over a thousand, and another initial state changes nothing", async () => {
+test("a plain state can switch to event sourcing, and is unaffected by a changed initial state", async () => {
   const store = new MemoryStore({ forgets: false });
   await live(store, () => new Plain({ n: 0 }), [5]);
   const many = await live(store, () => new Kept(new Total(100)), Array.from({ length: 2_500 }, () => 1));
@@ -124,7 +124,7 @@ test("a plain state gets events later, also over a thousand, and another initial
   assertEquals(await live(store, () => new Kept(new Total(3)), [1]), [2_506]);
 });
 
-test("what cannot be read is told with its place, and works again with code that fits", async () => {
+test("an unreadable event holds the actor and is named in the error, until compatible code is deployed", async () => {
   const store = new MemoryStore();
   await live(store, () => new Kept(new Total()), [5]);
   const error = await assertRejects(() => live(store, () => new Plain({ n: 0 }), [1]), ActorHeldError);
@@ -137,7 +137,7 @@ test("what cannot be read is told with its place, and works again with code that
   assertEquals(await live(store, () => new Kept(new Total()), [1]), [6]);
 });
 
-test("what newer code has written is held by older code", async () => {
+test("older code throws ActorHeldError for state that newer code has written", async () => {
   const store = new MemoryStore();
   await live(store, () => new Plain({ n: 0 }), [5], { migrations: [{}] });
   const error = await assertRejects(() => live(store, () => new Plain({ n: 0 }), [1]), ActorHeldError);
@@ -145,7 +145,7 @@ test("what newer code has written is held by older code", async () => {
   assertEquals(await live(store, () => new Plain({ n: 0 }), [1], { migrations: [{}] }), [6]);
 });
 
-test("a snapshot that cannot be read is passed over, because its events are there", async () => {
+test("an unreadable snapshot is skipped, and the state is replayed from its events", async () => {
   const store = new MemoryStore({ forgets: false });
   await live(store, () => new Kept(new Total()), Array.from({ length: 150 }, () => 1));
   const migrations = [{

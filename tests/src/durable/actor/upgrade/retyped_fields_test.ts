@@ -55,7 +55,7 @@ const CHANGES: [before: unknown, after: unknown, text: string][] = [
   [{ street: "" }, "", "is an object, but the initial state now has a string there"],
 ];
 
-Deno.test("A field that keeps its earlier type is found before a deployment, and reported at a load", async () => {
+Deno.test("A stored field whose type the code has changed is found before a deployment and reported on load", async () => {
   for (const [before, after, text] of CHANGES) {
     const world = new World();
     await world.deploy({ n: 0, deep: { field: before } }, { a: put({ n: 1 }), b: put({ deep: { field: after } }) });
@@ -68,7 +68,7 @@ Deno.test("A field that keeps its earlier type is found before a deployment, and
   }
 });
 
-test("Each such field is reported, and none once a migration converts them", async (world) => {
+test("Every field with a changed type is reported until a migration converts it", async (world) => {
   await world.deploy({ x: "0", y: "0" }, { a: put({ x: "50" }) });
   assertEquals((await world.deploy({ x: 0, y: 0 }, { a: put() })).reports.length, 2);
   world.migrations = [{ state: ({ x, y }) => ({ x: Number(x), y }) }];
@@ -78,7 +78,7 @@ test("Each such field is reported, and none once a migration converts them", asy
   assertEquals(await world.deploy({ x: 0, y: 0 }, { a: put() }), { replies: [{ x: 50, y: 0 }], reports: [] });
 });
 
-test("A union is not reported, unless its default has changed its type since the actor was stored", async (world) => {
+test("A union-typed field is reported only if its default has changed type since the actor was stored", async (world) => {
   await world.deploy({ limit: false, owner: null, n: 0 }, { a: put({ limit: 5, owner: "ada" }), b: put({ n: 1 }) });
   assertEquals((await world.deploy({ limit: false, owner: null, n: 0, added: 0 }, { a: put() })).reports, []);
   const initial = { limit: 100, owner: "", n: null };
@@ -88,7 +88,7 @@ test("A union is not reported, unless its default has changed its type since the
   assertEquals((await world.deploy(initial, { a: put(), b: put(), c: put() })).reports, []);
 });
 
-test("A second change of a type is found, and so is a rollback", async (world) => {
+test("checkHistories() finds a field whose type changes a second time or is rolled back", async (world) => {
   await world.deploy({ x: null }, { a: put({ x: null }) });
   await world.deploy({ x: "" }, { b: put({ x: "text" }) });
   assertEquals(await world.misfits({ x: 0 }), ["b"]);
@@ -97,7 +97,7 @@ test("A second change of a type is found, and so is a rollback", async (world) =
   assertEquals(await world.misfits({ x: "" }), ["c"]);
 });
 
-test("A default that an actor gets from a release that it slept through counts too", async (world) => {
+test("checkHistories() checks the types of defaults from releases during which the actor was never loaded", async (world) => {
   await world.deploy({ n: 0 }, { a: put({ n: 1 }) });
   await world.deploy({ n: 0, x: "0" });
   assertEquals(await world.misfits({ n: 0, x: 0 }), [], "Without a migration it gets today's default");
@@ -105,7 +105,7 @@ test("A default that an actor gets from a release that it slept through counts t
   assertEquals(await world.misfits({ n: 0, x: 0 }), ["a"]);
 });
 
-test("A state with events is judged after its events", async (world) => {
+test("The field types of an event-sourced state are checked after its events are replayed", async (world) => {
   class Sum {
     total: any;
     constructor(total: unknown) {
@@ -120,7 +120,7 @@ test("A state with events is judged after its events", async (world) => {
   assertEquals((await world.deploy(new Sum(0), { a: { type: "add", n: 1 } })).reports.length, 1);
 });
 
-test("A release that was recorded without types in its id is kept, while the types stay", async (world) => {
+test("A stored release record whose id omits field types is reused until a type changes", async (world) => {
   const engine = engineOf(world.store);
   await engine.addRelease("thing", { id: "earlier", version: 0, text: '{"defaults":{"x":"0"},"drawn":[]}' });
   await world.deploy({ x: "1" }, { a: put({ x: "50" }) });

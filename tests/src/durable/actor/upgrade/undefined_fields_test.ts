@@ -41,7 +41,7 @@ Deno.test("checkHistories finds a new field that a migration of the state leaves
   }
 });
 
-Deno.test("A new field that a migration of rows leaves undefined is reported, and holds nothing", async () => {
+Deno.test("A new field that a row migration leaves undefined is reported without holding the actor", async () => {
   for (const [rows, reported] of CASES) {
     const store = new MemoryStore();
     {

@@ -24,7 +24,7 @@ async function stateIn(path: string): Promise<string | undefined> {
   return (await engineOf(store).load("k/a")).state?.text;
 }
 
-Deno.test("A copy over a crashed store is refused until the log is deleted; its own log is applied", () =>
+Deno.test("SqliteStore replays its own WAL after a crash, but refuses a file copied over it until the WAL is deleted", () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
     {

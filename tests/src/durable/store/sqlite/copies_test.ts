@@ -63,7 +63,7 @@ testWithShell(
 );
 
 testWithShell(
-  "A copy that was made row by row is refused with statements that make it work",
+  "A SQL dump of a store is refused with an error that gives the statements to repair it",
   () =>
     inFolder(async (folder) => {
       const path = `${folder}/store.db`;
@@ -88,7 +88,7 @@ testWithShell(
 );
 
 testWithShell(
-  "A copy with other pages is refused beside the log of its original, which would damage it",
+  "A vacuumed or dumped copy is refused next to the WAL of its original, which would corrupt it",
   () =>
     inFolder(async (folder) => {
       const path = `${folder}/store.db`;

@@ -32,7 +32,7 @@ function schemaOf(path: string): unknown[] {
 
 for (const { name } of fixtures) {
   if (!name.endsWith(".sql")) continue;
-  Deno.test(`A store is opened as it was kept in ${name}, and actors find everything in it`, () =>
+  Deno.test(`SqliteStore opens the fixture ${name}, and actors find all their data`, () =>
     inFolder(async (folder) => {
       await build(name, `${folder}/store.db`);
       const clock = new ManualClock();

@@ -39,7 +39,7 @@ async function handlesOf(path: string): Promise<number> {
 }
 
 testWithShell(
-  "Nothing that a store does releases the lock of the program's own connection",
+  "No SqliteStore operation releases the file lock of the application's own connection",
   () =>
     inFolder(async (folder) => {
       const path = `${folder}/store.db`;
@@ -68,7 +68,7 @@ testWithShell(
 );
 
 Deno.test({
-  name: "The handle that a store must leave open is used again, and closed once no connection is left",
+  name: "SqliteStore reuses the file handle that it must keep open, and closes it once no connection is left",
   ignore: process.platform !== "linux",
   fn: () =>
     inFolder(async (folder) => {
@@ -88,7 +88,7 @@ Deno.test({
 });
 
 posixTest(
-  "A program that reads its data folder lets no second process in; without a lock it answers nothing stale",
+  "A store stays locked after its files are read, and serves no stale reply if its lock file is deleted",
   UNLINKING,
   () =>
     inFolder(async (folder) => {
@@ -135,17 +135,21 @@ posixTest(
     }),
 );
 
-posixTest("close() reports commits that a reader keeps in a deleted log", UNLINKING, () =>
-  inFolder(async (folder) => {
-    const path = `${folder}/store.db`;
-    const store = await open(path);
-    const reports = connect(path);
-    reports.exec("begin; select count(*) from state");
-    await addTo(store, 1);
-    fs.rmSync(`${path}-wal`);
-    await assertRejects(() => store.close(), StoreError, "the latest changes may be lost");
-    reports.close();
-  }));
+posixTest(
+  "close() rejects if a reader keeps commits in a WAL file that was deleted",
+  UNLINKING,
+  () =>
+    inFolder(async (folder) => {
+      const path = `${folder}/store.db`;
+      const store = await open(path);
+      const reports = connect(path);
+      reports.exec("begin; select count(*) from state");
+      await addTo(store, 1);
+      fs.rmSync(`${path}-wal`);
+      await assertRejects(() => store.close(), StoreError, "the latest changes may be lost");
+      reports.close();
+    }),
+);
 
 posixTest(
   "A store stops when its file or log is replaced, and writes nothing into what has taken their place",
@@ -272,7 +276,7 @@ class Scene {
 }
 
 testWithShell(
-  "Beside connections and shells that open, read and close at random, the file keeps every answered change",
+  "SqliteStore keeps every acknowledged change while other connections randomly open, read and close its file",
   () =>
     forSeeds(isLong ? 40 : 2, (random) =>
       inFolder(async (folder) => {

@@ -25,17 +25,17 @@ async function askAll(numbers: readonly number[]): Promise<{ answers: string[]; 
   return { answers: await Promise.all(answers), asked };
 }
 
-Deno.test("What is read at the same moment is asked for together, however much of it fits into an answer", async () => {
+Deno.test("Concurrent SQLite reads are batched, and those that do not fit into one response are requested again", async () => {
   assertEquals(await askAll([0, 1, 2]), { answers: ["row 0", "row 1", "row 2"], asked: [[0, 1, 2], [2]] });
 });
 
-Deno.test("What cannot be read fails alone", async () => {
+Deno.test("A failing read does not fail the other reads of its batch", async () => {
   const { answers, asked } = await askAll([2, 3, 4]);
   assertEquals(answers, ["row 2", "damaged", "row 4"]);
   assertEquals(asked, [[2, 3, 4], [3, 4], [4]]);
 });
 
-Deno.test("A reader closes without an error when the news of its end overtakes its last answer", () =>
+Deno.test("A SQLite reader closes without an error if its exit notification arrives before its last reply", () =>
   inFolder(async (folder) => {
     const thread = SqliteThread.start();
     const { MessageChannel: original } = globalThis;

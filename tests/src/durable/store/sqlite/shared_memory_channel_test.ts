@@ -24,7 +24,7 @@ function withThread(test: (thread: SqliteThread) => Promise<void>): Promise<void
 
 const insert = (n: number, text = "") => [0, 2, n, text].join("\0");
 
-Deno.test("commits in quick succession keep their text, whether it fits into the slot or not", () =>
+Deno.test("rapid commits to the SQLite thread keep their text, whether or not it fits into shared memory", () =>
   withThread(async (thread) => {
     const kinds = ["", "é€😀", "x".repeat(131_000), "€".repeat(50_000), "x".repeat(200_000)];
     const texts = [...kinds, ...kinds, ...kinds];
@@ -32,7 +32,7 @@ Deno.test("commits in quick succession keep their text, whether it fits into the
     assertEquals((await thread.ask("query", "select text from t")).split("\0").slice(0, -1), texts);
   }));
 
-Deno.test("reads between commits get their text or their error, whether the result fits into the slot or not", () =>
+Deno.test("reads from the SQLite thread return their result or error, whether or not it fits into shared memory", () =>
   withThread(async (thread) => {
     const read = (statement: number, n: number) => thread.ask("read", JSON.stringify([[[statement, 0, n]]]));
     const texts = ["", "\ufeffé€😀", "\x01".repeat(8_180), "\x01".repeat(30_000), "x".repeat(200_000), "x"];
@@ -44,7 +44,7 @@ Deno.test("reads between commits get their text or their error, whether the resu
     }
   }));
 
-Deno.test("a commit in quick succession that fails or is rolled back says so, and the next one is stored", () =>
+Deno.test("the SQLite thread reports a failed or rolled-back commit among rapid ones, and stores the next", () =>
   withThread(async (thread) => {
     for (let n = 0; n < 100; n += 2) {
       await thread.ask("write", insert(n));
@@ -55,7 +55,7 @@ Deno.test("a commit in quick succession that fails or is rolled back says so, an
     assertEquals(await thread.ask("query", "select count(*) from t"), "100\0");
   }));
 
-Deno.test("commits and queries run and are answered in their order, by whichever way they travel", () =>
+Deno.test("the SQLite thread runs commits and queries in order, whether sent by shared memory or by message", () =>
   withThread(async (thread) => {
     for (let n = 0; n < 900; n += 3) {
       await thread.ask("write", insert(n));
@@ -69,7 +69,7 @@ Deno.test("commits and queries run and are answered in their order, by whichever
     }
   }));
 
-Deno.test("the slot takes no commit before the thread waits for one, nor after it has stopped waiting", () => {
+Deno.test("SharedMemoryChannel accepts a commit only while the thread is waiting for one", () => {
   const slot = new SharedMemoryChannel(() => {});
   assertEquals(slot.offer(1, "write", "early"), false);
   slot.interrupt(1);

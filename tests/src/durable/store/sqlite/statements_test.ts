@@ -19,7 +19,7 @@ function isCompiledAgain(sql: string): boolean {
   return calls > 0;
 }
 
-Deno.test({ name: "SQLite compiles no prepared statement of the store again when it runs", ignore }, () => {
+Deno.test({ name: "SQLite does not recompile any of the store's prepared statements on execution", ignore }, () => {
   assert(isCompiledAgain("select stream from state limit ?"));
   const names = Object.entries(NUMBERS).filter(([, number]) => isCompiledAgain(STATEMENTS[number]!));
   assertEquals(names.map(([name]) => name), []);

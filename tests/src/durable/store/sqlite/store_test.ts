@@ -40,7 +40,7 @@ Deno.test("SqliteStore opens in a process that may not use eval", () =>
     assertEquals((await runText(opens(`${folder}/store.db`), flags)).stdout, "opened\n");
   }));
 
-Deno.test("SqliteStore refuses what is no store of this version, and changes nothing in it", () =>
+Deno.test("SqliteStore.open() rejects a file that is not a store of a supported format, and leaves it unchanged", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/text`, "Dear diary, ".repeat(1_000));
     using foreign = new DatabaseSync(`${folder}/foreign`);
@@ -74,7 +74,7 @@ Deno.test("SqliteStore takes the name of a file as a path or a file: URL, and ma
     assertEquals(files.sort(), ["store.db", "store.db-lock"]);
   }));
 
-Deno.test("SqliteStore refuses a name that would not mean what its author meant", async () => {
+Deno.test("SqliteStore.open() rejects misleading paths such as :memory:, a folder or one with ~", async () => {
   const causes = {
     "it is empty": [""],
     "MemoryStore": [":memory:", "file::memory:?cache=shared"],
@@ -142,7 +142,7 @@ longTest("SqliteStore needs the permission for the folder of its file, and no ot
     }
   }));
 
-Deno.test("SqliteStore has its file to itself, by whatever name, also after the file was read", () =>
+Deno.test("SqliteStore locks its file exclusively under any alias, even after the program reads the file", () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
     // Ordinary users of Windows cannot make links, but names ignore case there.
@@ -244,7 +244,7 @@ Deno.test("SqliteStore.close() writes what was sent to it, once, and refuses wha
     assertEquals((await engineOf(again).load("k/a")).state, state("1"));
   }));
 
-Deno.test("Who asks while the thread of a store fails is told that nobody knows, and later that nothing is stored", () =>
+Deno.test("When the SQLite thread crashes, calls in flight have an unknown outcome and later ones fail as not stored", () =>
   inFolder(async (folder) => {
     const threads: Worker[] = [];
     const { Worker: original } = globalThis;

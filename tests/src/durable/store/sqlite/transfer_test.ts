@@ -55,7 +55,7 @@ async function fill(engine: ExclusiveStore): Promise<void> {
   await engine.moveCursor("new", 0);
 }
 
-Deno.test("What SqliteStore.export() has written is the same store after an import", () =>
+Deno.test("SqliteStore.export() followed by import() reproduces the store", () =>
   withStores(async (one, two) => {
     await fill(engineOf(one));
     const lines = await linesOf(one);
@@ -89,7 +89,7 @@ Deno.test("What SqliteStore.export() has written is the same store after an impo
     assertEquals((await to.history("kept", 0)).events.at(-1)!.seq, 4);
   }));
 
-Deno.test("SqliteStore.import() takes an export as people save it, in pieces of any size", () =>
+Deno.test("SqliteStore.import() accepts re-encoded and compressed exports in chunks of any size", () =>
   withStores(async (store) => {
     const forms = Object.entries(await formsOfSample());
     const signal = new AbortController().signal;
@@ -120,7 +120,7 @@ Deno.test("An export that was filtered on purpose is imported once its count of 
     assertEquals(await linesOf(store), [...SAMPLE.slice(0, 2), '{"end":true,"lines":3}']);
   }));
 
-Deno.test("SqliteStore.import() stores nothing where a line is wrong, and names it", () =>
+Deno.test("SqliteStore.import() stores nothing if a line is invalid, and names the line", () =>
   withStores(async (store) => {
     await using _ = store;
     await fill(engineOf(store));
@@ -143,7 +143,7 @@ Deno.test("SqliteStore.import() stores nothing where a line is wrong, and names 
     assertEquals((await engineOf(store).load("k/a")).state, state("{}"));
   }));
 
-Deno.test("Actors know of an import at once, also those that were in memory before", () =>
+Deno.test("Imported data is visible immediately, even to actors that were already loaded", () =>
   withStores(async (one, two) => {
     for (const kind of [Plain, Kept]) {
       await live(one, async (entities) => {
@@ -200,7 +200,7 @@ Deno.test("An actor that was written to during the import is not written over: t
   }));
 
 longTest(
-  "An export and a backup have the store of one moment, whatever is written meanwhile",
+  "export() and backup() take a consistent snapshot despite concurrent writes",
   () =>
     inFolder(async (folder) => {
       await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
@@ -242,7 +242,7 @@ longTest(
 );
 
 longTest(
-  "What takes long ends when its signal aborts, or the store is closed, and leaves nothing behind",
+  "Long SqliteStore operations stop on abort or close(), and leave no temporary files",
   () =>
     inFolder(async (folder) => {
       const store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
@@ -290,7 +290,7 @@ longTest(
     }),
 );
 
-Deno.test("SqliteStore.compact() keeps the states and what projections were not told, and gives the room back", () =>
+Deno.test("SqliteStore.compact() keeps states and unprojected events, and reclaims disk space", () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
     let store = await SqliteStore.open(path, { durability: "crash" });

@@ -17,7 +17,7 @@ function outcomeWith(steps: StepDefaults, code: Code, clock = new ManualClock())
   }, { clock, options: { steps, strict: true } });
 }
 
-test("the defaults apply unless a step has its own options", async () => {
+test("a kind's step defaults apply unless a step has its own options", async () => {
   const times = await outcomeWith({ tries: 2, timeout: 100, backoff: () => 10 }, async (_, { step }) => {
     const times = [];
     for (const own of [{}, { tries: 1 }, { timeout: 200 }, { backoff: () => 50 }]) {
@@ -30,7 +30,7 @@ test("the defaults apply unless a step has its own options", async () => {
   assertEquals(times, [210, 100, 410, 250]);
 });
 
-test("the hook gives steps and undos their context, and changes neither a result nor a failure", async () => {
+test("steps.around wraps steps and undos in its async context, and changes neither results nor failures", async () => {
   const [scope, seen] = [new AsyncLocalStorage<string>(), [] as unknown[]];
   const note = () => seen.push(scope.getStore());
   const around: StepDefaults["around"] = ({ workflow, key, step, isUndo, attempt }, run) =>
@@ -44,7 +44,7 @@ test("the hook gives steps and undos their context, and changes neither a result
   assertEquals([result, seen], [6, attempts.map((attempt) => `job/a ${attempt}`)]);
 });
 
-test("a hook that throws fails its attempt, and one that skips the step or rejects its success holds the workflow", async () => {
+test("a throwing steps.around fails the attempt, and one that skips the step or rejects its success holds the workflow", async () => {
   const code: Code = (_, { step }) => step("a", ({ attempt }) => attempt).catch(({ message }) => message);
   assertEquals(await outcomeWith({ around: ({ attempt }, run) => attempt < 2 ? JSON.parse("") : run() }, code), 2);
   assertEquals(await outcomeWith({ around: () => Promise.reject(new Rejection("no")) }, code), "no");
@@ -53,7 +53,7 @@ test("a hook that throws fails its attempt, and one that skips the step or rejec
   assertStringIncludes(`${await outcomeWith({ around() {} }, code)}`, "held: steps.around has returned without");
 });
 
-test("a hook that retries by itself holds the workflow, because the step's messages would count twice", async () => {
+test("steps.around holds the workflow if it calls run() twice, because messages would be duplicated", async () => {
   const totals: number[] = [];
   const code: Code = (_, { step }) =>
     step("a", async ({ at }) => {
@@ -64,7 +64,7 @@ test("a hook that retries by itself holds the workflow, because the step's messa
   assertStringIncludes(`${outcome}`, 'held: steps.around has called run() twice for "a"');
 });
 
-test("a hook that outlasts the timeout cannot begin the step", async () => {
+test("steps.around cannot start the step after the attempt has timed out", async () => {
   const clock = new ManualClock();
   let runs = 0;
   const steps: StepDefaults = { tries: 1, timeout: 10, around: (_, run) => delay(clock, 20).then(run) };
@@ -94,7 +94,7 @@ test("a step that saves before its effect runs at most once, wherever the proces
   assertEquals(outcomes, new Set([1, true]));
 });
 
-test("wrong defaults are refused by host", () =>
+test("host() throws for invalid step defaults", () =>
   live(hang, async (_job, clock, entities) => {
     const wrong: [unknown, string][] = [
       [3, "steps must be an object"],

@@ -80,7 +80,7 @@ Deno.test("large starts for a node that hangs delay only its later starts, and c
   assertEquals(sent.slice(-3), ["start a29", "deliver a29", "start a30"]);
 });
 
-Deno.test("quick calls widen the limit, and the next burst begins with the first limit again", async () => {
+Deno.test("fast replies raise the limit on in-flight workflow calls, and it resets for the next burst", async () => {
   const { clock, sent, call } = queuesWith({ a: 100 });
   for (const burst of upTo(2)) {
     sent.length = 0;
@@ -92,7 +92,7 @@ Deno.test("quick calls widen the limit, and the next burst begins with the first
   }
 });
 
-Deno.test("a call that finds room does not overtake one that has just got its turn", async () => {
+Deno.test("a new workflow call does not overtake a queued one that was just admitted", async () => {
   const { clock, sent, call } = queuesWith({ a: 100 });
   call("a0", "start", 3_000_000).then(() => call("a1", "deliver", 1));
   call("a1", "start", 100_000);
@@ -100,7 +100,7 @@ Deno.test("a call that finds room does not overtake one that has just got its tu
   assertEquals(sent, ["start a0", "start a1", "deliver a1"]);
 });
 
-Deno.test("large starts that wait for their turn are stored by a close", async () => {
+Deno.test("close() stores the large starts that are still queued", async () => {
   const [Uploads, store] = [workflow("upload", (_: string) => Promise.resolve()), new MemoryStore()];
   for (const timeout of [undefined, 30_000]) {
     await using system = new ActorSystem();

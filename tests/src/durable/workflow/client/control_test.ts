@@ -121,7 +121,7 @@ test("a workflow stays held until each of its held steps is skipped", async () =
   });
 });
 
-test("skip() and again() keep to the size limit", async () => {
+test("skip() and again() enforce the size limit on values", async () => {
   const large = "x".repeat(2_000_000);
   await live(async (input, { again }) => input === 1 && await again(large), async (job, clock) => {
     await job.start(1);
@@ -167,7 +167,7 @@ test("messages that arrive together all reach a suspended workflow", async () =>
 });
 
 for (const pauseMs of [1, 5_000]) {
-  test(`a start that was not stored has no effect on one ${pauseMs} ms later`, async () => {
+  test(`a start() whose commit failed does not affect another start() ${pauseMs} ms later`, async () => {
     const world = newWorld();
     await live((input, { step }) => step(`pay ${input}`, () => input), async (job, clock) => {
       world.store.fault = () => "full";
@@ -214,7 +214,7 @@ test("a step within a step or an undo holds the workflow until it is skipped", a
   }, newWorld());
 });
 
-test("a step or the code may throw a value that has no text", async () => {
+test("a step or workflow may throw a value that cannot be converted to a string", async () => {
   const fail = () => Promise.reject(Object.create(null));
   await live((_, { step }) => step("a", fail, { tries: 1 }).catch(fail), async (job, clock) => {
     await job.start(1);
@@ -223,7 +223,7 @@ test("a step or the code may throw a value that has no text", async () => {
   });
 });
 
-test("timers that were already handled do not wait for steps, and so block no other timers", async () => {
+test("redelivered timers do not wait for their workflows' steps, and so block no other timers", async () => {
   const clock = new ManualClock();
   const store = new FaultyStore(new MemoryStore({ forgets: false }), clock, {
     next: () => 0,
@@ -287,7 +287,7 @@ test("result() keeps waiting when the store refuses another request", async () =
   }, world);
 });
 
-test("a step that was given up just before a restart does not fail the next round", async () => {
+test("a step that exhausted its attempts just before a restart does not fail the run after again()", async () => {
   const world = newWorld();
   const code: Code = async (round, { step, again }) => {
     if (round === 2) return await step("a", () => "done");

@@ -136,7 +136,7 @@ test("a paused workflow lets its step end, and begins nothing until it is resume
   }, world);
 });
 
-test("a pause stops retries and a cancel, keeps a hold, and lets a step be skipped", async () => {
+test("pause() suspends retries and cancellation, keeps a held workflow held, and allows skip()", async () => {
   const world = newWorld();
   let tries = 0;
   let undone = 0;
@@ -179,7 +179,7 @@ test("a paused parent gets the result of its child when it is resumed", async ()
   });
 });
 
-test("a fork keeps what was done before a step and beside it, and runs the newest code from there", async () => {
+test("fork() keeps earlier and concurrent steps, and runs the newest code from the given step", async () => {
   const world = newWorld();
   const Parcels = workflow<void, string>("parcel");
   const done: string[] = [];
@@ -247,7 +247,7 @@ test("a fork and a restarted key wait in the queue, where a paused workflow keep
   }, { options: { queue: { limit: 1 } } });
 });
 
-test("copied steps with an undo belong to one fork, even if that was deleted", async () => {
+test("steps with an undo can be copied to only one fork, even if that fork was deleted", async () => {
   await live(async (_, { key, step }) => {
     await step("charge", () => {}, { undo: () => {} });
     await step("ship", () => key === "b" ? refuse("No") : undefined);
@@ -282,7 +282,7 @@ test("a fork goes on with the children that its copied history has started", asy
   });
 });
 
-test("a fork from a repeated step must say which", async () => {
+test("fork() from a repeated step name requires the occurrence number", async () => {
   await live(
     async (_, { key, step }) => [await step("pay", () => key), await step("pay", () => key)],
     async (job, _, entities) => {
@@ -296,7 +296,7 @@ test("a fork from a repeated step must say which", async () => {
   );
 });
 
-test("a skip can spare an undo, a skipped undo is marked, and a check misses no removed undo", async () => {
+test("skip() can skip an undo, which the history marks, and checkHistories() finds a removed undo", async () => {
   const world = newWorld();
   const code = (options: object): Code => async (_, { step }) => {
     await step("charge", () => {}, options);
@@ -352,7 +352,7 @@ test("a deleted key starts afresh: with new idempotency keys, and none of the ol
   });
 });
 
-test("keep deletes a workflow after its end, and a deployment can change it", async () => {
+test("the keep option deletes a finished workflow after its retention time, which a deployment can change", async () => {
   const world = newWorld();
   const code: Code = (_, { step }) => step("a", () => 1);
   const after = (days: number, keep: number | undefined, key?: string) =>
@@ -430,7 +430,7 @@ test("checkHistories names the workflows that new code would hold, runs no step,
   assertEquals([runs, [...calls].sort()], [3, ["journals", "keys", "load"]]);
 });
 
-test("a skip of a repeated name takes no healthy step unless it says which", async () => {
+test("skip() of an ambiguous step name rejects and asks for the occurrence number", async () => {
   const pay = (n: number) => n === 2 ? fail("Down") : hang();
   await live((_, { step }) => Promise.all([1, 2, 3].map((n) => step("pay", () => pay(n)))), async (job, clock) => {
     await job.start(1);
@@ -441,7 +441,7 @@ test("a skip of a repeated name takes no healthy step unless it says which", asy
   });
 });
 
-test("a fork is refused until the children that it would only join are deleted", async () => {
+test("fork() is refused until the existing children that it would call again are deleted", async () => {
   let runs = 0;
   await live(async (input, { key, step, call }) => {
     if (input === "child") return await step("count", () => ++runs);
@@ -466,7 +466,7 @@ test("a fork is refused until the children that it would only join are deleted",
   });
 });
 
-test("a child that its caller has given up cannot be forked, but one whose call was skipped can", async () => {
+test("fork() refuses a child that its parent has abandoned, but accepts one whose call was skipped", async () => {
   await live((input, { key, step, call }) => {
     return input === "child" ? step("ship", () => key === "fork" ? key : hang()) : call(Jobs, `${key}1`, "child");
   }, async (job, clock, entities) => {
@@ -483,7 +483,7 @@ test("a child that its caller has given up cannot be forked, but one whose call 
   });
 });
 
-test("a fork has only the tags and the progress that its code has come to", async () => {
+test("a fork has only the tags and progress that its own run has reached", async () => {
   await live(async (_, { key, step, tag, show }) => {
     tag({ customer: "ada" });
     await step("pay", () => key === "a" ? undefined : hang());
@@ -499,7 +499,7 @@ test("a fork has only the tags and the progress that its code has come to", asyn
   });
 });
 
-test("a key that is started again is told of the children that its deletion has left", async () => {
+test("a deleted and restarted workflow that calls its old child fails with advice to delete the child", async () => {
   await live(async (input, { call }) => input === "child" || await call(Jobs, "a1", "child"), async (job, clock) => {
     await job.start(1);
     await job.result();
@@ -510,7 +510,7 @@ test("a key that is started again is told of the children that its deletion has 
   });
 });
 
-test("a paused workflow keeps the hold of an undo through a restart, also if another undo would come first", async () => {
+test("a paused workflow stays held on a rejected undo after a restart, even if another undo would come first", async () => {
   const world = newWorld();
   const code: Code = async (_, { step }) => {
     await step("book", () => {}, { undo: () => Promise.reject(new Rejection("Too late")) });

@@ -35,7 +35,7 @@ for (const [name, scene] of Object.entries(SCENES)) {
   });
 }
 
-Deno.test("the scenes of race, map and shield end the same on SQLite", () =>
+Deno.test("the race(), map() and shield() scenarios have the same outcomes on SQLite", () =>
   inFolder(async (folder) => {
     for (const [index, [name, scene]] of Object.entries(SCENES).entries()) {
       if (!isLong && index % 5 !== 0) continue;

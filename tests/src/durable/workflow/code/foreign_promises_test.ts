@@ -8,7 +8,7 @@ import { at, type Code, Counters, type Job, live, test } from "../jobs.ts";
 const NOTE = { type: "note", text: "hello" } as const;
 const start = (job: Job, clock: ManualClock) => job.start(1).then(() => clock.settle());
 
-test("the loser of a nested race, or of one against any promise, takes no message until it is awaited", async () => {
+test("a receive() that loses a nested race, or to a foreign promise, consumes no message until it is awaited", async () => {
   const codes: Code[] = [
     async (_, { receive, sleep }) => {
       await Promise.race([Promise.any([Promise.race([receive("note"), receive("add")]).then(String)]), sleep(10)]);

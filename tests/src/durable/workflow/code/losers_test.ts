@@ -32,7 +32,7 @@ async function observe(code: Code, act: (job: Job) => unknown = nothing) {
   return outcomes[0]!;
 }
 
-test("a receive that only losers await takes no message until it is awaited again", async () => {
+test("a receive() that only losing branches await consumes no message until it is awaited again", async () => {
   const uses: ((note: Promise<unknown>, ctx: Context) => () => unknown)[] = [
     (note) => () => note,
     // deno-lint-ignore require-await
@@ -58,7 +58,7 @@ test("a receive that only losers await takes no message until it is awaited agai
   }
 });
 
-test("a receive that has lost gets its message in a later race, or if other code awaits it", async () => {
+test("a receive() that lost a race gets its message in a later race, or if other code awaits it", async () => {
   const codes: Code[] = [async (_, { race, receive, sleep }) => {
     const note = receive("note");
     while (!await race([() => note, () => sleep(300)]));
@@ -72,7 +72,7 @@ test("a receive that has lost gets its message in a later race, or if other code
   for (const code of codes) assertEquals(await observe(code, send), { end: "done: hello", reports: "" });
 });
 
-test("a message is reported if its branch loses, and the work on it is interrupted or undone", async () => {
+test("a received message is reported if its branch loses the race and its handling is interrupted or undone", async () => {
   const handlers: [(ctx: Context) => unknown, boolean][] = [
     [({ step }) => step("book", nothing, { undo: nothing }), true],
     [({ sleep }) => sleep(50_000), true],
@@ -90,7 +90,7 @@ test("a message is reported if its branch loses, and the work on it is interrupt
   }
 });
 
-test("a Rejection of clean-up is reported once, unless the code catches it", async () => {
+test("a Rejection in shield() cleanup is reported once, unless the workflow catches it", async () => {
   const ways: [(work: () => Promise<unknown>, ctx: Context) => unknown, typeof cancel | undefined, string][] = [
     [(work) => work(), cancel, "undone"],
     [(work, { race, sleep }) => race([work, () => sleep(1_000)]), undefined, "done"],
@@ -113,7 +113,7 @@ test("a Rejection of clean-up is reported once, unless the code catches it", asy
   }
 });
 
-test("a disposer of await using ends as a finally does, and hides no bug", async () => {
+test("an `await using` disposer in a workflow behaves like a finally block, and masks no error", async () => {
   const bug = () => Promise.reject(new TypeError("Oops"));
   const cases: [(ctx: Context) => Promise<void>, (ctx: Context) => unknown, RegExp, RegExp][] = [
     [({ step }) => step("release", nothing), ({ receive }) => receive("note"), /^undone/, /"release" was not run/],
@@ -134,7 +134,7 @@ test("a disposer of await using ends as a finally does, and hides no bug", async
   assertMatch((await observe(using(refuse, bug))).end, /^held: .*Oops/);
 });
 
-test("code that awaits what a loser has made is held, and told how to share it", async () => {
+test("awaiting a promise created in a losing race() branch holds the workflow, with advice on sharing it", async () => {
   const { end } = await observe(async (_, { race, receive, sleep }) => {
     let note: Promise<unknown> | undefined;
     await race([() => note = receive("note"), () => sleep(10)]);
@@ -143,7 +143,7 @@ test("code that awaits what a loser has made is held, and told how to share it",
   assertMatch(end, /^held: its code awaits a promise that a loser of "race" has made.*call it before race\(\)/);
 });
 
-test("new code that exchanges the sleeps of a finished race is reported, and other times are not", async () => {
+test("a deployment that swaps the deadlines of a finished race is reported, but other changes to them are not", async () => {
   for (const [times, expected] of [[[5_000, 1_000], /swapped the deadlines/], [[9_000, 5_000], /^$/]] as const) {
     const code = (times: readonly number[]): Code => async (_, { race, receive, sleep }) => {
       await race(times.map((ms) => () => sleep(ms)));

@@ -28,7 +28,7 @@ test("a pending receive follows a deployment that removes or extends its timeout
   }
 });
 
-test("code without a timeout is held by a receive that has timed out", async () => {
+test("removing the timeout of a receive() that has already timed out holds the workflow", async () => {
   const code = (timeout: number): Code => async (_, { receive, sleep }) => {
     await receive("note", { timeout });
     await sleep(10_000);
@@ -63,7 +63,7 @@ test("an undo that has failed or was refused holds the workflow if a deployment 
   }
 });
 
-test("the frames of a stack in the input of a child may differ in a replay, and nothing else may", async () => {
+test("on replay, a child's input may differ only in stack trace frames", async () => {
   const sending = (inputOf: (stack: string) => unknown) =>
     outcomeOf(async (_, { key, step, start, sleep }) => {
       if (key === "alert") return;

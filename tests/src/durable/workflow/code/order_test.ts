@@ -48,7 +48,7 @@ function bidsOf(wait: string, how: string, forgets: boolean, strict: boolean | u
 }
 
 for (const wait of Object.keys(WAITS)) {
-  test(`a wait that begins late takes only the messages from before its deadline (${wait})`, async () => {
+  test(`in a strict kind, a wait that starts late receives only messages sent before its deadline (${wait})`, async () => {
     for (const how of ["slow step", "pause", "again"]) {
       for (const forgets of [true, false]) {
         assertEquals([how, await bidsOf(wait, how, forgets, true)], [how, ["100", "200", "999"]]);
@@ -57,11 +57,11 @@ for (const wait of Object.keys(WAITS)) {
   });
 }
 
-test("without strict, a wait that begins late takes every message", async () => {
+test("in a non-strict kind, a wait that starts late also receives messages sent after its deadline", async () => {
   assertEquals(await bidsOf("timeout", "slow step", true, undefined), ["100", "200", "999", "1001", "2000"]);
 });
 
-test("several deadlines that have passed alternate with the messages between them", async () => {
+test("overdue deadlines and queued messages reach a strict workflow in chronological order", async () => {
   const code: Code = async (_, { receive, sleep, sleepUntil }) => {
     await sleep(5_000);
     const order: string[] = [];
@@ -137,7 +137,7 @@ test("the error for a circular result is short, and gives its reason", async () 
   assert(outcome.length < 500);
 });
 
-test("a fork decides a race anew that was pending where it begins", async () => {
+test("a fork reruns a race that was still pending at the fork point", async () => {
   let isFixed = false;
   const clock = new ManualClock();
   const code: Code = async (_, { race, sleep, step }) => {

@@ -80,7 +80,7 @@ test("result() waits for the steps of a branch that nothing awaits, and cancel()
   }, { clock });
 });
 
-test("a refusal keeps its class, fields, detail and cause", async () => {
+test("a step's Rejection keeps its class, fields, detail and cause", async () => {
   class OutOfStock extends Rejection<{ cause: Error; left: number }> {
     override name = "OutOfStock";
     sku = "tea";
@@ -104,7 +104,7 @@ test("a refusal keeps its class, fields, detail and cause", async () => {
   );
 });
 
-test("refusals that Promise.any has gathered are a refusal, in the code and in a step", async () => {
+test("an AggregateError of Rejections from Promise.any() counts as a Rejection, in a workflow and in a step", async () => {
   assertEquals(await outcomeOf((_, { step }) => Promise.any([step("a", refuse), step("b", refuse)])), "undone: No");
   const all = (...errors: Error[]): Code => (_, { step }) =>
     step("a", () => Promise.any(errors.map((one) => Promise.reject(one))));
@@ -112,7 +112,7 @@ test("refusals that Promise.any has gathered are a refusal, in the code and in a
   assertStringIncludes(await outcomeOf(all(new Rejection("A"), new Error("503"))), "running: ");
 });
 
-test("what the compiler accepts as a result comes back as it was", async () => {
+test("step results keep undefined, NaN, Infinity and Rejections, and class instances become plain objects", async () => {
   class Point {
     x = 1;
   }
@@ -128,7 +128,7 @@ test("what the compiler accepts as a result comes back as it was", async () => {
   );
 });
 
-test("a short await between steps always holds the workflow, which can then be cancelled", async () => {
+test("even a brief await of a foreign promise between steps holds the workflow, which can then be cancelled", async () => {
   let undone = 0;
   const digests: Promise<unknown>[] = [];
   await live(async (_, { step }) => {
@@ -196,7 +196,7 @@ test("cancel() runs finally, also in the next process, before the steps are undo
   }
 });
 
-test("an uncaught refusal runs finally in the other branches", async () => {
+test("an uncaught Rejection runs the finally blocks of the workflow's other branches", async () => {
   const effects: string[] = [];
   const other = locking(effects, ({ sleep }) => sleep(1e9));
   const code: Code = (_, ctx) => Promise.all([other(_, ctx), ctx.sleep(1).then(() => ctx.step("a", refuse))]);
@@ -256,7 +256,7 @@ test("steps that were never tried do not begin after a cancel or a refusal, also
   }
 });
 
-test("cancel() says so when it comes too late", async () => {
+test("cancel() returns false if the workflow already has a result", async () => {
   await live((_, { step }) => Promise.race([step("slow", hang), step("fast", () => 1)]), async (job) => {
     await job.start(1);
     assertEquals([await job.result(), await job.cancel()], [1, false]);
@@ -265,7 +265,7 @@ test("cancel() says so when it comes too late", async () => {
 
 // -------------------------------------------------------------------------------------------------------------- time
 
-test("a time in the past is no error", async () => {
+test("sleep(), sleepUntil() and receive() accept a time in the past", async () => {
   await live(async (_, { sleep, sleepUntil, receive, step }) => {
     await Promise.all([sleep(-1), sleepUntil(-1), receive("note", { timeout: -1 })]);
     await sleepUntil(new Date(5_000));

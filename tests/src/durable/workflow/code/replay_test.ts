@@ -39,7 +39,7 @@ test("a message finds a receive that a deployment has added to a pending race", 
   }
 });
 
-test("messages that no receive takes do not each cost a replay", async () => {
+test("unreceived messages do not each trigger a workflow replay", async () => {
   let replays = 0;
   await live((_, { sleep }) => (replays++, sleep(DAY)), async (job, clock) => {
     await job.start(1);
@@ -57,7 +57,7 @@ test("code that depends on state outside its function is held with an error that
   }, { options });
 });
 
-test("a race reports a loser that waits for a helper from outside it, and no other loser", async () => {
+test("race() reports a losing branch only if it awaits a helper that was started outside the race", async () => {
   const losers: [reports: number, make: (ctx: Parameters<Code>[1]) => () => unknown][] = [
     [1, ({ receive }) => ((helper) => () => helper)((async () => await receive("note"))())],
     [0, ({ receive }) => async () => await receive("note")],

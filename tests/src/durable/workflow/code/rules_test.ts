@@ -54,7 +54,7 @@ async function endOf(code: Code, forgets = true): Promise<string> {
   }, { store: new MemoryStore({ forgets }) });
 }
 
-test("code that may decide otherwise the second time is found by the store for tests, and held", async () => {
+test("MemoryStore detects non-deterministic workflow code by replay, and the workflow is held", async () => {
   let calls = 0;
   const cases: readonly [code: Code, expected: string][] = [
     [async (_, { step }) => {
@@ -95,7 +95,7 @@ test("code that waits for anything but a step is held before it does anything mo
   assertEquals(done, []);
 });
 
-test("a failure between steps, and a result that cannot be kept, hold the workflow and are told", async () => {
+test("an error between steps or an unserializable result holds the workflow and is reported", async () => {
   const cases: readonly [code: Code, expected: string][] = [
     [async (_, { step }) => {
       await step("a", () => 1);
@@ -122,7 +122,7 @@ test("a failure between steps, and a result that cannot be kept, hold the workfl
   for (const [code, expected] of cases) assertEquals(await endOf(code, false), expected);
 });
 
-test("a rejection that is caught is dealt with, and a name may come twice", async () => {
+test("a workflow continues after it catches a step's Rejection, and may repeat a step name", async () => {
   const refuse = () => {
     throw new Rejection("no");
   };
@@ -139,7 +139,7 @@ test("a rejection that is caught is dealt with, and a name may come twice", asyn
   assertEquals(await endOf(code), 'done: [0,1,"instead"]');
 });
 
-test("what has changed goes on where it fits, is held where it does not, and goes on with the older code beside it", async () => {
+test("changed code continues a compatible history and is held on an incompatible one, unless the older code is kept", async () => {
   const first: Code = async (_, { step }) => {
     await step("deposit", () => 1);
     await step("charge", () => 9);
@@ -210,7 +210,7 @@ test("what has changed goes on where it fits, is held where it does not, and goe
     "by other code",
   );
 });
-test("a step that is given up is taken back, and tells the code so with an error of its own", async () => {
+test("a step that exhausts its attempts is undone and throws StepGivenUpError", async () => {
   const world: string[] = [];
   await live(async (_, { step }) => {
     const options = { tries: 3, undo: (receipt: string | undefined) => void world.push(`taken back ${receipt}`) };
@@ -231,7 +231,7 @@ test("a step that is given up is taken back, and tells the code so with an error
   assertEquals(world, ["charged", "charged", "charged", "taken back undefined"]);
 });
 
-test("cancel() takes back what was done, and what is under way when it has an answer", async () => {
+test("cancel() undoes the completed steps and rejects result() with its reason", async () => {
   const world: string[] = [];
   await live(async (_, { step, sleep }) => {
     await step("charge", () => void world.push("charged"), { undo: () => world.push("refunded") });
@@ -247,7 +247,7 @@ test("cancel() takes back what was done, and what is under way when it has an an
   });
 });
 
-test("again() begins anew in the same commit, and keeps messages that were not taken", async () => {
+test("again() restarts the workflow in the same commit, and keeps unreceived messages", async () => {
   const seen: string[] = [];
   await live(async (n, { step, receive, again }) => {
     const { text } = await receive("note");
@@ -264,7 +264,7 @@ test("again() begins anew in the same commit, and keeps messages that were not t
   assertEquals(seen, ["1 a", "2 b", "3 c"]);
 });
 
-test("a person can settle a step that fails again and again", async () => {
+test("skip() supplies the result of a step that keeps failing", async () => {
   await live(async (_, { step }) =>
     await step("ship", (): string => {
       throw new Error("The service has closed down");
@@ -276,7 +276,7 @@ test("a person can settle a step that fails again and again", async () => {
   });
 });
 
-test("so many steps run at a time as are allowed", async () => {
+test("maxSteps limits the number of concurrent steps", async () => {
   let running = 0;
   let most = 0;
   await live(async (_, { step }) => {

@@ -9,7 +9,7 @@ import { Jobs } from "../jobs.ts";
 
 needs("read", "write");
 
-Deno.test("a stored number of draws is still read", async () => {
+Deno.test("a stored fixture's count of random draws is still checked on replay", async () => {
   for (const length of [2, 3]) {
     const folder = await Deno.makeTempDir();
     const failures: UnobservedFailure[] = [];

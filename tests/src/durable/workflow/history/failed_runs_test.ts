@@ -26,7 +26,7 @@ async function run(job: Job, clock: ManualClock, ...inputs: unknown[]): Promise<
 
 const failedInputs = async (job: Job) => (await job.history())!.failedRuns?.map(({ input }) => input);
 
-test("the history has the failed runs with their values, and the start that waits", () =>
+test("history() lists a key's failed runs with their values, and its pending next start", () =>
   live(code, async (job, clock) => {
     await run(job, clock, new Date(5), "good", "waits", "waits");
     assertEquals((await job.history())!.nextStart, { startedAt: 3_000, input: "waits" });
@@ -42,7 +42,7 @@ test("the history has the failed runs with their values, and the start that wait
     ]);
   }, { options: { rerun: "wait", timeout: 5_000 } }));
 
-test("a run that was debounced, cancelled, terminated or repeated by rerun() is not kept", () =>
+test("a run that was debounced, cancelled, terminated or repeated by rerun() is not listed as a failed run", () =>
   live(code, async (job, clock) => {
     await job.start("debounced");
     await job.start("cancelled in its delay");
@@ -52,7 +52,7 @@ test("a run that was debounced, cancelled, terminated or repeated by rerun() is 
     assertEquals([await job.rerun(), await failedInputs(job)], [true, undefined]);
   }, { options: { rerun: "wait", delay: 100 } }));
 
-test("failed runs are limited in number, length and age", () =>
+test("the stored failed runs of a key are limited in number, size and age", () =>
   live(code, async (job, clock) => {
     const inputs = Array.from({ length: FAILED_RUNS.most + 1 }, (_, n) => n);
     await run(job, clock, ...inputs, "good");
@@ -67,7 +67,7 @@ test("failed runs are limited in number, length and age", () =>
     assertEquals(await failedInputs(job), undefined);
   }, WAIT));
 
-test("keep can keep failures longer, and a later success does not shorten that", () =>
+test("keep.undone retains failed workflows longer, even after a later successful run", () =>
   live(code, async (_, clock, entities) => {
     const keys = ["good", "bad", "bad good"];
     const kinds = () => Promise.all(keys.map(async (key) => (await at(entities, key).status()).kind));
@@ -78,7 +78,7 @@ test("keep can keep failures longer, and a later success does not shorten that",
     assertEquals(await kinds(), ["none", "none", "none"]);
   }, { options: { rerun: "wait", keep: { done: DAY, undone: 40 * DAY } } }));
 
-test("an invalid keep is refused", async () => {
+test("host() throws for an invalid keep option", async () => {
   await using entities = await Entities.open();
   const refuses = (keep: object, text: string) =>
     assertThrows(() => entities.host(workflow("any"), async () => {}, { keep: keep as never }), Error, text);

@@ -13,16 +13,19 @@ const CASES: Record<string, [step: string | undefined, code: Code]> = {
   "runs out of attempts": ["a", (_, { step }) => step("a", down, { tries: 2 })],
   "repeats a name": ["a#2", (_, { step }) => step("a", () => {}).then(() => step("a", no))],
   "is followed by clean-up": ["a", (_, { step }) => step("a", no).finally(() => step("b", no).catch(String))],
-  "has a sibling": ["a", (_, { step }) => Promise.all([step("a", no), step("b", () => {})])],
+  "fails beside another": ["a", (_, { step }) => Promise.all([step("a", no), step("b", () => {})])],
   "is in a map": ["map.1/b", (_, { step, map }) => map(["a", "b"], (name) => step(name, name === "b" ? no : () => {}))],
-  "is the cause": ["a", (_, { step }) => step("a", no).catch((cause) => Promise.reject(new Rejection("x", { cause })))],
-  "is handled": [undefined, (_, { step }) => step("a", no).catch(no)],
-  "is the child's": [undefined, (_, { key, step, call }) => key === "a" ? call(Jobs, "child", 0) : step("b", no)],
+  "causes the final error": [
+    "a",
+    (_, { step }) => step("a", no).catch((cause) => Promise.reject(new Rejection("x", { cause }))),
+  ],
+  "fails and is caught": [undefined, (_, { step }) => step("a", no).catch(no)],
+  "fails in a child": [undefined, (_, { key, step, call }) => key === "a" ? call(Jobs, "child", 0) : step("b", no)],
   "is cut off by the timeout": [undefined, (_, { step }) => step("a", down)],
 };
 
 for (const [name, [step, code]] of Object.entries(CASES)) {
-  test(`the failed step is ${step} if a step ${name}`, async () => {
+  test(`history().failedStep is ${step} if a step ${name}`, async () => {
     for (const forgets of [true, false]) {
       await live(code, async (job, clock) => {
         await job.start(0);

@@ -37,7 +37,7 @@ function forked(code: Code, from: string, world: Parameters<typeof live>[2] = {}
   }, world);
 }
 
-test("a fork from a refused step runs the refused ones again with new keys, and keeps the others", async () => {
+test("a fork from a rejected step reruns the rejected steps with new idempotency keys, and keeps the others", async () => {
   for (const forgets of [true, false]) {
     const world = bank("1", "3");
     const code: Code = (_, { key, step }) =>
@@ -78,7 +78,7 @@ test("a fork from a step that has lost against a sleep runs that race again", as
   assertEquals(await forked(code, "slow"), "in time");
 });
 
-test("a fork runs the undone steps beside a refused one again, and keeps those without an undo", async () => {
+test("a fork from a rejected step reruns parallel steps that were undone, and keeps those without an undo", async () => {
   const [world, clock] = [bank("pay"), new ManualClock()];
   const code: Code = (_, { key, step }) =>
     Promise.all([
@@ -105,7 +105,7 @@ test("a fork that is cancelled before it runs does not try the refused step", as
   }, { options: { queue: { limit: 1 } } });
 });
 
-test("a fork keeps a child that has succeeded beside a refused step, and reports one beside a refused child", async () => {
+test("a fork keeps a successful child if a sibling step was rejected, but reruns and reports it if a sibling child was", async () => {
   for (const [from, repeated] of [["0", ["b 0"]], ["call job/a/0", ["b 0", "b 1"]]] as const) {
     const [world, failures] = [bank("0"), [] as UnobservedFailure[]];
     const clock = new ManualClock();
@@ -120,7 +120,7 @@ test("a fork keeps a child that has succeeded beside a refused step, and reports
   }
 });
 
-test("a fork does not copy a step whose undo a terminate has interrupted, but one whose undo has not begun", async () => {
+test("fork() copies a step whose undo has not started, but not one whose undo was interrupted by terminate()", async () => {
   const code: Code = async (input, { key, step, call }) => {
     if (input === "parent") return await call(Jobs, "a", 1);
     await step("book", () => {}, { undo: () => {} });
@@ -159,7 +159,7 @@ test("a fork from a refused item of a map keeps the items that succeeded, and ru
   }
 });
 
-test("a fork reports a child that was cancelled beside the refused one, because that runs from its start", async () => {
+test("a fork reports that it restarts a child which was cancelled when its sibling was rejected", async () => {
   const [world, failures] = [bank("1"), [] as UnobservedFailure[]];
   const code: Code = async (input, { key, step, sleep, call, map }) => {
     if (input === 1) return await map([..."0123"], (name) => call(Jobs, `${key}/${name}`, name), { concurrency: 2 });

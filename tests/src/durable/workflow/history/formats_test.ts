@@ -28,43 +28,43 @@ for (const format of FORMATS) {
   }
 }
 
-Deno.test("stored reruns and delays continue", () =>
+Deno.test("reruns and delayed starts in a stored fixture resume", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertRerunsContinue(store);
   }));
 
-Deno.test("jobs under a concurrency continue in their order, and keep their failed runs", () =>
+Deno.test("concurrency-limited jobs in a stored fixture resume in order and keep their failed runs", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertConcurrencyContinues(store);
   }));
 
-Deno.test("failed jobs keep the names of their failed steps", () =>
+Deno.test("failed jobs in a stored fixture keep the names of their failed steps", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertFailedStepsStay(store);
   }));
 
-Deno.test("jobs that stood aside or were interrupted continue", () =>
+Deno.test("jobs in a stored fixture that yielded their slot or were interrupted during a shard drain resume", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertStandstillContinues(store);
   }));
 
-Deno.test("jobs that were admitted ahead continue, and a pause keeps its end", () =>
+Deno.test("pre-admitted jobs in a stored fixture resume, and a timed pause keeps its end", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertAheadContinues(store, new ManualClock(1_000));
   }));
 
-Deno.test("a paused queue keeps its pause and the rates of its groups", () =>
+Deno.test("a paused queue in a stored fixture keeps its pause and its group rates", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertPausedQueueContinues(store, new ManualClock());
   }));
 
-Deno.test("strict workflows with branches, shields, time and chance continue", () =>
+Deno.test("strict workflows in a stored fixture resume with their branches, shields, time and random values", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertStrictContinues(store, new ManualClock(3 * 86_400_000));

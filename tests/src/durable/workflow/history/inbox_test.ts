@@ -8,7 +8,7 @@ const DAY = 86_400_000;
 const NOTE = { type: "note", text: "hello" } as const;
 const options = { strict: true };
 
-test("after a pause, a late message loses to a sleep, unless a step follows that within the race", async () => {
+test("after a pause, a late message loses a race to a sleep, unless a step follows the sleep in its branch", async () => {
   for (const place of ["after the race", "within the race", "nowhere"]) {
     const code: Code = async (_, { race, receive, sleep, step }) => {
       const outcome = await race([() => receive("note"), async () => {

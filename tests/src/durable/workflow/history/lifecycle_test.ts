@@ -497,7 +497,7 @@ const TABLE: Record<string, string> = {
 };
 
 for (const [name, state] of Object.entries(STATES)) {
-  test(`a workflow that is ${name} answers each request as the table says`, async () => {
+  test(`a workflow that is ${name} responds to each request as the lifecycle table specifies`, async () => {
     const cells = new Map<string, Cell>();
     for (const [request, how] of Object.entries(REQUESTS)) cells.set(request, await cellOf(state, how));
     assertEquals(rowsOf(cells), TABLE[name]!.trim().split("\n").map((row) => row.trim().replace(/ +/g, " ")));

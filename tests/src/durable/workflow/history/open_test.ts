@@ -4,7 +4,7 @@ import { assert } from "@std/assert";
 import { addOpen, findOpen, type Open, removeOpen } from "../../../../../src/durable/workflow/history/open.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
 
-Deno.test("a long list of pending commands finds each by its name", { permissions: "none" }, async () => {
+Deno.test("findOpen() finds each pending command by name in a long list", { permissions: "none" }, async () => {
   await forSeeds(10, (random) => {
     const [list, expected] = [[] as Open[], new Map<string, Open>()];
     for (let n = 0; n < 3_000; n++) {

@@ -19,7 +19,7 @@ function optionsOf(names: string) {
 }
 const rankOf = (names: string) => new Versions("check", async () => {}, optionsOf(names)).rank;
 
-Deno.test("each release ranks above the one before it", () => {
+Deno.test("each successive set of workflow versions ranks as newer than the previous one", () => {
   const histories = [
     ["0", "0 1", "1 2", "3", "3 20270105", "20270105 20270106", "999999999"],
     ["v1", "v1 v2", "-v1 v2 v3", "-v1 -v2 v3 4", "-v1 -v2 -v3 4 5"],
@@ -30,7 +30,7 @@ Deno.test("each release ranks above the one before it", () => {
   }
 });
 
-Deno.test("removing numbered versions keeps the rank, and so does a rollback that keeps the newer code", () => {
+Deno.test("a node's version rank is unchanged by removing numbered versions, or by a rollback that keeps the newer code", () => {
   assertEquals(["0 1 2", "-0 1 2", "1 2", "2", "2 1"].map(rankOf), [3, 3, 3, 3, 3]);
 });
 
@@ -51,7 +51,7 @@ for (const releases of [["0 1", "1 2"], ["0 1 2", "2 20270105", "20270105 2"], [
   });
 }
 
-Deno.test("host warns in a cluster if names that are not numbers may have been removed", async () => {
+Deno.test("host() warns in a cluster if non-numeric version names may have been removed", async () => {
   using log = recordLog();
   await using nodes = new Nodes();
   const releases = ["v2 v3", "v2 3", "v1", "0 v1", "-v1 v2 v3", "1 2", "20270105"];

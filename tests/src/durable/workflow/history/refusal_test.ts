@@ -4,7 +4,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { type Code, outcomeOf, test } from "../jobs.ts";
 
-test("a refusal has its class in the process that threw it, even one with a short name", async () => {
+test("a step's Rejection keeps its subclass in the process that threw it, even with a short class name", async () => {
   class Ab extends Rejection {
     get advice(): string {
       return "later";
@@ -15,7 +15,7 @@ test("a refusal has its class in the process that threw it, even one with a shor
   assertEquals(await outcomeOf(code), 'done: ["later",true]');
 });
 
-test("a getter of a refusal whose class is not known holds the workflow, unless instanceof comes first", async () => {
+test("reading a getter of a stored Rejection of unknown class holds the workflow, unless instanceof comes first", async () => {
   // Two classes of one name leave only that name, as a restart does.
   const declare = (n: number) =>
     class Busy extends Rejection {

@@ -29,7 +29,7 @@ async function notesOf(run: (ctx: StepContext) => unknown): Promise<number[]> {
   }, { store });
 }
 
-test("a step whose messages all had their replies stores no note, also if it was retried", async () => {
+test("a step that got replies to all its messages stores no reply cleanup marker, even if it was retried", async () => {
   const run = async ({ at, attempt }: StepContext) => {
     await at(Counters, "c").send(ADD);
     if (attempt === 1) throw new Error("503");
@@ -37,7 +37,7 @@ test("a step whose messages all had their replies stores no note, also if it was
   assertEquals(await notesOf(run), [0, 0]);
 });
 
-test("a step that was parked after a tell stores a note at its end", async () => {
+test("a step that was parked after a tell stores a reply cleanup marker when it ends", async () => {
   const run = async ({ at, attempt }: StepContext) => {
     if (attempt === 2) await at(Counters, "c").doSend(ADD);
     if (attempt < 3) throw new Error("503");
@@ -47,6 +47,6 @@ test("a step that was parked after a tell stores a note at its end", async () =>
   assertEquals(await notesOf(run).finally(() => WorkflowBacklog.isForced = isForced), [1, 1]);
 });
 
-test("a terminated step gets its note only when its history is removed", async () => {
+test("a terminated step stores its reply cleanup marker only when its history is removed", async () => {
   assertEquals(await notesOf(hang), [0, 1]);
 });

@@ -43,7 +43,7 @@ class Releases extends Nodes {
   }
 }
 
-Deno.test("one function serves the workflows from before and after an inserted step, also in a rollback", async () => {
+Deno.test("the versioning recipe runs workflows from before and after an inserted step, also after a rollback", async () => {
   const { placeOrder } = await recipe("insert");
   const Orders = workflow<{ address: string }, void>("order");
   await using releases = new Releases();
@@ -85,7 +85,7 @@ Deno.test("a schema holds a workflow whose old input reaches new code, until the
   assertEquals(await releases.run((await deploy("optional")).result()), "900 EUR");
 });
 
-Deno.test("a renamed field is read under both names", async () => {
+Deno.test("the versioning recipe reads a renamed input field under both names", async () => {
   for (const input of [{ amount: 900 }, { cents: 900 }]) {
     await using releases = new Releases();
     const deploy = await startOld(releases, input);
@@ -93,7 +93,7 @@ Deno.test("a renamed field is read under both names", async () => {
   }
 });
 
-Deno.test("a migration of messages skips what older code tells from the new release", async () => {
+Deno.test("a message migration is not applied to tells that an older workflow version sends in the new release", async () => {
   const received = Promise.withResolvers<object>();
   class Account extends DurableMethodActor<object> {
     charge(message: { euros: number }): void {

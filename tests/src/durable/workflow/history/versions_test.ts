@@ -32,7 +32,7 @@ test("a workflow keeps its named version when older ones are removed", async () 
   }, { ...world, options: { version: "june", older: { may } } });
 });
 
-test("code that was deployed before its predecessor was added to the list is found again", async () => {
+test("workflows find their code even if a version was deployed before its predecessor was listed in `older`", async () => {
   const world = newWorld();
   const [first, second] = [codeOf("first"), codeOf("second")];
   await begin("first", first, world);
@@ -45,7 +45,7 @@ test("code that was deployed before its predecessor was added to the list is fou
   }, { ...world, options: { older: [first] } });
 });
 
-test("a workflow that fits no code stays held through a cancel and a restart, until it is terminated", async () => {
+test("a workflow that matches no code version stays held through a cancel and a restart, until it is terminated", async () => {
   const world = newWorld();
   await begin("a", codeOf("first"), world);
   await live(codeOf("second"), (job, clock) => job.cancel().then(() => clock.settle()), world);
@@ -59,7 +59,7 @@ test("a workflow that fits no code stays held through a cancel and a restart, un
   }, world);
 });
 
-test("versions that contradict each other are refused", async () => {
+test("host() throws for inconsistent version and older options", async () => {
   const code = codeOf("a");
   const host = (options: object) => live(code, () => Promise.resolve(), { options });
   await assertRejects(() => host({ older: { may: code } }), TypeError, "name the current one");
@@ -67,7 +67,7 @@ test("versions that contradict each other are refused", async () => {
   await assertRejects(() => host({ version: 2 }), TypeError, "non-empty string");
 });
 
-test("a sleep that gets the deadline of a removed one still lasts as long as its code says", async () => {
+test("a sleep that replays in place of a removed shorter sleep still lasts its full duration", async () => {
   const world = newWorld();
   await begin("a", (_, { sleep }) => sleep(1_000).then(() => sleep(60_000)), world);
   for (const [ms, kind] of [[30_000, "running"], [29_999, "running"], [1, "done"]] as const) {
@@ -78,7 +78,7 @@ test("a sleep that gets the deadline of a removed one still lasts as long as its
   }
 });
 
-test("a receive with another match than before holds the workflow", async () => {
+test("a receive() whose match option differs on replay holds the workflow", async () => {
   const matching = (text: string): Code => (_, { receive }) => receive("note", { match: { text } });
   const world = newWorld();
   await begin("a", matching(""), world);
@@ -89,7 +89,7 @@ test("a receive with another match than before holds the workflow", async () => 
   }, world);
 });
 
-test("a second cancel undoes a workflow that fits no code, unless an undo is missing", async () => {
+test("a second cancel undoes a workflow that matches no code version, unless an undo is missing", async () => {
   for (const hasUndo of [false, true]) {
     const effects: string[] = [];
     const codeWith = (name: string): Code => async (_, { step, receive }) => {

@@ -27,15 +27,15 @@ async function watched(failingAt: (now: number) => FoundRun[]): Promise<number[]
 /** 900 workflows, each of which is failing at three looks. */
 const passing = (now: number) => Array.from({ length: 900 }, (_, n) => row(1 + 300 * now + n));
 
-Deno.test("many workflows that each fail briefly do not add up, and do not hide one that keeps failing", async () => {
+Deno.test("the failure duration gauge does not add up brief failures, nor let them hide a persistent one", async () => {
   assertEquals(await watched(passing), [2, 2]);
   assertEquals(await watched((now) => [row(0), ...passing(now)]), [26, 2]);
 });
 
-Deno.test("a workflow stops counting when it is paused", async () => {
+Deno.test("the failure duration gauge ignores a workflow once it is paused", async () => {
   assertEquals(await watched((now) => [now > 5 ? row(0, "paused") : row(0)]), [5, 2]);
 });
 
-Deno.test("a workflow that begins to fail among the followed ones does not inherit their time", async () => {
+Deno.test("the failure duration gauge does not give a newly failing workflow the duration of others", async () => {
   assertEquals(await watched((now) => now < 15 ? [row(1), row(3)] : [row(2)]), [14, 2]);
 });

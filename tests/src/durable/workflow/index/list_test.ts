@@ -67,7 +67,7 @@ for (const isShared of [false, true]) {
   });
 }
 
-test("Pages have each workflow once, and the rarest tag decides how much is read", async () => {
+test("list() returns each workflow once across pages, and scans by the rarest tag", async () => {
   const memory = new MemoryStore();
   const all = Array.from({ length: 2.5 * LISTED_RUNS_MAX }, (_, n) => `${`${n}`.padStart(3, "0")}\ufeff/?é😀>`);
   await (await Writer.of(engineOf(memory))).write(...all.map((key, n) => {
@@ -95,7 +95,7 @@ test("Pages have each workflow once, and the rarest tag decides how much is read
   }, { store });
 });
 
-test("A filter that would match more than was meant is refused", () =>
+test("list() rejects an invalid filter instead of matching too many workflows", () =>
   live(code, async (_, __, entities) => {
     const wrong: Record<string, unknown> = {
       'there is no option "tag"': { tag: { way: "done" } },
@@ -140,7 +140,7 @@ Deno.test("After an import, list() waits until a host has indexed the workflows,
     assertEquals(await listed, before);
   }));
 
-Deno.test("in real time, an age or seconds are not taken for a time", async () => {
+Deno.test("on a real clock, the since filter rejects a duration or Unix seconds", async () => {
   await using system = new ActorSystem();
   await using entities = await Entities.open(system, { store: new MemoryStore() });
   entities.host(Jobs, () => Promise.resolve());
@@ -150,7 +150,7 @@ Deno.test("in real time, an age or seconds are not taken for a time", async () =
   assertEquals(await entities.count(Jobs, { since: 0 }), 0);
 });
 
-test("The option tags sets tags at the start, and holds a workflow while it fails", async () => {
+test("The tags option sets tags at the start, and holds the workflow while its function fails", async () => {
   const code: Code = async (_, { receive, tag }) => {
     await receive("note");
     tag({ way: undefined, stage: "end" });
@@ -174,7 +174,7 @@ test("The option tags sets tags at the start, and holds a workflow while it fail
   await assertRejects(() => live(code, async () => {}, { options: { tags: {} as never } }), TypeError, "a function");
 });
 
-test("A thrown object is told by the fields that say what went wrong, and by no other value", async () => {
+test("status().error shows only the error-related fields of a thrown plain object", async () => {
   const loop: Record<string, unknown> = {};
   loop["error"] = loop;
   const thrown = new Map<unknown, string>([

@@ -51,7 +51,7 @@ function rowsIn(path: string): unknown[] {
   return database.prepare(sql).all().map((row) => Object.values(row));
 }
 
-test("a workflow writes its row when its status changes, in commits that it makes anyway", async () => {
+test("a workflow updates its index row on each status change, without extra commits", async () => {
   const rows: unknown[] = [];
   const store = interceptedStore(new MemoryStore(), {
     commit: (commit, { actors }) => {
@@ -66,7 +66,7 @@ test("a workflow writes its row when its status changes, in commits that it make
   assertEquals(rows, [["running", true], ["undoing", true], ["undone", true]]);
 });
 
-test("the next process knows the counts and the held workflows before it has loaded any", async () => {
+test("after a restart, workflow counts and held workflows are known before any workflow is loaded", async () => {
   const [store, clock] = [new MemoryStore(), new ManualClock()];
   await fill(store, clock);
   const loading = Promise.withResolvers<void>();
@@ -109,7 +109,7 @@ test("workflows that start and end while the counts are read are counted once", 
   }
 });
 
-test("the counts are read again when the store has failed", async () => {
+test("workflow counts are reread after a store error", async () => {
   const [store, clock] = [new MemoryStore(), new ManualClock()];
   await fill(store, clock);
   const failing = interceptedStore(store, {
@@ -121,7 +121,7 @@ test("the counts are read again when the store has failed", async () => {
   assertEquals(process.counts(), { total: 3, held: 1 });
 });
 
-Deno.test("an import gets the rows that the exported store had, also while its kind is hosted", () =>
+Deno.test("import() recreates the workflow index rows, even while the kind is hosted", () =>
   inFolder(async (folder) => {
     const clock = new ManualClock(1_000);
     {
@@ -145,7 +145,7 @@ Deno.test("an import gets the rows that the exported store had, also while its k
     assertEquals(rowsIn(`${folder}/source.db`), rowsIn(`${folder}/target.db`));
   }));
 
-Deno.test("workflows of format 1 get their rows once, when their kind is first hosted", () =>
+Deno.test("format 1 workflows are indexed once, when their kind is first hosted", () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
     {
@@ -168,7 +168,7 @@ Deno.test("workflows of format 1 get their rows once, when their kind is first h
     ]);
   }));
 
-Deno.test("a journal that cannot be read keeps no other from its row, and the next process tries it again", () =>
+Deno.test("an unreadable workflow does not block indexing the others, and is retried after a restart", () =>
   inFolder(async (folder) => {
     const [path, clock] = [`${folder}/store.db`, new ManualClock()];
     {

@@ -31,7 +31,7 @@ async function outcomes(entities: Entities, count: number): Promise<unknown[]> {
   throw new Error("The entities were closed");
 }
 
-Deno.test("an actor is told each sort of end once, also after its deletion, and nothing of a rerun", async () => {
+Deno.test("an actor gets the outcome of each workflow that it started once, even after its deletion, but not of a rerun", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 2 }));
   const cart = cartIn(await nodes.start("carts", hostCarts));
   const other = await nodes.start(
@@ -56,7 +56,7 @@ Deno.test("an actor is told each sort of end once, also after its deletion, and 
   assertEquals<unknown>(await nodes.run(cart.told()), [[again, 500]]);
 });
 
-Deno.test("a reply comes once, wherever the process is killed", async () => {
+Deno.test("an actor gets the outcome of a workflow that it started once, after a kill at any commit", async () => {
   await killEverywhere({
     async run(entities) {
       hostCarts(entities);
@@ -67,7 +67,7 @@ Deno.test("a reply comes once, wherever the process is killed", async () => {
   });
 });
 
-Deno.test("starts with a reply enter a queue in their order", async () => {
+Deno.test("workflows that an actor starts with a reply handler enter their queue in order", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
   const host = (entities: Entities) => {
     hostCarts(entities);
@@ -81,7 +81,7 @@ Deno.test("starts with a reply enter a queue in their order", async () => {
   assertEquals((await nodes.run(cart.told())).map(([key]) => key), keys);
 });
 
-Deno.test("a migration renames the handler of a reply that was asked for before it", async () => {
+Deno.test("a migration renames the reply handler of a workflow that was started before it", async () => {
   await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
   const old = await nodes.start("old", hostCarts);
   await nodes.run(cartIn(old).pay({ delays: [-1] }));
@@ -113,7 +113,7 @@ Deno.test("the starts and replies that an earlier release has stored arrive", ()
     assertEquals(await outcomes(entities, 4), [0, 1, 5_000, { code: 51 }]);
   }));
 
-Deno.test("each start has a fresh key, its reply is optional, and mistakes are refused", () => {
+Deno.test("ctx.start() generates a fresh key, takes an optional reply handler, and rejects invalid arguments", () => {
   const Pings = workflow<void, void>("ping");
   class Starter extends DurableMethodActor<object> {
     go(_: object, ctx: DurableContextOf<Starter>) {

@@ -5,7 +5,7 @@ import { live, test } from "../jobs.ts";
 
 const DAY = 86_400_000;
 
-test("a retry that changes nothing is no repair", async () => {
+test("a retry() that changes nothing emits no repaired event", async () => {
   await live((_, { sleep }) => sleep(DAY), async (job, clock, entities) => {
     await job.start(1);
     await clock.advance(1);

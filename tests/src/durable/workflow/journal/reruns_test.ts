@@ -25,7 +25,7 @@ function eventsOf(entities: Entities, kind: DurableEvent["kind"]): DurableEvent[
   return events;
 }
 
-test("each policy runs the starts that it promises, and result() is that of the last", async () => {
+test("each rerun policy runs the documented starts, and result() returns that of the last run", async () => {
   for (const [rerun, wanted] of [["skip", [1, 4]], ["wait", [1, 3, 4]], ["replace", [3, 4]]] as const) {
     const ran: unknown[] = [];
     await live(async (input, { sleep, step }) => {
@@ -75,7 +75,7 @@ test("a new run removes the output of the run before from the store, even if it 
   }, { ...world, options: { rerun: "wait" } });
 });
 
-test("a new run keeps its history beyond the day on which that of the run before was to be removed", async () => {
+test("a new run's history is not deleted when the previous run's retention expires", async () => {
   let runs = 0;
   await live(async (_, { step, receive }) => {
     await step("count", () => ++runs);
@@ -93,7 +93,7 @@ test("a new run keeps its history beyond the day on which that of the run before
   }, { options: { rerun: "wait" } });
 });
 
-test("a question to a run that is being replaced is answered by its successor", async () => {
+test("ask() to a run that is being replaced is answered by the next run", async () => {
   const world = newWorld();
   await live(async (input, { step, receive, reply }) => {
     await step("book", () => {}, { undo: () => delay(world.clock, 100) });
@@ -108,7 +108,7 @@ test("a question to a run that is being replaced is answered by its successor", 
   }, { ...world, options: { rerun: "replace" } });
 });
 
-test('with "send", a start needs a message, and those that a cancel drops are reported', async () => {
+test("with rerun: send, start() requires a message, and messages that a cancel drops are reported", async () => {
   const failures: UnobservedFailure[] = [];
   await live(slow, async (job, clock) => {
     await assertRejects(() => job.start(1), Rejection, "must be a message");
@@ -138,7 +138,7 @@ test("a replaced run that was parked begins no step", async () => {
   assertEquals(began, ["other", "new"]);
 });
 
-test("a start that is delivered again is neither a rerun nor a reused key", async () => {
+test("a redelivered start counts as neither a rerun nor a reuse of the key", async () => {
   for (const rerun of [undefined, "wait", "replace"] as const) {
     let runs = 0;
     const store = new MemoryStore();
@@ -215,7 +215,7 @@ test("a child that is called during its delay borrows the slot of its caller", a
   }, { options: { delay: (ms) => ms as number, queue: { limit: 1 } } });
 });
 
-test("a wrong policy or delay is refused by host, or holds the workflow until a deployment", async () => {
+test("an invalid rerun or delay option throws in host(), or holds the workflow until a deployment", async () => {
   const world = newWorld();
   const inputs = [NaN, Infinity, 1.8e12, "2030-01-01", {}, "no date", "throws"];
   const delay = (input: unknown) => input === "throws" ? JSON.parse("") : input === "no date" ? new Date(NaN) : input;
@@ -275,7 +275,7 @@ test("rerun() has no delay, and refuses a workflow that was forked", async () =>
   }, { options: { delay: 500 } });
 });
 
-test("a call runs an ended key again, unless it fetches the result of its own start", async () => {
+test("call() reruns a finished key, unless it collects the result of the caller's own start()", async () => {
   let runs = 0;
   await live((_, { step }) => step("work", () => ++runs), async (_, clock, entities) => {
     const Parents = workflow("parent", async (starts: boolean, { start, sleep, call }) => {
@@ -291,7 +291,7 @@ test("a call runs an ended key again, unless it fetches the result of its own st
   }, { options: { rerun: "skip" } });
 });
 
-test('rerun() of a kind with "send" gets the messages of the failed run again, while its history lasts', async () => {
+test("with rerun: send, rerun() redelivers the failed run's messages while its history is retained", async () => {
   let failures = 3;
   await live(async (first, { receive, step }) => {
     let texts = (first as Note).text;
@@ -325,7 +325,7 @@ test("stored starts and messages wait at a full inbox without loading the workfl
   }, { store, options: { rerun: "send", delay: 60_000 } });
 });
 
-test("a shield marks a job as failed also after its timeout", async () => {
+test("failure handling in shield() runs even after the workflow has timed out", async () => {
   for (const strict of [undefined, true]) {
     let marks = 0;
     await live(async (_, { step, shield }) => {
@@ -353,7 +353,7 @@ function digest(size: number, mail: (texts: string) => unknown): Code {
   };
 }
 
-test("the delay of inputs that a full batch leaves behind counts from their own starts", async () => {
+test("with rerun: send, inputs left over from a full batch are delayed from their own start times", async () => {
   for (const strict of [undefined, true]) {
     const world = newWorld();
     const mails: string[] = [];
@@ -365,7 +365,7 @@ test("the delay of inputs that a full batch leaves behind counts from their own 
   }
 });
 
-test('a batch that "send" has collected runs whole after a deployment with another policy', async () => {
+test("a batch collected under rerun: send runs whole after a deployment changes the policy", async () => {
   for (const rerun of ["wait", "replace"] as const) {
     const world = newWorld();
     const mails: string[] = [];
@@ -381,7 +381,7 @@ test('a batch that "send" has collected runs whole after a deployment with anoth
   }
 });
 
-test("a batch that is handed to a job of its own outlasts its failure and the next input, through kills", async () => {
+test("a batch passed to a separate job survives that job's failure, later input and kills", async () => {
   const Mails = workflow<string, void>("mail");
   await killEverywhere({
     async run(entities) {
@@ -419,7 +419,7 @@ test("a job whose last act starts its own key is not undone, wherever the proces
   }, sample());
 });
 
-test("a start of its own key that is skipped, or that cancels the run, is warned of once", async () => {
+test("a workflow that starts its own key warns once if the start is skipped or cancels the run", async () => {
   for (const [rerun, ends, warnings] of [["skip", "11", 1], ["replace", "22", 1], ["wait", "1122", 0]] as const) {
     using log = recordLog();
     let ended = "";
@@ -436,7 +436,7 @@ test("a start of its own key that is skipped, or that cancels the run, is warned
   }
 });
 
-test("a start that an earlier cancel ends is warned of, if its kind has the option rerun", async () => {
+test("a start that an earlier cancel aborts logs a warning if the kind has the rerun option", async () => {
   for (const rerun of ["replace", undefined] as const) {
     using log = recordLog();
     await live((_, { cancel }) => cancel(Jobs, "b"), async (_, clock, entities) => {
@@ -447,7 +447,7 @@ test("a start that an earlier cancel ends is warned of, if its kind has the opti
   }
 });
 
-test("a delay that reads the clock is not early after its start has waited", async () => {
+test("a delay computed from the clock does not end early when its start was queued", async () => {
   for (const rerun of ["wait", "replace", "send"] as const) {
     const [world, began] = [newWorld(), [] as number[]];
     const { clock } = world;

@@ -33,7 +33,7 @@ test("a second call of one key holds the workflow, even in a loop that catches e
   assertMatch(`${outcomes}`, /^held: its code calls \/kid\/k a second time/);
 });
 
-test("a key that a workflow uses again, after again() or by start, is refused or reported", async () => {
+test("reusing a child's key is rejected by call() after again(), and reported by start()", async () => {
   const called = await runAll(async (_, { call, again }) => (await call(Kids, "k", 1), again(0)), { a: 1 });
   assertMatch(`${called.outcomes}`, /^undone: Cannot call \/kid\/k: the same workflow has used that key before/);
   const started = await runAll(async (_, { start }) => [await start(Kids, "k", 1), await start(Kids, "k", 1)], {
@@ -42,7 +42,7 @@ test("a key that a workflow uses again, after again() or by start, is refused or
   assertMatch(`${started.reports}`, /^The workflow does not run again for \/job\/a: the same workflow/);
 });
 
-test("other input is refused whoever has started the key, and a stale outcome is reported", async () => {
+test("call() rejects a key that any workflow started with different input, and reports a stale result", async () => {
   const code: Code = async (input, { start, call }) => (await start(Kids, "k", input), call(Kids, "k", input));
   const { outcomes, reports } = await runAll(code, { a: "ada", b: "bob", c: "ada" });
   assertEquals(outcomes, [
@@ -56,7 +56,7 @@ test("other input is refused whoever has started the key, and a stale outcome is
   ]);
 });
 
-test("only one call of a child may undo it", async () => {
+test("only one call() of a shared child may have an undo", async () => {
   let refunds = 0;
   const { outcomes } = await runAll(async (_, { call }) => {
     await call(Kids, "k", 1, { undo: () => refunds++ });

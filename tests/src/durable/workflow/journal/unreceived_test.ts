@@ -34,7 +34,7 @@ test("each message that is left in the inbox is reported, however the workflow e
   }
 });
 
-test("a message is reported that a terminate overtakes on its way to the code", async () => {
+test("a message is reported as lost if terminate() arrives before the workflow receives it", async () => {
   const failures: UnobservedFailure[] = [];
   await live((_, { receive }) => receive("note"), async (job, clock) => {
     await job.start(1);
@@ -58,7 +58,7 @@ test("again() keeps the inbox, and reports nothing", async () => {
   }, { failures });
 });
 
-test("code that ends reports a message that came behind its deadline", async () => {
+test("a message that missed its receive() deadline is reported when the workflow ends", async () => {
   const code: Code = async (_, { receive }) => (await receive("note", { timeout: 10 }))?.text ?? "none";
   for (const strict of [true, undefined]) {
     const failures: UnobservedFailure[] = [];
@@ -75,7 +75,7 @@ test("code that ends reports a message that came behind its deadline", async () 
   }
 });
 
-test("strict code that is about to end first gets a message that has come since it found the inbox empty", async () => {
+test("a strict workflow receives a message that arrives between its last empty poll and its return", async () => {
   const polls: Code[] = [
     (_, { receive }) => receive("note", { timeout: 0 }),
     (_, { race, receive, sleep }) => race([() => receive("note"), () => sleep(0)]),
@@ -97,7 +97,7 @@ test("strict code that is about to end first gets a message that has come since 
   }
 });
 
-test("a message for a flag that has lost a Promise.race is reported when it arrives, once for the kind", async () => {
+test("a message for a receive().then() that lost Promise.race() is reported on arrival, once per kind", async () => {
   for (const hasFlag of [true, false]) {
     const failures: UnobservedFailure[] = [];
     await live(async (_, { receive, sleep }) => {

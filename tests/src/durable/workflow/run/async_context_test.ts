@@ -6,7 +6,7 @@ import { ManualClock } from "../../../../../src/testing/mod.ts";
 
 const Jobs: Workflow<number, unknown> = workflow<number, unknown>("job");
 
-Deno.test("a workflow and its steps run in the async context of nobody, whoever has woken it", async () => {
+Deno.test("a workflow and its steps do not inherit the async context of the caller that woke them", async () => {
   const user = new AsyncLocalStorage<string>();
   const seen: (string | undefined)[] = [];
   const see = () => void seen.push(user.getStore());

@@ -64,7 +64,7 @@ test("a few waiting workflows stay in memory", async () => {
   assertEquals(app.counts(), { loaded: 10, waiting: 9, parked: 0, held: 0 });
 });
 
-test("parked workflows come back in order, and a message costs none its place", async () => {
+test("parked workflows resume in order, and a message does not change their position", async () => {
   const [service, ran] = [Promise.withResolvers<void>(), [] as string[]];
   await using app = await open((_, { key, step, receive }) =>
     Promise.all([step("s", () => (ran.push(key), service.promise)), receive("note")])
@@ -146,7 +146,7 @@ test("a step may await a workflow that is parked behind its own", async () => {
   assertEquals((await app.job("parent").status()).kind, "done");
 });
 
-test("an endless workflow makes room for those that are parked behind it", async () => {
+test("an endless workflow does not starve parked workflows", async () => {
   await using app = await open(async (_, { key, step }) => {
     do await step("s", (): Promise<void> => delay(app.clock, 10)); while (key === "endless");
   });

@@ -12,7 +12,7 @@ import { live, test } from "../jobs.ts";
 
 const newWorld = () => ({ store: new MemoryStore({ forgets: false }) });
 
-test("a longer loop of waits is not replayed more often", async () => {
+test("the number of replays does not grow with the length of a workflow's wait loop", async () => {
   const replaysOf = async (count: number) => {
     let replays = 0;
     await live(async (_, { sleep, receive }) => {
@@ -61,7 +61,7 @@ Deno.test("completing a step of a fan-out does not visit the other steps", () =>
   assert(visits < 20 * names.length, `${visits} visits`);
 });
 
-test("pending waits keep their order, and a reloaded list changes in the same way", async () => {
+test("the list of pending commands keeps waits in order, and behaves the same after a reload", async () => {
   const isWait = ({ kind }: Open) => kind !== "step";
   await forSeeds(10, (random) => {
     const make = (name: string): Open => ({ name, kind: random.pick(["step", "receive"]) });

@@ -49,7 +49,7 @@ class Importers extends Simulation implements Disposable {
   }
 }
 
-Deno.test("the steps of lost shards are counted, and logged in a few lines with the reason", async () => {
+Deno.test("steps aborted by losing their shards are counted, and logged in a few lines with the reason", async () => {
   using sim = new Importers({ seed: 1 });
   const a = await sim.host("a", "a");
   await sim.startImports(a, 40);
@@ -64,7 +64,7 @@ Deno.test("the steps of lost shards are counted, and logged in a few lines with 
   await sim.run(a.system.shutdown());
 });
 
-Deno.test("the event of a lost shard says that the event loop was late", async () => {
+Deno.test("a shard-lost event mentions event loop lag", async () => {
   using sim = new Importers({ seed: 1 });
   const a = await sim.host("a", "a");
   const events = Array.fromAsync(a.events);
@@ -78,7 +78,7 @@ Deno.test("the event of a lost shard says that the event loop was late", async (
   assertMatch(`${(await events).find((event) => event.kind === "shard-lost")?.error}`, /late by \d+ s$/);
 });
 
-Deno.test("a close logs only the steps that it has waited for in vain", async () => {
+Deno.test("close() logs aborted steps only if it waited for them and timed out", async () => {
   for (const [timeout, aborted, lines] of [[0, 2, 0], [1_000, 2, 1], [60_000, 0, 0]]) {
     using sim = new Importers({ seed: 1 });
     const entities = await sim.host("a");
@@ -90,7 +90,7 @@ Deno.test("a close logs only the steps that it has waited for in vain", async ()
   }
 });
 
-Deno.test("after three crashes, a step is named before it runs", async () => {
+Deno.test("after three crashes, a step's name is logged before it runs", async () => {
   using sim = new Importers({ seed: 1 });
   for (const pod of upTo(5)) {
     await sim.startImports(await sim.host(`pod-${pod}`), 1);
@@ -111,7 +111,7 @@ async function importing(nodes: Nodes) {
   return { step, entities, view: durableStoresOf(entities.system).views[0]! };
 }
 
-Deno.test("restarts of the store make no step a suspect, and one that has ended in vain is logged and counted", async () => {
+Deno.test("database restarts do not count as step crashes, and a step whose result was lost is logged and counted", async () => {
   using log = recordLog();
   const clock = new ManualClock(1_000);
   const database = new RestartingStore(clock, 1);
@@ -128,7 +128,7 @@ Deno.test("restarts of the store make no step a suspect, and one that has ended 
 });
 
 for (const [store, lost] of [["slow", 0], ["silent", 1]] as const) {
-  Deno.test(`a result that is on its way to a ${store} store at a close counts as ${lost} lost`, async () => {
+  Deno.test(`close() counts ${lost} lost steps when a result is in flight to a ${store} store`, async () => {
     using _ = recordLog();
     await using nodes = new Nodes();
     const { step, entities, view } = await importing(nodes);

@@ -26,7 +26,7 @@ const TABLE = `
   seated, used up      | leave | leave | leave | leave | leave
   seated, long history | leave | leave | leave | leave | leave`;
 
-Deno.test("a run stays, takes or leaves a seat, or is parked, as the table says", { permissions: "none" }, () => {
+Deno.test("a waiting workflow stays in memory or is parked as the decision table says", { permissions: "none" }, () => {
   for (const row of TABLE.trim().split("\n")) {
     const [facts = "", ...expected] = row.split("|").map((cell) => cell.trim());
     const decisions = WAITS.map((waiting) =>

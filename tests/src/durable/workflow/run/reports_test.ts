@@ -20,7 +20,7 @@ function eventsOf(entities: Entities): DurableEvent[] {
 
 const down = () => Promise.reject(new Error("down"));
 
-test("each end without a result is one event with its cause, and only unreceived failures are logged", async () => {
+test("a workflow that ends without a result emits one event with the cause, and only unreceived failures are logged", async () => {
   const world = { ...newWorld(), options: { timeout: 60_000, strict: true } };
   const code: Code = async (_, { key, step, sleep, call }) => {
     if (key === "parent") return await call(Jobs, "child", 0).catch(String);
@@ -59,7 +59,7 @@ test("each end without a result is one event with its cause, and only unreceived
   assert(records[0]!.message.includes("down"));
 });
 
-test("many failed jobs take a few lines of the log, and are no unobserved failures", async () => {
+test("many failed jobs are aggregated into a few log lines, and do not reach onUnobservedFailure", async () => {
   const failures: UnobservedFailure[] = [];
   const records = await logOf(() =>
     live((_, { step }) => step("a", down, { tries: 1 }), async (_, clock, entities) => {
@@ -70,7 +70,7 @@ test("many failed jobs take a few lines of the log, and are no unobserved failur
   assertEquals([records.length, records.reduce((sum, { repeats = 1 }) => sum + repeats, 0), failures], [5, 30, []]);
 });
 
-test("log writes each line once through replays and restarts, and a logger's UUIDs are not the workflow's", async () => {
+test("ctx.log writes each line once across replays and restarts, and a logger's UUIDs do not affect replay", async () => {
   const world = { ...newWorld(), failures: [] };
   const code: Code = async (_, { log, step, sleep }) => {
     log.info("begins", { n: 1 });
@@ -94,7 +94,7 @@ test("log writes each line once through replays and restarts, and a logger's UUI
   assertEquals(world.failures, []);
 });
 
-test("log loses nothing of an error, a number, or fields that come first", async () => {
+test("ctx.log accepts an error or a number as its fields, and fields before the message", async () => {
   const error = new Error("down");
   const code: Code = (_, { log, sleep }) => {
     for (const args of [["a", error], ["a", 0], [{ n: 1 }, "a"]]) log.info(...args as [string, object]);
@@ -116,7 +116,7 @@ test("a step with one try that a crash repeats is reported, unless it saves its 
   }
 });
 
-test("the report of a repeat says that the step may only have waited for room", async () => {
+test("the step-repeated report says that the step may only have been waiting to start", async () => {
   const world = { ...newWorld(), options: { maxSteps: 1, steps: { tries: 1 } } };
   await liveAndDie((_, { step }) => step("a", hang), async (job, clock, entities) => {
     await job.start(0);
@@ -136,7 +136,7 @@ test("the report of a repeat says that the step may only have waited for room", 
   assert(record!.message.includes("was running or waiting to begin"), record!.message);
 });
 
-test("an error that is logged, alone or among fields, is also the error of the record", async () => {
+test("ctx.log sets the record's error from an Error passed alone or among the fields", async () => {
   const error = new Error("down");
   const code: Code = (_, { log }) => {
     for (const fields of [error, { to: "ada", err: error }, { error: "a text" }]) log.error("Cannot send", fields);

@@ -26,7 +26,7 @@ const STATES = `
   in use, working | in use, working | in use, working | given, ready | gone, working | gone, idle    | none, ready
   gone, idle      | given, idle     | gone, idle      | none, ready  | gone, idle    | gone, idle    | none, ready`;
 
-Deno.test("each occurrence changes the slot of a run as the table says", { permissions: "none" }, () => {
+Deno.test("nextSlot() follows the transition table of a run's queue slot", { permissions: "none" }, () => {
   for (const [from = "", ...expected] of rowsOf(STATES)) {
     assertEquals(OCCURRENCES.map((on) => nextSlot(slotOf(from), on)), expected.map(slotOf), from);
   }
@@ -41,7 +41,7 @@ const REPORTS = `
   in use, working | - | nothing | nothing! | -     | -
   gone, idle      | - | nothing | nothing  | step! | retry!`;
 
-Deno.test("a run tells its queue what the table says", { permissions: "none" }, () => {
+Deno.test("reportOf() returns the right queue message for each slot state and need", { permissions: "none" }, () => {
   for (const [from = "", ...expected] of rowsOf(REPORTS)) {
     const reports = NEEDS.map((need) => reportOf(slotOf(from), need));
     assertEquals(reports.map((one) => one ? one.need + (one.goesFirst ? "!" : "") : "-"), expected, from);

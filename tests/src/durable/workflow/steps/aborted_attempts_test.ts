@@ -54,7 +54,7 @@ test("a message that follows a read is delivered, even if its attempt ends at on
   }
 });
 
-test("a call of a step that the library rejects is reported, and does not end the process", async () => {
+test("an unawaited message from a step that the library rejects is reported, and does not crash the process", async () => {
   const [clock, failures] = [new ManualClock(), [] as UnobservedFailure[]];
   let calls: (ctx: StepContext) => Promise<unknown>[];
   const code: Code = async (_, { step }) => {

@@ -3,7 +3,7 @@ import { AttemptWaits } from "../../../../../src/durable/workflow/steps/attempt_
 import type { Task, TaskHost } from "../../../../../src/durable/workflow/steps/task.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 
-Deno.test("A resumed step waits for the claim if the lease has run out while its restart was stored", async () => {
+Deno.test("A resumed step waits for shard ownership to be confirmed if the lease expired while its restart was stored", async () => {
   const confirmed = Promise.withResolvers<void>();
   let unconfirmed: Promise<void> | undefined;
   const shard = { unconfirmed: () => unconfirmed };

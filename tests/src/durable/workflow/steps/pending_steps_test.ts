@@ -57,7 +57,7 @@ const STOPS: Record<string, (entities: Entities, clock: ManualClock) => Promise<
 };
 
 for (const [ending, end] of Object.entries(ENDS)) {
-  test(`after ${ending}, each kind of stop drops the steps that only waited`, async () => {
+  test(`after ${ending}, every way to stop a workflow drops the steps that never started`, async () => {
     for (const [stopping, stop] of Object.entries(STOPS)) {
       const [world, effects, bank] = [
         { ...newWorld(), options: OPTIONS },

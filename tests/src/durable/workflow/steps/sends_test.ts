@@ -31,7 +31,7 @@ async function reportsOf(attempts: Action[][], options: StepOptions<unknown> = {
   return failures.map(({ error }) => `${error}`);
 }
 
-test("a step that succeeds without a change of an earlier attempt is reported once for its kind", async () => {
+test("a step whose successful retry omits an actor change of an earlier attempt is reported once per kind", async () => {
   for (const second of [[note], []]) {
     const reports = await reportsOf([[add, fail], second]);
     assertEquals(reports.length, 1);
@@ -95,7 +95,7 @@ test("a stored rejection matches its class after the program is loaded anew in t
   }, world);
 });
 
-test("a retry whose identical changes cannot be told apart is warned of once, and no other step is", async () => {
+test("a retried step warns once if its identical messages cannot be told apart for deduplication", async () => {
   const addTwo: Action = ({ at }) => at(Counters, "a").send({ type: "add", n: 2 });
   const cases: [Action[][], number][] = [
     [[[add, add, fail], [add, add, add]], 1],

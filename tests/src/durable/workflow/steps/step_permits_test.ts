@@ -33,12 +33,12 @@ async function orderOf(permits: StepPermits, ranks: PermitRank[], { retryMs = 1,
 
 const MIXED = [...new Array(6).fill("new"), ...new Array(6).fill("retry")];
 
-Deno.test("among workers, begun jobs go first and then retries; a single worker keeps the order", PURE, async () => {
+Deno.test("step permits go to started jobs, then retries, then new jobs; a single worker is FIFO", PURE, async () => {
   assertEquals(await orderOf(permitsOf(), ["new", "retry", "begun"]), "brn");
   assertEquals(await orderOf(permitsOf({ isShared: false }), ["new", "retry", "begun"]), "nrb");
 });
 
-Deno.test("retries that fail slowly get half of the time while new jobs wait", PURE, async () => {
+Deno.test("retries that fail slowly get half of the step permit time while new jobs wait", PURE, async () => {
   assertEquals(await orderOf(permitsOf(), MIXED, { retryMs: 8_000, newMs: 4_000 }), "rrnnrnnrnnrr");
 });
 
@@ -47,7 +47,7 @@ Deno.test("retries that fail at once, or succeed, all go before new jobs", PURE,
   assertEquals(await orderOf(permitsOf(), MIXED, { retryMs: 60_000, fails: false }), "rrrrrrnnnnnn");
 });
 
-Deno.test("neither a good hour nor a bad one without new jobs decides the next backlog", PURE, async () => {
+Deno.test("past step durations do not bias the order of retries and new jobs in the next backlog", PURE, async () => {
   const permits = permitsOf();
   await orderOf(permits, ["retry", "retry"], { retryMs: 3_600_000 });
   assertEquals(await orderOf(permits, ["new", "retry"]), "rn");
@@ -85,7 +85,7 @@ Deno.test("after a long timeout, retries still get half of the permits, and no m
   assertEquals(granted, [3, 3]);
 });
 
-Deno.test("a retry that has left gets no permit", PURE, () => {
+Deno.test("a retry that has left the queue for step permits gets none", PURE, () => {
   const permits = permitsOf();
   permits.request("new", TASK);
   assertEquals(permits.leave(permits.request("retry", TASK)!), true);
@@ -93,7 +93,7 @@ Deno.test("a retry that has left gets no permit", PURE, () => {
   assertEquals(permits.size, 0);
 });
 
-Deno.test("a worker pauses borrowing for as long as its steps have been failing in a row", PURE, () => {
+Deno.test("a worker stops borrowing shards for as long as its steps have been failing consecutively", PURE, () => {
   const permits = permitsOf();
   const end = (endedAt: number, { isRetry = false, hasFailed = true } = {}) => {
     permits.count({ beganAt: endedAt, endedAt, isRetry, hasFailed });
@@ -104,6 +104,6 @@ Deno.test("a worker pauses borrowing for as long as its steps have been failing 
   assertEquals(end(3_600_001, { isRetry: true, hasFailed: false }), -Infinity);
 });
 
-Deno.test("a worker that is behind on its time slices has no room for a loan", PURE, () => {
+Deno.test("a CPU-saturated worker reports no capacity to borrow shards", PURE, () => {
   assertEquals([permitsOf().room, permitsOf({ isBehind: true }).room], [1, 0]);
 });

@@ -23,7 +23,7 @@ const fail = (): never => {
   throw new Error("429");
 };
 
-test("show and tag outlive restarts, again() and the end, and may be added to running code", async () => {
+test("show() and tag() values survive restarts, again() and completion, and may be added to running workflows", async () => {
   const world = newWorld();
   await live((_, { receive }) => receive("note"), (job, clock) => job.start(1).then(() => clock.settle()), world);
   const code: Code = async (round, { show, tag, receive, again }) => {
@@ -45,7 +45,7 @@ test("show and tag outlive restarts, again() and the end, and may be added to ru
   assertEquals([shown, JSON.stringify(tags)], ["finished", '{"customer":"ada","__proto__":"x"}']);
 });
 
-test("show and tag are stored and listed, also if only the code after a kill has them, wherever that is", async () => {
+test("show() and tag() values are stored and listed after a kill at any commit, even if only the new code sets them", async () => {
   for (const isAdded of [false, true]) {
     let [processes, seen] = [0, [] as unknown[]];
     await killEverywhere({
@@ -97,7 +97,7 @@ test("a wrong call of show or tag holds the workflow, and says why", async () =>
   for (const [code, text] of cases) assertStringIncludes(await outcomeOf(code), text);
 });
 
-test("a long back-off outlasts restarts with its count and key, and no restart counts as a crash", async () => {
+test("a long backoff keeps its attempt count and idempotency key across restarts, which do not count as crashes", async () => {
   const world = newWorld();
   const tries: string[] = [];
   const keys = new Set<string>();
@@ -122,7 +122,7 @@ test("a long back-off outlasts restarts with its count and key, and no restart c
   assertEquals([tries, keys.size], [["1 at 0", "2 at 2", "3 at 6", "4 at 14"], 1]);
 });
 
-test("a long back-off keeps its time, count and key, wherever it is killed", async () => {
+test("a long backoff keeps its due time, attempt count and idempotency key after a kill at any commit", async () => {
   let [tries, keys, endedAt] = [new Set<number>(), new Set<string>(), 0];
   await killEverywhere({
     before: () => [tries, keys] = [new Set(), new Set()],
@@ -187,7 +187,7 @@ test("a negative back-off gets the default pause", async () => {
   });
 });
 
-test("a back-off that is no time holds the workflow", async () => {
+test("a backoff function that throws or returns a non-finite number holds the workflow", async () => {
   const outcome = (backoff: () => number) => outcomeOf((_, { step }) => step("call", fail, { backoff }));
   assertStringIncludes(await outcome(() => NaN), 'held: the backoff of "call" has returned NaN');
   assertStringIncludes(await outcome(() => Infinity), "has returned Infinity");
@@ -220,7 +220,7 @@ test("a step goes on from what it has saved, and each of its messages is handled
   });
 });
 
-test("a step that saves in time outlives its timeout, wherever it is killed", async () => {
+test("a step that calls save() regularly outlives its timeout, after a kill at any commit", async () => {
   let result: unknown;
   await killEverywhere({
     run: async (entities) => {
@@ -240,7 +240,7 @@ test("a step that saves in time outlives its timeout, wherever it is killed", as
   }, sample());
 });
 
-test("the status says why an undo fails that has got undefined after a timeout", async () => {
+test("status() explains that a failing undo got undefined because the workflow timed out before the step's result", async () => {
   const code: Code = (_, { step }) => step("book", (): { id: string } => fail(), { undo: ({ id }) => id });
   await live(code, async (job, clock) => {
     await job.start(1);

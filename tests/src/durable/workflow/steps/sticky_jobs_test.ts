@@ -10,7 +10,7 @@ function stickyTest(name: string, test: (jobs: StickyJobs, clock: ManualClock) =
   Deno.test(name, { permissions: "none" }, () => test(new StickyJobs(clock), clock));
 }
 
-stickyTest("a job keeps its shard through five minutes of waits, however long its steps take", async (jobs, clock) => {
+stickyTest("a job pins its shard for five minutes of waits, however long its steps take", async (jobs, clock) => {
   const kept: boolean[] = [];
   for (let round = 0; round < 7; round++) {
     jobs.waits("job", { ms: 59_000, hasWorked: true });
@@ -23,7 +23,7 @@ stickyTest("a job keeps its shard through five minutes of waits, however long it
   assertEquals(kept, [true, true, true, true, true, false, false]);
 });
 
-stickyTest("waits without a step between them add up, and a long one ends them", async (jobs, clock) => {
+stickyTest("consecutive waits use up a job's time to pin its shard, and a long wait unpins it", async (jobs, clock) => {
   jobs.waits("job", { ms: 50_000, hasWorked: true });
   const kept: boolean[] = [];
   for (let round = 0; round < 6; round++) {
@@ -36,7 +36,7 @@ stickyTest("waits without a step between them add up, and a long one ends them",
   assertEquals([...kept, jobs.keepShard], [true, true, true, true, true, false, false]);
 });
 
-stickyTest("a wait without a deadline keeps a shard for a minute, and then counts as long", async (jobs, clock) => {
+stickyTest("a wait without a deadline pins a job's shard for one minute", async (jobs, clock) => {
   jobs.waits("job", { ms: undefined, hasWorked: true });
   await clock.advance(59_999);
   const kept = [jobs.keepShard];
@@ -50,7 +50,7 @@ stickyTest("a wait without a deadline keeps a shard for a minute, and then count
   assertEquals([...kept, jobs.keepShard], [true, false, true]);
 });
 
-stickyTest("a shard remembers only the latest of many waiting jobs", (jobs) => {
+stickyTest("StickyJobs tracks only the most recent waiting jobs, up to its limit", (jobs) => {
   const keys = Array.from({ length: 20 * STICKY.jobsMax }, (_, n) => String(n));
   for (const key of keys) jobs.waits(key, { ms: undefined, hasWorked: true });
   assertEquals(keys.filter((key) => jobs.isOnFirstReturn(key)), keys.slice(-STICKY.jobsMax));

@@ -106,7 +106,7 @@ const TABLE: Record<Name, Row> = {
   "stopped": {},
 };
 
-Deno.test("each occurrence leads from each state of a task to the one in the table", { permissions: "none" }, () => {
+Deno.test("nextState() follows the transition table of a step's states", { permissions: "none" }, () => {
   for (const name of Object.keys(TABLE) as Name[]) {
     for (const on of Object.keys(OCCURRENCES) as (keyof Row)[]) {
       assertEquals(nextState(STATES[name], OCCURRENCES[on]), STATES[TABLE[name][on] ?? name], `${on} in "${name}"`);
@@ -114,7 +114,7 @@ Deno.test("each occurrence leads from each state of a task to the one in the tab
   }
 });
 
-Deno.test("a task begins where its stored attempts have left it", { permissions: "none" }, () => {
+Deno.test("firstState() derives a step's initial state from its stored attempts", { permissions: "none" }, () => {
   const after = (tries: AttemptRecord) => firstState({ step: "s", tries, triesMax: 3 }, now);
   assertEquals(after({}), STATES["queued"]);
   assertEquals(after({ failures: 1 }), STATES["queued again"]);

@@ -34,7 +34,7 @@ async function rowsOf(store: MemoryStore, id: string): Promise<string[]> {
   return names.filter((_, at) => found[at] !== undefined);
 }
 
-Deno.test("transactions, their undos and those of losers commit once wherever the process is killed", async () => {
+Deno.test("transactions and their undos, also in losing race() branches, commit once after a kill at any point", async () => {
   let books = ledger();
   const Orders = workflow("order", async (round: number, { transaction, race, map, shield, sleep, again }) => {
     if (round === 0) {
@@ -89,7 +89,7 @@ Deno.test("each attempt gets a fresh copy of the input, and so does the undo", a
   assertEquals(rows, ["2 at 2", "undo 0"]);
 });
 
-Deno.test("a commit that outlasts the last timeout counts, and a function that does so commits nothing", async () => {
+Deno.test("a transaction that times out during its commit succeeds, and one that times out earlier commits nothing", async () => {
   for (const isInCommit of [true, false]) {
     const [books, gate] = [ledger(), Promise.withResolvers<void>()];
     if (isInCommit) books.beforeCommit = gate.promise;
@@ -129,7 +129,7 @@ Deno.test("a cancel or a timeout gives up a failing transaction, and undoes one 
   }
 });
 
-Deno.test("skip bars a transaction that is open, and comes too late for one that commits", async () => {
+Deno.test("skip() prevents an open transaction from committing, and returns false once it is committing", async () => {
   for (const isInCommit of [true, false]) {
     const [books, gate] = [ledger(), Promise.withResolvers<void>()];
     if (isInCommit) books.beforeCommit = gate.promise;
@@ -269,7 +269,7 @@ Deno.test("the transaction of a child is closed when its parent is terminated", 
   });
 });
 
-Deno.test("a commit record stays only if another attempt may wake, and then keeps no result", async () => {
+Deno.test("a transaction's commit record is kept, without its result, only if a stale attempt may still resume", async () => {
   const [books, gate, store, clock] = [ledger(), Promise.withResolvers<void>(), new MemoryStore(), new ManualClock()];
   const ids = new Map<string, string>();
   let isFrozen = true;
@@ -295,7 +295,7 @@ Deno.test("a commit record stays only if another attempt may wake, and then keep
   assertEquals(await rowsOf(store, ids.get("resumed")!), ["transaction"]);
 });
 
-Deno.test("code that changes between step and transaction is held", async () => {
+Deno.test("replacing step() with transaction(), or the reverse, holds a running workflow", async () => {
   const { db } = ledger();
   const codes: Code[] = [
     (_, { step, receive }) => step("t", () => 1).then(() => receive("note")),
@@ -335,7 +335,7 @@ Deno.test("mistakes in a call of transaction are named, and commit nothing", asy
 /** A query that runs only when it is awaited. */
 const lazy = (tx: string[], what: string) => ({ then: (resolve: (row: string) => void) => resolve(book(what)(tx)) });
 
-Deno.test("the queries that a transaction or its undo returns run in their order, wherever they are", async () => {
+Deno.test("lazy queries nested anywhere in the result of a transaction or its undo run in order", async () => {
   const { db, rows } = ledger();
   const queries = (tx: string[]) => [lazy(tx, "a"), { b: lazy(tx, "b") }, new Map([[1, lazy(tx, "c")]]), 4];
   let result: unknown;
@@ -346,7 +346,7 @@ Deno.test("the queries that a transaction or its undo returns run in their order
   assertEquals([result, rows.join("")], [["a", { b: "b" }, new Map([[1, "c"]]), 4], "abcabc"]);
 });
 
-Deno.test("an undo does not count if a query that it returns fails, or was never executed", async () => {
+Deno.test("a transaction's undo fails if a query that it returns fails or was never executed", async () => {
   const undos: [() => unknown, RegExp][] = [
     [() => ["First", "Second"].map((text) => Promise.reject(new Error(text))), /First/],
     [() => ({ execute() {} }), /has not run: execute/],
@@ -366,7 +366,7 @@ Deno.test("an undo does not count if a query that it returns fails, or was never
   }
 });
 
-Deno.test("an array that would lose a field holds a transaction, and is reported for a step", async () => {
+Deno.test("an array result with extra properties holds a transaction, and logs a warning for a step", async () => {
   class RowList extends Array {}
   const long = Object.assign(Array(5_000).fill(0), { total: 1 });
   const values = [[new RowList(), /class RowList/], [new Map([[1, { long }]]), /such as total/]] as const;

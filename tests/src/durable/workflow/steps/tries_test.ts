@@ -11,7 +11,7 @@ const fail = (): never => {
   throw new Error("fetch failed", { cause: new Error("401") });
 };
 
-test("a retried step that sends other content is held, even if it catches the rejection", async () => {
+test("a retried step that sends a different message is held, even if it catches the rejection", async () => {
   let n = 0;
   await live((_, { step }) =>
     step("book", async ({ at }) => {
@@ -39,7 +39,7 @@ test("a step that polls an actor reads anew, also after a crash", async () => {
   }, world);
 });
 
-test("a read stands once an attempt may have changed an actor, even if a later one fails before it gets there", async () => {
+test("retries of a step reuse the result of a read once an earlier attempt may have changed an actor", async () => {
   const endings = [hang, fail, fail, () => {}];
   let tries = 0;
   const code: Code = (_, { step }) =>
@@ -129,7 +129,7 @@ test("a step that keeps killing its process holds its own workflow, and no other
   }
 });
 
-test("a long step is not blamed for orderly restarts", async () => {
+test("clean restarts do not count as crashes of a long step", async () => {
   const world = newWorld();
   for (let life = 0; life < 12; life++) {
     await live((_, { step }) => step("work", hang), async (job, clock) => {
@@ -194,7 +194,7 @@ test("a wide fan-out leaves room for other workflows", async () => {
   );
 });
 
-test("more steps at once than a history takes hold the workflow, and the error names the limit", async () => {
+test("starting more parallel steps than a history can store holds the workflow, and the error names the limit", async () => {
   const name = "x".repeat(10_000);
   await live(
     (_, { step }) => Promise.all(Array.from({ length: 2_000 }, (_, n) => step(`${n}${name}`, () => {}))),
@@ -206,7 +206,7 @@ test("more steps at once than a history takes hold the workflow, and the error n
   );
 });
 
-test("children that take more than their estimate hold the workflow with the same error", async () => {
+test("parallel children whose encoded inputs exceed the history's size limit hold the workflow", async () => {
   const input = '"'.repeat(250_000);
   await live(
     (_, { call }) => Promise.all(Array.from({ length: 20 }, (_, n) => call(Jobs, `${n}`, input))),
@@ -233,7 +233,7 @@ test("a workflow that has asked for too many steps keeps none of them, and a can
   });
 });
 
-test("a retried step that sends to another actor is reported, but not one that gets further, or in another order", async () => {
+test("a retried step is reported if it sends to a different actor, but not if it adds or reorders messages", async () => {
   for (const [second, reports] of [["b", 1], ["ba", 0]] as const) {
     const [tries, failures] = [["a", second], [] as UnobservedFailure[]];
     await live((_, { step }) =>

@@ -72,7 +72,7 @@ test("retries that succeed wait for a slow store too, so that their outcomes do 
   }, { store });
 });
 
-test("retries leave the steps that have had no attempt half of the permits", async () => {
+test("retries leave half of the step permits for first attempts", async () => {
   const attempts: number[] = [];
   let wait = (_: number): Promise<unknown> => Promise.resolve();
   const code: Code = (_, { step }) =>
@@ -91,7 +91,7 @@ test("retries leave the steps that have had no attempt half of the permits", asy
   }, { ...newWorld(), options: { maxSteps: 2 } });
 });
 
-test("a step of a wide fan-out can be skipped while it pauses, and a cancel ends all pauses", async () => {
+test("a step of a wide fan-out can be skipped during its backoff, and a cancel ends all backoffs", async () => {
   let tries = 0;
   await live(fanOut(() => (tries++, false), 50_000), async (job, clock) => {
     await job.start(1);
@@ -104,7 +104,7 @@ test("a step of a wide fan-out can be skipped while it pauses, and a cancel ends
   }, { ...newWorld(), options: { strict: true } });
 });
 
-test("a history knows its first failure and its back-offs, in whatever order steps fail and end", async () => {
+test("History tracks the first failure and the backoffs, in whatever order steps fail and finish", async () => {
   await forSeeds(20, (random) => {
     const history = new History();
     const names = Array.from({ length: 30 }, (_, n) => `s${n}`);
@@ -130,7 +130,7 @@ test("a history knows its first failure and its back-offs, in whatever order ste
   });
 });
 
-test("a label gets the lowest number that no earlier name has, also if it looks like a numbered name", async () => {
+test("HistoryMatcher.unique() appends the lowest unused number, even to a label that looks numbered", async () => {
   await forSeeds(50, (random) => {
     const [matcher, used] = [new HistoryMatcher([]), new Set<string>()];
     for (let n = 0; n < 40; n++) {
