@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { FramedValue } from "../../../src/web/framed_value.ts";
 
-Deno.test("every part of a framed value is that of the whole frame", { permissions: "none" }, () => {
+Deno.test("FramedValue.slice() matches the same slice of the full frame text", { permissions: "none" }, () => {
   for (const [text, whole] of [['"😀"', '{"n":12,"reply":"😀"}'], ["$[1]", '${"n":12,"reply":[1]}']] as const) {
     const frame = new FramedValue(12, "reply", text);
     assertEquals(frame.length, whole.length);

@@ -13,7 +13,7 @@ const times = <T>(count: number, make: (n: number) => T) => Array.from({ length:
 const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
 const textOf = (response: Response) => collect(response.body!.pipeThrough(new TextDecoderStream()));
 
-Deno.test("nothing is reached that is not listed and allowed, and a refusal leaves the socket open", async () => {
+Deno.test("the gateway refuses anything that is not exposed and allowed, and keeps the socket open", async () => {
   await using site = await Site.open();
   const wire = await site.socket("ada");
   const names = ["__proto__", "constructor", "toString", "persist", "whisper", "erase"];
@@ -52,7 +52,7 @@ Deno.test("another user's idempotency key gives neither their reply nor a confli
   assertEquals(replies, [1, 2, 3, 1, 409]);
 });
 
-Deno.test("another user's cursor opens neither their key nor their events", async () => {
+Deno.test("another user's cursor gives no access to that user's actor or events", async () => {
   await using site = await Site.open();
   const [own, others] = [site.page("ada").at("room", "@ada"), site.page("bob").at("room", "@bob")];
   await site.run(others.send(say(SECRET)));
@@ -69,7 +69,7 @@ Deno.test("another user's cursor opens neither their key nor their events", asyn
   assertEquals([textsOf(here), there.map(({ outcome }) => outcome)], [["reset", "mine"], ["refused"]]);
 });
 
-Deno.test("a socket that breaks the protocol or a limit is closed, and no other notices", async () => {
+Deno.test("a socket that violates the protocol or a limit is closed without affecting other sockets", async () => {
   await using site = await Site.open();
   const other = await site.socket("bob");
   const padded = (bytes: number, fill = "x") => `{"op":"ping","x":"${fill.repeat(bytes - 20)}"}`;
@@ -104,7 +104,7 @@ Deno.test("a socket that breaks the protocol or a limit is closed, and no other 
   assertEquals([other.frames.at(-1), other.code], [{ ping: true }, 4408]);
 });
 
-Deno.test("the 65th open call and the 129th subscription are refused, and calls keep their socket's place", async () => {
+Deno.test("the 65th open call and the 129th subscription are refused, and open calls count toward the socket limit", async () => {
   const { promise: allowed, resolve: allow } = Promise.withResolvers<boolean>();
   await using site = await Site.open({
     limits: { sockets: 2, framesPerSecond: 1_000 },
@@ -207,7 +207,7 @@ Deno.test("server-sent events resume from their id, keep text as text, and end w
   assertEquals((await site.http("GET", "room/r")).status, 401);
 });
 
-Deno.test("an event stream that has ended keeps its place until it is read", async () => {
+Deno.test("a finished server-sent event stream counts toward the socket limit until it is read", async () => {
   await using site = await Site.open({ limits: { sockets: 1 } });
   await site.http("PUT", "answer/a", '"reject"');
   const unread = await site.http("GET", "answer/a");
@@ -236,7 +236,7 @@ Deno.test("close answers the open calls, and disconnect also reaches a user who 
   assertEquals([bob.code, await new Wire(site.api).status], [4503, 503]);
 });
 
-Deno.test("mistakes in the options are refused at once", async () => {
+Deno.test("gateway() throws for invalid options", async () => {
   await using site = await Site.open();
   const valid = { origins: [], authenticate: () => undefined, kinds: listKinds };
   const allow = () => true;

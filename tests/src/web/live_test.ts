@@ -14,7 +14,7 @@ class Room extends DurableMethodActor<{ title: string; createdAt: Date }> {
 }
 const Rooms = entity<Room>("room");
 
-Deno.test("only a live question that stores a new actor is warned of, once", async () => {
+Deno.test("a live query warns once, and only if it causes a new actor to be stored", async () => {
   using log = recordLog();
   await using site = new Site();
   await site.start("a", {

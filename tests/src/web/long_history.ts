@@ -64,7 +64,7 @@ Deno.test("a page is told to start over after a restore, and that history is gon
     page.close();
   }));
 
-Deno.test("last looks for listed events over many pages, and says so if it has given up", async () => {
+Deno.test("follow({ last }) searches many pages for exposed events, and reports truncation at its limit", async () => {
   await using site = await Site.open();
   const room = site.entities.at(Rooms, "r");
   const say = (text: string) => site.run(room.send({ type: "say", text, user: "" }));

@@ -87,7 +87,7 @@ Deno.test("behind any body parser, a workflow gets the input that was sent", asy
   }
 });
 
-Deno.test("a body that is lost or ambiguous is never taken for another", async () => {
+Deno.test("the Node.js adapter rejects a body that middleware has consumed or made ambiguous", async () => {
   await using site = await open();
   const { request } = site.handlers();
   const drops = await site.listen(createServer((req, res) => bytesOf(req).then(() => request(req, res))));
@@ -116,7 +116,7 @@ Deno.test("the empty object that a parser leaves is not taken for a body that ot
   assertEquals([await site.start(port, "{}"), await site.start(port, "")], [{}, undefined]);
 });
 
-Deno.test("behind middleware that wraps the response and drops callbacks, an answer arrives whole", async () => {
+Deno.test("a response arrives complete behind middleware that wraps it and drops write callbacks", async () => {
   await using site = await open();
   const { request } = site.handlers();
   for (const hasRoom of [true, false]) {
@@ -135,7 +135,7 @@ Deno.test("behind middleware that wraps the response and drops callbacks, an ans
   }
 });
 
-Deno.test("an answer that a middleware has begun meanwhile is left alone", async () => {
+Deno.test("the Node.js adapter leaves a response alone if middleware has already started it", async () => {
   const cancelled = Promise.withResolvers<void>();
   const api = { fetch: () => Promise.resolve(new Response(new ReadableStream({ cancel: cancelled.resolve }))) };
   const { request } = nodeHandlers(api as never, { handleUpgrade() {} });
@@ -148,7 +148,7 @@ Deno.test("an answer that a middleware has begun meanwhile is left alone", async
   assertEquals(await site.start(port, ""), "503 Too slow");
 });
 
-Deno.test("a gateway leaves other sockets to the listeners before and after it, and refuses them if it is alone", async () => {
+Deno.test("a gateway leaves foreign WebSocket upgrades to other listeners, and refuses them if there are none", async () => {
   await using site = await open();
   const other = (name: string) => (request: IncomingMessage, socket: Socket) => {
     // It takes its time, as one does that checks a token.
@@ -165,7 +165,7 @@ Deno.test("a gateway leaves other sockets to the listeners before and after it, 
   assertEquals(await handshake(await site.listen(createServer().on("upgrade", upgrade)), "/", "chat"), "400 Refused");
 });
 
-Deno.test("with a path, a gateway takes only what is at it or below it", async () => {
+Deno.test("with the path option, a gateway handles only requests at or below that path", async () => {
   await using site = await open();
   const [api, admin] = [site.handlers({ path: "/api" }, "api"), site.handlers({ path: "/admin/" }, "admin")];
   const server = createServer((req, res) => api.request(req, res, () => admin.request(req, res)));

@@ -26,7 +26,7 @@ async function openJobs(): Promise<Site> {
   return site;
 }
 
-Deno.test("an input whose tags, group or priority would hold its workflow is refused, and leaves the key free", async () => {
+Deno.test("the gateway refuses a start with invalid tags, group or priority, and leaves the key unused", async () => {
   await using site = await openJobs();
   const job = site.page("ada").at("job", "1");
   const many = Object.fromEntries(Array.from({ length: 33 }, (_, n) => [n, ""]));
@@ -48,7 +48,7 @@ Deno.test("an input whose tags, group or priority would hold its workflow is ref
   assertEquals(await site.run(job.start(inputs[0] as never)), false);
 });
 
-Deno.test("a start by the server, or with an option that throws, still holds its workflow and loses no input", async () => {
+Deno.test("a server-side start with invalid tags, or a throwing option callback, holds the workflow and keeps its input", async () => {
   await using site = await openJobs();
   await site.run(site.entities.at(Jobs, "1").start({ tags: { a: "\0" } }));
   await site.run(site.page("ada").at("job", "2").start({ isBroken: true } as never));
@@ -56,7 +56,7 @@ Deno.test("a start by the server, or with an option that throws, still holds its
   for (const key of ["1", "2"]) assertEquals((await site.run(site.entities.at(Jobs, key).status())).kind, "held");
 });
 
-Deno.test("a key that leaves no room for the output of its workflow is refused, under any name of the kind", async () => {
+Deno.test("the gateway refuses a key that is too long for its workflow's output, under any exposed name", async () => {
   const allow = () => true;
   await using site = await Site.open({
     kinds: ({ expose, accept }) => ({

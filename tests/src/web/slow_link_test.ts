@@ -74,7 +74,7 @@ async function open(link: Partial<Network> = {}, limits: Partial<GatewayLimits> 
 
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
 
-Deno.test("a reply that needs longer than either side waits for a sign of life arrives whole, on one socket", async () => {
+Deno.test("a reply that downloads for longer than the heartbeat timeout arrives complete without a reconnect", async () => {
   await using it = await open({ down: 100 });
   // Some parts would end within a pair, and some begin like a part or a receipt.
   const text = "😀+-.".repeat(100_000) + "+".repeat(10_000);
@@ -85,7 +85,7 @@ Deno.test("a reply that needs longer than either side waits for a sign of life a
   assertEquals([it.page.wires.length, it.page.retries], [1, []]);
 });
 
-Deno.test("a message that needs as long arrives whole, and so do the calls that were sent behind it", async () => {
+Deno.test("a message that uploads for longer than the heartbeat timeout arrives complete, as do later calls", async () => {
   await using it = await open({ up: 100 }, { frameBytes: 1_000_000 });
   const text = "😀+-.".repeat(100_000) + "+".repeat(10_000);
   const call = it.page.at("board", "b").send({ type: "put", text }, { timeout: 60_000 });
@@ -95,7 +95,7 @@ Deno.test("a message that needs as long arrives whole, and so do the calls that 
   assertEquals([it.page.wires.length, it.page.retries], [1, []]);
 });
 
-Deno.test("a fast link that turns slow is kept, and calls pass between the parts of a long live reply", async () => {
+Deno.test("a socket survives a link that turns slow, and calls interleave with the chunks of a large live reply", async () => {
   await using it = await open({ down: 100_000, latencyMs: 5 });
   await it.put("b", "x".repeat(250_000));
   const replies = collect(it.page.at("board", "b").live({ type: "read" }));
@@ -113,7 +113,7 @@ Deno.test("a fast link that turns slow is kept, and calls pass between the parts
   assertEquals([it.page.wires.length, it.page.retries], [1, []]);
 });
 
-Deno.test("a long reply and the end of a stream do not mix with the parts of a long frame", async () => {
+Deno.test("a large reply and the end of a stream do not corrupt the chunks of another large frame", async () => {
   await using it = await open();
   await it.put("a", "a".repeat(100_000));
   await it.put("b", "b".repeat(100_000));
@@ -128,7 +128,7 @@ Deno.test("a long reply and the end of a stream do not mix with the parts of a l
 });
 
 for (const way of ["down", "up"] as const) {
-  Deno.test(`a long frame that begins its way ${way} just before a ping does not cost the socket`, async () => {
+  Deno.test(`a large frame that starts on the ${way}link just before a ping does not cause a reconnect`, async () => {
     await using it = await open({ [way]: 16 });
     const [board, text] = [it.page.at("board", "b"), "x".repeat(20_000)];
     if (way === "down") collect(board.live({ type: "read" }));
@@ -139,7 +139,7 @@ for (const way of ["down", "up"] as const) {
   });
 }
 
-Deno.test("frames that bunch up behind a long one do not count as too many", async () => {
+Deno.test("frames that queue up behind a large one do not trip the rate limit", async () => {
   await using it = await open({ up: 100 }, { framesPerSecond: 10 });
   const call = it.page.at("board", "b").send({ type: "put", text: "x".repeat(55_000) });
   const behind = numbers(40).map((n) => it.page.at("board", `${n}`).send({ type: "read" }));
@@ -163,7 +163,7 @@ Deno.test("calls that a slow uplink has no room for wait in the page, and time o
 });
 
 for (const [length, down] of [[100_000, 1_600], [2_000, 40]] as const) {
-  Deno.test(`live with ${length} characters at ${down} kbit/s is at most two replies behind, and so is a call`, async () => {
+  Deno.test(`live() with ${length} characters at ${down} kbit/s lags by at most two replies, and so does a call`, async () => {
     await using it = await open({ down });
     const mostMs = 2 * 8 * (length + 100) / down + 400;
     const changedAt = [it.site.clock.now()];
@@ -182,7 +182,7 @@ for (const [length, down] of [[100_000, 1_600], [2_000, 40]] as const) {
   });
 }
 
-Deno.test("streams share a slow link, and a call passes what they have not sent yet", async () => {
+Deno.test("streams share a slow link, and a call overtakes their unsent data", async () => {
   await using it = await open();
   const { site, page } = it;
   for (const n of numbers(100)) await it.put("log", `${n}`.padEnd(5_000));
@@ -209,7 +209,7 @@ Deno.test("streams share a slow link, and a call passes what they have not sent 
   assertEquals(page.retries, []);
 });
 
-Deno.test("a fast link with a long round trip is used in full", async () => {
+Deno.test("flow control uses the full bandwidth of a fast link with high latency", async () => {
   await using it = await open({ down: 16_000, latencyMs: 150 });
   for (const _ of numbers(100)) await it.put("log", "x".repeat(50_000));
   const events = collect(it.page.at("board", "log").follow());
@@ -219,7 +219,7 @@ Deno.test("a fast link with a long round trip is used in full", async () => {
 });
 
 for (const way of ["down", "up"] as const) {
-  Deno.test(`a link that dies on the way ${way} is given up by both sides, even within a long frame`, async () => {
+  Deno.test(`both sides close a socket whose ${way}link dies, even during a large frame`, async () => {
     await using it = await open({}, { sockets: 2 });
     await it.put("b", "x".repeat(100_000));
     const replies = collect(it.page.at("board", "b").live({ type: "read" }));
@@ -239,7 +239,7 @@ for (const way of ["down", "up"] as const) {
   });
 }
 
-Deno.test("calls to one key go one at a time, and those that never had their turn say so", async () => {
+Deno.test("calls to one key are sent one at a time, and those that time out in the queue say so", async () => {
   await using it = await open();
   const calls = [];
   for (const n of numbers(30)) {
@@ -257,7 +257,7 @@ Deno.test("calls to one key go one at a time, and those that never had their tur
   assertEquals(await it.site.run(it.page.at("board", "b").send({ type: "read" })), { version: 8, text: "7" });
 });
 
-Deno.test("a call is not sent when its time is all but over, so a line that is too long still makes progress", async () => {
+Deno.test("a call is not sent just before its timeout, so an overlong queue still makes progress", async () => {
   await using it = await open();
   const calls = [];
   for (const n of numbers(400)) {
@@ -287,7 +287,7 @@ Deno.test("a client that confirms nothing cannot make the gateway queue frames w
   assertEquals(wire.code, 4429);
 });
 
-Deno.test("parts and receipts that no client would send close the socket", async () => {
+Deno.test("invalid chunks and acknowledgements close the socket", async () => {
   await using it = await open();
   const codes = [];
   for (const messages of [["-"], Array(10).fill("+"), Array(2).fill("+".padEnd(40_000)), ["+".padEnd(65_537), "}"]]) {
@@ -302,7 +302,7 @@ Deno.test("parts and receipts that no client would send close the socket", async
   assertEquals(codes, [4400, 4413, 4413, 4413]);
 });
 
-Deno.test("an event stream that is not read keeps only one reply of a live question", async () => {
+Deno.test("an unread server-sent event stream buffers only one result of a live query", async () => {
   await using it = await open();
   const { body } = await it.site.http("GET", `board/b?live=${encodeURIComponent('{"type":"read"}')}`);
   const reader = body!.getReader();

@@ -20,7 +20,7 @@ const kinds = ({ expose, accept }: GatewayTools<GatewayUser>) => ({
   hidden: expose(Refunds, { allow: () => true, output: true }),
 });
 
-Deno.test("a page follows what a workflow shows and whether it waits, from any node, if that is listed", async () => {
+Deno.test("a page follows a workflow's progress and status from any node, if the status is exposed", async () => {
   await using site = new Site();
   await site.start("a", { kinds }, (entities) =>
     entities.host(Refunds, async (_, { show, tag, receive, step }) => {
@@ -59,7 +59,7 @@ Deno.test("a page follows what a workflow shows and whether it waits, from any n
   }
 });
 
-Deno.test("a workflow has no other live question", async () => {
+Deno.test("gateway() throws if a workflow exposes a live query other than status", async () => {
   await using site = await Site.open();
   const open = () =>
     openGateway(site.entities, {

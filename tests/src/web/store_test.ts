@@ -18,7 +18,7 @@ function watch<V>(store: StreamStore<V>): StreamState<V>[] & Disposable {
   return Object.assign(states, { [Symbol.dispose]: store.subscribe((state) => states.push(state)) });
 }
 
-Deno.test("a store has the value, the connection state and the error of each kind of stream", async () => {
+Deno.test("streamStore() exposes the value, connection status and error of each kind of stream", async () => {
   await using site = await Site.open();
   const page = site.page("ada");
   const room = page.at("room", "r");
@@ -56,7 +56,7 @@ Deno.test("a store has the value, the connection state and the error of each kin
   assertInstanceOf(all("error")[3], CallError);
 });
 
-Deno.test("a reset returns the value to the initial one, and items that arrive together are one change", async () => {
+Deno.test("streamStore() returns to its initial value on a reset, and batches items that arrive together", async () => {
   await using site = await Site.open();
   const room = site.entities.at(Rooms, "r");
   for (const text of ["a", "b", "c"]) await site.run(room.send({ ...say(text), user: "" }));
@@ -73,7 +73,7 @@ Deno.test("a reset returns the value to the initial one, and items that arrive t
   }
 });
 
-Deno.test("a store opens its stream for as long as it has subscribers, and keeps it if they return at once", async () => {
+Deno.test("streamStore() keeps its stream open while it has subscribers, and across an immediate resubscribe", async () => {
   const log: string[] = [];
   const store = streamStore(() =>
     new ReadableStream({ start: (out) => (log.push("open"), out.enqueue(1)), cancel: () => void log.push("cancel") })
@@ -96,7 +96,7 @@ Deno.test("a store opens its stream for as long as it has subscribers, and keeps
   assertEquals([log, store.getSnapshot()], [["open", "cancel"], first]);
 });
 
-Deno.test("a refusal, a reducer that throws and a missing reducer fail the store", async () => {
+Deno.test("streamStore() fails on a refused stream, a throwing reducer or a missing reducer", async () => {
   await using site = await Site.open();
   const page = site.page("ada");
   await site.run(page.at("room", "r").send(say("one")));
@@ -112,7 +112,7 @@ Deno.test("a refusal, a reducer that throws and a missing reducer fail the store
   await fails(streamStore(() => page.at("room", "r").follow()), "pass a reducer");
 });
 
-Deno.test("a reducer that changes its value fails the store, and leaves the initial value as it was", async () => {
+Deno.test("streamStore() fails if the reducer mutates its value, and leaves the initial value unchanged", async () => {
   // deno-lint-ignore no-explicit-any
   const cases: [() => unknown, (value: any, item: number) => unknown][] = [
     [() => [], (list, item) => (list.push(item), list)],
@@ -135,7 +135,7 @@ Deno.test("a reducer that changes its value fails the store, and leaves the init
   assertEquals([states.at(-1)!.value, states.at(-1)!.status], [[1], "failed"]);
 });
 
-Deno.test("retry() starts a store again whose token was refused, and leaves a working one alone", async () => {
+Deno.test("retry() restarts a stream store whose token was refused, and leaves a working one alone", async () => {
   await using site = await Site.open();
   let token = "ada";
   const page = site.page(() => Promise.resolve(token));

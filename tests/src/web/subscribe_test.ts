@@ -14,7 +14,7 @@ async function open(): Promise<Site> {
   return site;
 }
 
-Deno.test("a page and its store get what is published, and start over after a lost connection", async () => {
+Deno.test("subscribe() and its stream store get published values, and reset after a lost connection", async () => {
   await using site = await open();
   const page = site.page("ada");
   const seen = read(page.at("board", "a").subscribe());
@@ -30,7 +30,7 @@ Deno.test("a page and its store get what is published, and start over after a lo
   assertEquals(seen, ["reset", 1, new Date(2), "reset", 3, 4]);
 });
 
-Deno.test("a page subscribes only where that is listed and allowed, and gets no errors of the server", async () => {
+Deno.test("subscribe() works only where it is exposed and allowed, and leaks no server errors", async () => {
   await using site = await open();
   const page = site.page("ada");
   const reader = (kind: string, key: string) => page.at(kind, key).subscribe().getReader();

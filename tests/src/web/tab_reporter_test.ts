@@ -49,7 +49,7 @@ function test(
   });
 }
 
-test("an actor hears of each tab at once, and of a closed one within 5 s", async ({ site, spy, join }) => {
+test("onPresence is called immediately for a new tab, and within 5 s for a closed one", async ({ site, spy, join }) => {
   for (const page of [await join("ada"), await join("bob", "guest"), await join("ada")]) {
     page.close();
     await site.clock.advance(5_000);
@@ -57,7 +57,7 @@ test("an actor hears of each tab at once, and of a closed one within 5 s", async
   assertEquals(spy.lists, ["ada", "ada,guest bob", "ada,guest bob,ada", "guest bob,ada", "ada", ""]);
 });
 
-test("cursors, reloads, lost sockets, second readers and watchers call no handler", async ({ site, spy, join }) => {
+test("onPresence is not called for setPresence(), reloads, lost sockets, second readers or watchers", async ({ site, spy, join }) => {
   const [ada, bob] = [await join("ada"), await join("bob")];
   await site.run(bob.at("table", "t").setPresence("ada"));
   enter(bob);
@@ -71,7 +71,7 @@ test("cursors, reloads, lost sockets, second readers and watchers call no handle
   assertEquals(spy.lists, ["ada", "ada,bob"]);
 });
 
-test("the pages of a gateway that closes have longer to come back", async ({ site, spy, join }) => {
+test("pages of a closing gateway get a longer grace period before they leave the presence list", async ({ site, spy, join }) => {
   await join("ada");
   await site.run(site.api.close());
   await site.clock.advance(9_000);
@@ -83,7 +83,7 @@ test("the pages of a gateway that closes have longer to come back", async ({ sit
   assertEquals(spy.lists, ["ada", ""]);
 });
 
-test("1,000 users who join within a second cause at most 20 turns, and more make the list incomplete", async ({ site, spy }) => {
+test("1,000 users who join within a second cause at most 20 onPresence calls, and more mark the list incomplete", async ({ site, spy }) => {
   const wires = await Promise.all(Array.from({ length: 1_002 }, (_, n) => site.socket(`${n}`)));
   // Older clients name no tab, and the same name does not make two users one.
   const frames = [undefined, "same"].map((tab) => ({ op: "presence", n: 1, kind: "table", key: "t", tab }));
@@ -96,7 +96,7 @@ test("1,000 users who join within a second cause at most 20 turns, and more make
   assertEquals([spy.lists.at(-2)!.split(",").length, spy.lists.at(-1)], [1_000, "more than 1000"]);
 });
 
-test("a burst of pages that call at once is known before its calls, by few notices", async ({ site, spy }) => {
+test("a burst of joining pages reaches onPresence in few batches, before their calls", async ({ site, spy }) => {
   const calls = [];
   for (let n = 0; n < 100; n++) {
     calls.push(lastList(enter(site.page(`${n}`))).then((list) => `${list}`.split(",").includes(`${n}`)));
@@ -106,12 +106,12 @@ test("a burst of pages that call at once is known before its calls, by few notic
   assertLess(spy.lists.length, 7);
 });
 
-test("a call waits for a presence that is slow to be checked, under any name of the kind", async ({ site }) => {
+test("a call waits for the slow authorization of its page's presence, under any exposed name", async ({ site }) => {
   slowCheck = new Promise((resolve) => site.clock.schedule(3_000, resolve));
   assertEquals(await site.run(lastList(enter(site.page("ada"), "slow"))), "ada");
 });
 
-test("a call whose presence was cut off before it opened is handled only when both come again", async ({ site, spy }) => {
+test("if the socket drops before presence opens, a call is handled only after both are resent", async ({ site, spy }) => {
   slowCheck = new Promise((resolve) => site.clock.schedule(3_000, resolve));
   const page = enter(site.page("ada"), "slow");
   const call = lastList(page);
@@ -122,7 +122,7 @@ test("a call whose presence was cut off before it opened is handled only when bo
   assertEquals(await site.run(call), "ada");
 });
 
-test("a page that closes right after its call is still known first", async ({ site, spy, join }) => {
+test("onPresence sees a page before its call, even if the page closes right after calling", async ({ site, spy, join }) => {
   await join("ada");
   enter(site.page("bob"));
   await site.clock.advance(10);
@@ -135,7 +135,7 @@ test("a page that closes right after its call is still known first", async ({ si
   assertEquals([spy.lists.at(-1), spy.calls], ["ada,bob,eve", 1]);
 });
 
-test("no call waits for a notice if its page has not entered, is known, or calls another actor", async ({ site, join }) => {
+test("a call does not wait for onPresence if its page has not joined, is already known, or calls another actor", async ({ site, join }) => {
   const ada = await join("ada");
   const atOnce = async (call: Promise<unknown>) => (await site.clock.advance(25), Promise.race([call, "waits"]));
   assertEquals([await atOnce(lastList(ada)), await atOnce(lastList(enter(site.page("bob"))))], ["ada", "ada,bob"]);
@@ -148,7 +148,7 @@ test("no call waits for a notice if its page has not entered, is known, or calls
   assertEquals(await site.run(waiting), "ada,bob,eve");
 });
 
-Deno.test("a handler that keeps failing holds no call back, not even for its pauses", async () => {
+Deno.test("an onPresence handler that keeps failing delays no call, even during its backoff", async () => {
   using _log = recordLog();
   await using site = new Site();
   const spy = new Spy();
@@ -162,7 +162,7 @@ Deno.test("a handler that keeps failing holds no call back, not even for its pau
   assertEquals([await Promise.race([call, "waits"]), page.retries], ["ada,bob", []]);
 });
 
-Deno.test("a call waits while the store refuses the list or its notice", async () => {
+Deno.test("a call waits while the store rejects the commit of the presence list or of onPresence", async () => {
   using _log = recordLog();
   for (const refused of [1, 2]) {
     const [store, spy] = [new FaultyStore(new MemoryStore()), new Spy()];
@@ -177,7 +177,7 @@ Deno.test("a call waits while the store refuses the list or its notice", async (
   }
 });
 
-Deno.test("a page that was given up while its gateway was cut off is known again before its next call", async () => {
+Deno.test("a page whose presence expired during a partition is present again before its next call", async () => {
   using _log = recordLog();
   const [replicas, spy] = [new Replicas(), new Spy()];
   const { sim } = replicas;
@@ -192,7 +192,7 @@ Deno.test("a page that was given up while its gateway was cut off is known again
   assertEquals(await sim.run(call), "ada");
 });
 
-test("a hidden page leaves at once, stays away until it is shown, and listens no longer than its client", async ({ site, spy, join }) => {
+test("a page leaves on pagehide and returns on pageshow, and its listeners end with the client", async ({ site, spy, join }) => {
   const page = await join("ada");
   const fire = (type: string) => page.window.dispatchEvent(new Event(type));
   fire("pageshow");
@@ -222,7 +222,7 @@ for (const types of [["pagehide", "visibilitychange"], ["visibilitychange", "pag
   });
 }
 
-Deno.test("nobody leaves or doubles through kills and a rolling deployment, until all gateways are lost", async () => {
+Deno.test("presence neither drops nor duplicates users through kills and a rolling deployment, until all gateways are lost", async () => {
   const [replicas, spy] = [new Replicas(), new Spy()];
   const { sim } = replicas;
   let at = "a";
@@ -249,7 +249,7 @@ Deno.test("nobody leaves or doubles through kills and a rolling deployment, unti
   assert(await sim.until(() => spy.lists.at(-1) === "", 20_000) >= 10_000);
 });
 
-Deno.test("nobody leaves while the database is away, or the actor's node stands still or is cut off", async (t) => {
+Deno.test("presence drops no user during a database outage, or while the actor's node is paused or partitioned", async (t) => {
   const faults: Record<string, (sim: Replicas["sim"]) => { heal(): void } | void> = {
     "database": (sim) => sim.partition(["owner", "front"], ["store"]),
     "pause": (sim) => sim.pause("owner", 40_000),
@@ -272,7 +272,7 @@ Deno.test("nobody leaves while the database is away, or the actor's node stands 
   }
 });
 
-Deno.test("a handler that pages could call, or that would never be called, is refused", async () => {
+Deno.test("gateway() throws for an onPresence handler that pages could call, or that would never be called", async () => {
   await using entities = await Entities.open();
   const wrong: [(accepted: unknown) => object, string][] = [
     [(present) => ({ send: { present } }), "pages must not call it"],
@@ -290,7 +290,7 @@ Deno.test("a handler that pages could call, or that would never be called, is re
   }
 });
 
-Deno.test("a kind in memory is logged, and takes the calls of those who enter", async () => {
+Deno.test("onPresence on an in-memory kind logs a warning, and calls still work", async () => {
   using log = recordLog();
   await using site = await Site.open({
     kinds: ({ expose, accept }) => ({

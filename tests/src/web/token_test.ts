@@ -6,7 +6,7 @@ import { Site } from "./site.ts";
 const NO_TOKEN = "Cannot get a token: the function has given no answer";
 const SAY = { type: "say", text: "Hi" } as const;
 
-Deno.test("a token that never arrives is asked for again, on the first socket and on a later one", async () => {
+Deno.test("the client calls a hanging token function again, on the first connection and on a reconnect", async () => {
   await using site = await Site.open();
   let hangs = 1;
   const page = site.page(() => hangs-- > 0 ? new Promise(() => {}) : Promise.resolve("ada"));
