@@ -62,7 +62,7 @@ Deno.test("Shards of several kinds are taken, scanned and released in a few stat
     assertEquals([written, read, moved, released], [1, 1, 1, 1]);
   }));
 
-Deno.test("A duplicate, a refused row and a lost claim cost the other shards of a commit no further statement", () =>
+Deno.test("A duplicate, a rejected row or a fenced shard in a batched commit costs the other shards no extra statement", () =>
   counting(async ({ engine }, count) => {
     const all = await taken(engine, 11);
     const [duplicate, handled, refused, fenced] = [all[0]!, all[3]!, all[4]!, all[10]!];
@@ -123,7 +123,7 @@ Deno.test("Large actors that are read at once arrive in several bounded replies"
     assertLessOrEqual(statements, 4);
   }));
 
-Deno.test("Every sort of page is whole with a long text in it, and ends where its texts fill it", () =>
+Deno.test("Every paged read returns long texts intact, and ends a page at its size limit", () =>
   inStore(async ({ engine, run, schema }) => {
     const lengths = [5, 2_000, PAGE_LENGTH / 2, 5, PAGE_LENGTH / 2];
     const name = 'a", \\b';
@@ -155,7 +155,7 @@ Deno.test("An idempotency key with half of a surrogate pair finds its answer", (
     assertEquals((await shard.answered(stream, "\ud800"))?.answer, "1");
   }));
 
-Deno.test("A claim of another timeline stores nothing, confirms nothing and moves no cursor", () =>
+Deno.test("A shard claim from another PostgreSQL timeline cannot commit, confirm ownership or move a cursor", () =>
   inStore(async ({ engine }) => {
     const { shard, claim, stream } = (await taken(engine, 1))[0]!;
     const old = { ...claim, timeline: "earlier" };

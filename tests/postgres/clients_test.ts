@@ -23,7 +23,7 @@ const CONFIGURED: Readonly<Record<string, (url: string) => TestClient>> = {
 };
 
 for (const [name, client] of Object.entries(CONFIGURED)) {
-  Deno.test(`The program's transforms and type parsers change nothing (${name})`, () =>
+  Deno.test(`The client's custom transforms and type parsers do not affect the store (${name})`, () =>
     inStore(async ({ engine }) => {
       const writer = await Writer.of(engineIn(engine));
       assertEquals(await writer.write(turn("k/a", { state: state("1"), events: [event(1)] })), "stored");
@@ -33,7 +33,7 @@ for (const [name, client] of Object.entries(CONFIGURED)) {
     }, { client }));
 }
 
-Deno.test("A client that changes values or errors is refused, and so is a transaction", async () => {
+Deno.test("PostgresStore.open() rejects a transaction, and a client that alters values or errors", async () => {
   await using owner = postgresJs(serverUrl());
   const sql = owner.client as postgres.Sql;
   const changing = (change: (rows: Promise<readonly unknown[]>) => Promise<readonly unknown[]>): PostgresJsClient => ({
@@ -49,7 +49,7 @@ Deno.test("A client that changes values or errors is refused, and so is a transa
   await assertRejects(() => sql.begin(open), TypeError, "Cannot use a transaction");
 });
 
-Deno.test("PostgresStore.open() does not repeat a password that it is given", async () => {
+Deno.test("PostgresStore.open() does not include a password in its error", async () => {
   const url = "postgres://shop:secret@127.0.0.1:1/shop";
   for (const given of [url, new URL(url), [url], { password: "secret" }, () => "secret"]) {
     const { message } = await assertRejects(() => PostgresStore.open(given as never), TypeError);
@@ -59,7 +59,7 @@ Deno.test("PostgresStore.open() does not repeat a password that it is given", as
 });
 
 for (const version of ["current", "without getTransactionStatus()"]) {
-  Deno.test(`A commit does not count inside a transaction that the program has left open (npm:pg, ${version})`, () =>
+  Deno.test(`A commit is not acknowledged inside a transaction that the application left open (npm:pg, ${version})`, () =>
     inStore(async ({ engine, client }) => {
       const shard = engine.shard("k", 0);
       const claim = (await shard.take("a")).claim!;
@@ -74,7 +74,7 @@ for (const version of ["current", "without getTransactionStatus()"]) {
     }, { client: (url) => pgPool(url, { max: 1 }) }));
 }
 
-Deno.test("A commit does not count inside the transaction of a program with one connection (npm:postgres)", () =>
+Deno.test("A commit is not acknowledged inside the application's transaction on a single connection (npm:postgres)", () =>
   inStore(async ({ engine, run }) => {
     const shard = engine.shard("k", 0);
     const claim = (await shard.take("a")).claim!;

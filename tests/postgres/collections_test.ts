@@ -7,14 +7,14 @@ import { behindPgBouncer, hasPgBouncer } from "./pgbouncer.ts";
 const MESSAGES = isLong ? 1_500 : 40;
 
 for (const [name, client] of Object.entries(CLIENTS)) {
-  Deno.test(`Collections equal a Map through failed and lost commits (${name})`, () =>
+  Deno.test(`A Collection behaves like a Map through failed and lost commits (${name})`, () =>
     inStore(({ store }) => checkOnDatabase(store, name.length, MESSAGES), { client, shards: 4 }));
 
   const pooled = name === "npm:postgres"
     ? (url: string) => postgresJs(url, { prepare: false, "max_pipeline": 1 })
     : client;
   Deno.test({
-    name: `Collections equal a Map behind PgBouncer (${name})`,
+    name: `A Collection behaves like a Map behind PgBouncer (${name})`,
     ignore: !hasPgBouncer || !isLong,
     fn: () =>
       behindPgBouncer(

@@ -73,7 +73,7 @@ Deno.test("The command line reads, changes and backs up a store, also while no n
   assertMatch(await Deno.readTextFile(`${folder.path}/shop.jsonl`), /"key":"ada","state":\{"cents":7/);
 });
 
-Deno.test("A kind without a release has the type that its data shows, or none", () =>
+Deno.test("`cinema list` infers the type of a kind without a release record from its data, or shows unknown", () =>
   inStore(async ({ store, schema, run }) => {
     await withWorker(store, fillShop);
     await run(`delete from "${schema}".release`);

@@ -20,7 +20,7 @@ Deno.test("compact() removes the replies that have expired, and no others", () =
     assertEquals([...await run(`select id from "${schema}".answered`) as object[]], [{ id: "new" }]);
   }));
 
-Deno.test("A process removes what a short-lived one has deleted, also of a kind that it does not host", () =>
+Deno.test("A process purges the data that a short-lived process deleted, even for a kind that it does not host", () =>
   inStore(async ({ store, schema, run }) => {
     const signal = AbortSignal.timeout(HANG_MS);
     const Mails = workflow("mail", (_to: string, { step }) => step("send", () => {}));

@@ -26,7 +26,7 @@ const isStored: Readonly<Record<Fate, boolean>> = { unsent: false, unanswered: t
 
 for (const [at, [name, client]] of Object.entries(CLIENTS).entries()) {
   for (const fate of isLong ? FATES : FATES.filter((_, index) => index % 2 === at)) {
-    Deno.test(`A commit whose connection dies is settled: ${fate} (${name})`, async () => {
+    Deno.test(`The outcome of a commit whose connection dies is resolved: ${fate} (${name})`, async () => {
       await using proxy = new PostgresProxy(serverUrl());
       await inStore(async ({ engine }) => {
         const { shard, claim } = await claimIn(engine);
@@ -53,7 +53,7 @@ const BEHIND: Readonly<Record<string, string>> = {
 };
 
 for (const [what, row] of Object.entries(BEHIND)) {
-  Deno.test(`A commit that is cut off by a failover does not build on what the replica lacks: ${what}`, async () => {
+  Deno.test(`A commit interrupted by a failover reports lost changes if the replica lacks ${what}`, async () => {
     await using proxy = new PostgresProxy(serverUrl());
     await inStore(({ store, run, schema }) =>
       live(store, async (entities) => {
@@ -73,7 +73,7 @@ for (const [what, row] of Object.entries(BEHIND)) {
   });
 }
 
-Deno.test("An error of a connection of npm:pg, in the moment in which the store gets it, does not end the process", () =>
+Deno.test("An npm:pg connection error during checkout from the pool does not crash the process", () =>
   inStore(async ({ client, engine }) => {
     let errors = 0;
     const pool = client as unknown as { once(event: string, listener: (client: EventEmitter) => void): void };

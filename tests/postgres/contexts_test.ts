@@ -112,12 +112,12 @@ async function contextsOn(store: string): Promise<Record<string, unknown[]>> {
   return Object.fromEntries(Object.entries(seen).map(([what, contexts]) => [what, [...contexts]]));
 }
 
-Deno.test("no background work has the context of a request, on PostgreSQL", async () => {
+Deno.test("background work does not inherit a request's async context, on PostgreSQL", async () => {
   await using database = await newDatabase();
   assertEquals(await contextsOn(database.url), EXPECTED);
 });
 
-Deno.test("no background work has the context of a request, on SQLite", async () => {
+Deno.test("background work does not inherit a request's async context, on SQLite", async () => {
   await using stack = new AsyncDisposableStack();
   const folder = stack.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
   assertEquals(await contextsOn(`${folder}/app.db`), EXPECTED);

@@ -49,7 +49,7 @@ Deno.test("In an outage every load fails after one time-out, however many there 
   }));
 
 for (const size of [2, 10]) {
-  Deno.test(`Statements that wait for a lock are not multiplied, and leave the heartbeat free (pool of ${size})`, () => {
+  Deno.test(`Statements blocked by a lock do not pile up or block the heartbeat (pool of ${size})`, () => {
     let waiting = 0;
     let isLocked = true;
     const run: Run = (text, [starts]) => {
@@ -101,7 +101,7 @@ const FAILURES: readonly [error: object, outcome: string][] = [
   [{ code: "22021" }, "refused"],
 ];
 
-Deno.test("Only an error that is known to leave no effect counts as not stored", async () => {
+Deno.test("A commit counts as not stored only if its error is known to have had no effect", async () => {
   for (const [fields, outcome] of FAILURES) {
     await withServer(() => Promise.reject(Object.assign(new Error(), fields)), async (engine, clock) => {
       const [{ kind }] = await Promise.all([commitTo(engine), clock.advance(1)]);
@@ -110,7 +110,7 @@ Deno.test("Only an error that is known to leave no effect counts as not stored",
   }
 });
 
-Deno.test("A process that was too busy to hear an answer does not blame the server", async () => {
+Deno.test("A reply delayed by a blocked event loop does not count as a server timeout", async () => {
   const clock = new ManualClock();
   let blockedMs = 0;
   const busy: Clock = {

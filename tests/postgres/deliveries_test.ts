@@ -31,7 +31,7 @@ Deno.test("An overdue timer comes after an earlier tell of another shard, and bo
     assertEquals(await entities.at(Scripts, "order").send({ type: "notes" }), ["PAID", "EXPIRED"]);
   }));
 
-Deno.test("A projection holds a compaction back until it is retired, and a later one is told once what it misses", () =>
+Deno.test("A projection blocks compaction until it is retired, and a later projection reports the missing events once", () =>
   inStore(({ store }) =>
     live(store, async (entities) => {
       const events = Array.fromAsync(entities.events);

@@ -66,7 +66,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
     ));
 }
 
-Deno.test("Projections go on in SQLite where they were in the shards of PostgreSQL", () =>
+Deno.test("Projections resume from their PostgreSQL cursors after an import into SQLite", () =>
   inFolder((folder) =>
     inStore(async ({ store }) => {
       await inLife(store, async (entities) => {
@@ -84,7 +84,7 @@ Deno.test("Projections go on in SQLite where they were in the shards of PostgreS
     }, { shards: 4 })
   ));
 
-Deno.test("An export shows one moment, comes in bounded pieces, and ends with its store", () =>
+Deno.test("export() streams a consistent snapshot in bounded chunks, and fails when the store closes", () =>
   inStore(async ({ store, run, schema }) => {
     await run(
       `insert into "${schema}".state select 'k/' || n, 0, 0, '', to_json(repeat('x', (n % 200 = 0)::int * 900000))

@@ -19,7 +19,7 @@ for (const [sentence, check] of GUARANTEES) {
   }
 }
 
-Deno.test("A key that is too long for an index of PostgreSQL is refused with a reason, and nothing else with it", () =>
+Deno.test("A key too long for a PostgreSQL index is rejected with the reason, without failing other messages", () =>
   inStore(({ store }) =>
     live(store, async (entities) => {
       // What repeats itself would be compressed.
@@ -49,7 +49,7 @@ Deno.test("A process without a cluster ends when another one uses its store", ()
       }, clock), clock);
   }));
 
-Deno.test("A table that was changed by hand refuses changes with a reason, and works again when it is as it was", () =>
+Deno.test("Changes fail with a clear error after a table is altered by hand, and succeed once that is reverted", () =>
   inStore(({ store, run, schema }) =>
     live(store, async (entities) => {
       const ada = entities.at(Kept, "ada");

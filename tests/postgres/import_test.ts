@@ -48,7 +48,7 @@ const STATE = `${ADA},"state":{"total":1},"seq":0,"version":0}`;
 const event = (seq: number): string => `${ADA},"event":"added","seq":${seq},"at":0,"version":0,"data":{"n":1}}`;
 const END = '{"end":true}';
 
-Deno.test("PostgresStore.import() stores nothing where a line is wrong, and names it", () =>
+Deno.test("PostgresStore.import() stores nothing if a line is invalid, and names the line", () =>
   inStore(async ({ store, engine, run, schema }) => {
     await live(store, (entities) => entities.at(Kept, "known").send(add(3)), clock);
     await assertRefusesDamage(store);
@@ -79,7 +79,7 @@ Deno.test("PostgresStore.import() takes a compressed export, with the versions a
 Deno.test("PostgresStore.import() keeps the order of a kind's releases", () =>
   inStore(({ store, engine }) => assertMergesReleases(store, engine)));
 
-Deno.test("PostgresStore.import() is refused while a process uses the store: it would know nothing of what came", () =>
+Deno.test("PostgresStore.import() is refused while a process uses the store", () =>
   inStore(({ store }) =>
     live(store, async () => {
       const { reason } = await assertRejects(() => store.import(streamOf([START, STATE, END])), StoreError);
@@ -87,7 +87,7 @@ Deno.test("PostgresStore.import() is refused while a process uses the store: it 
     }, clock)
   ));
 
-Deno.test("PostgresStore.import() fails if a server crash takes its lines, but not if only an answer is lost", () =>
+Deno.test("PostgresStore.import() fails if a server crash loses its staged lines, but not if only a reply is lost", () =>
   inStore(async ({ client, engine, run, schema }) => {
     /** Imports Ada. `finish` stands in for the statement that moves the lines into the tables. */
     const importWith = async (finish: (send: () => Promise<readonly unknown[]>) => Promise<readonly unknown[]>) => {

@@ -75,15 +75,15 @@ async function callWithEachClient(url: string): Promise<void> {
   }
 }
 
-Deno.test("A call commits with a transaction of any client, and a pool is refused", () =>
+Deno.test("A Caller's call commits with a transaction of any client, and a pool is refused", () =>
   callWithEachClient(serverUrl()));
 
 Deno.test(
-  { name: "So it does behind PgBouncer", ignore: !isLong || !hasPgBouncer },
+  { name: "A Caller's call commits with any client's transaction behind PgBouncer", ignore: !isLong || !hasPgBouncer },
   () => behindPgBouncer(serverUrl(), callWithEachClient),
 );
 
-Deno.test("JSON that was encoded twice is reported as an input, and refused as a message", async () => {
+Deno.test("Double-encoded JSON raises a notice in SQL start(), and an error in SQL tell()", async () => {
   await using shop = await Shop.open();
   const notices: string[] = [];
   await using sql = postgres(serverUrl(), { onnotice: ({ message }) => void notices.push(message!) });

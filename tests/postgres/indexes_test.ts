@@ -10,7 +10,7 @@ import { isLong, newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 // Its nodes wait for timeouts in real time.
 if (isLong) {
-  Deno.test("a query equals a scan of all actors, on two nodes", async () => {
+  Deno.test("an index query matches a scan of all actors, on two nodes", async () => {
     using _log = recordLog();
     await using server = postgresJs(serverUrl());
     await forSeeds(3, async (random) => {
@@ -33,7 +33,7 @@ Deno.test("compact() erases the entries of deleted actors and of removed indexes
   await checkErasure(store, async () => JSON.stringify(await server.run(`select key, text from "${schema}".item`)));
 });
 
-Deno.test("the longest entry fits, even if it cannot be compressed", async () => {
+Deno.test("the longest allowed index entry fits into PostgreSQL even if it is incompressible", async () => {
   await using server = postgresJs(serverUrl());
   await using store = await PostgresStore.open(server.client, { schema: newSchema(), shards: 2 });
   const customer = String.fromCharCode(...Array.from({ length: 664 }, (_, n) => 0x4e00 + n * n * 31 % 20_011));

@@ -11,17 +11,18 @@ import { hang, Jobs } from "../src/durable/workflow/jobs.ts";
 import { resultOf, withBooks } from "./books.ts";
 import { inStore } from "./clients.ts";
 
-Deno.test("A stored queue with a pause and group rates continues", () =>
+Deno.test("A paused queue with group rates in a stored fixture resumes", () =>
   inStore(({ store }) => assertPausedQueueContinues(store)));
 
-Deno.test("A stored queue with a concurrency continues", () =>
+Deno.test("A queue with a concurrency limit in a stored fixture resumes", () =>
   inStore(({ store }) => assertConcurrencyContinues(store)));
 
-Deno.test("Stored jobs that were admitted ahead continue", () => inStore(({ store }) => assertAheadContinues(store)));
+Deno.test("Pre-admitted jobs in a stored fixture resume", () => inStore(({ store }) => assertAheadContinues(store)));
 
-Deno.test("Stored jobs that stood aside continue", () => inStore(({ store }) => assertStandstillContinues(store)));
+Deno.test("Jobs in a stored fixture that yielded their slot during a shard drain resume", () =>
+  inStore(({ store }) => assertStandstillContinues(store)));
 
-Deno.test("A plain close lets no waiting step begin, although its shards close one after the other", () =>
+Deno.test("close() without a timeout starts no waiting step while the shards close one by one", () =>
   inStore(async ({ store }) => {
     await using system = new ActorSystem();
     const entities = await Entities.open(system, { store });
@@ -34,7 +35,7 @@ Deno.test("A plain close lets no waiting step begin, although its shards close o
     assertEquals(begun.length, 1);
   }));
 
-Deno.test("A transaction has a result if and only if it has committed, whenever its hook throws", () =>
+Deno.test("A transaction has a result if and only if it has committed, whenever steps.around throws", () =>
   withBooks(async ({ store, all: { postgres: { database, run } }, insert, rows }) => {
     await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store });

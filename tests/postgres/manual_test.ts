@@ -41,7 +41,7 @@ Deno.test("the programs of the manual and the examples of Caller run on PostgreS
   }
 });
 
-Deno.test("the other examples that need PostgreSQL run", async (t) => {
+Deno.test("the doc examples that need PostgreSQL but no Caller run", async (t) => {
   await using database = await newDatabase();
   const folder = await Deno.makeTempDir();
   try {
@@ -57,7 +57,7 @@ Deno.test("the other examples that need PostgreSQL run", async (t) => {
   }
 });
 
-Deno.test("the recipe for a mirror writes the latest state, and replaces no newer row", async () => {
+Deno.test("the mirror table recipe writes the latest state and overwrites no newer row", async () => {
   await using database = await newDatabase();
   const [, recipe] = /## A mirror[^]*?```ts ignore\n([^]*?)```/.exec(
     await readText("examples/guide/recipes.md"),

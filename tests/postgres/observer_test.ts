@@ -6,7 +6,7 @@ import { client, TOKEN } from "../cluster/observer/client.ts";
 import { isLong } from "./clients.ts";
 import { Echoes, Logs, Shop, until } from "./inbox_shop.ts";
 
-Deno.test("The observer shows a refused row of the inbox, refuses a key beyond the index, and exports", async () => {
+Deno.test("The observer shows a rejected inbox row, rejects a key too long to index, and exports the store", async () => {
   await using shop = await Shop.open();
   await using node = await shop.node();
   using page = observer(node.entities.system, { token: TOKEN, admin: true });

@@ -7,7 +7,7 @@ import { inStore } from "./clients.ts";
 const KEYS = ["ada", "bob", "cy", "dan"];
 
 for (const isAwaited of [true, false]) {
-  Deno.test(`Shards that a projection has never seen open keep their events for it (caught up: ${isAwaited})`, () =>
+  Deno.test(`Events are retained for a projection in shards that it has never read (caught up: ${isAwaited})`, () =>
     inStore(async ({ store }) => {
       const clock = systemClock as ManualClock;
       await live(store, async (entities) => {

@@ -86,7 +86,7 @@ const BUILDERS: Record<string, (books: Books) => Uses<unknown>> = {
 };
 
 for (const [name, usesOf] of Object.entries(BUILDERS)) {
-  Deno.test(`With ${name}, a query that is running holds the workflow, and one that never ran is reported`, () =>
+  Deno.test(`With ${name}, an unawaited running query holds the workflow, and one that never ran is reported`, () =>
     withBooks(async (books) => {
       const { database, right, forget, read, write } = usesOf(books);
       let late: (() => PromiseLike<unknown>) | undefined;
@@ -111,7 +111,7 @@ for (const [name, usesOf] of Object.entries(BUILDERS)) {
     }));
 }
 
-Deno.test("The result of a query of pg is a result of a transaction or a step, also through Drizzle", () =>
+Deno.test("A transaction or step can return an npm:pg query result, also through Drizzle", () =>
   withBooks(async ({ store, schema, pool, insert, rows }) => {
     const [db, ledger] = [overPg(pool), pgSchema(schema).table("ledger", { what: text() })];
     const orm: Database<Pick<typeof db, "update">> = (run) =>
@@ -128,7 +128,7 @@ Deno.test("The result of a query of pg is a result of a transaction or a step, a
     assertEquals(await rows(), ["changed"]);
   }));
 
-Deno.test("Knex is refused with its wrapper shown, and works in that wrapper", () =>
+Deno.test("transaction() rejects bare Knex with an error that shows a wrapper, and works with that wrapper", () =>
   withBooks(async ({ store, schema, rows }) => {
     await using stack = new AsyncDisposableStack();
     const knex = stack.adopt(knexOf({ client: "pg", connection: serverUrl() }), (knex) => knex.destroy());

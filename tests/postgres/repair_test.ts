@@ -9,7 +9,7 @@ import { sharedStoreOf } from "../src/durable/engines.ts";
 import { Cart, Carts, repairStory } from "../src/durable/repair/repairs.ts";
 import { inStore } from "./clients.ts";
 
-Deno.test("An operator finds and repairs troubles, and a check of new code takes no shard and adds no release", () =>
+Deno.test("An operator repairs failing deliveries, and checkHistories() takes no shard and records no release", () =>
   inStore(async ({ store }) => {
     await using system = new ActorSystem({ onUnobservedFailure: () => {} });
     await using entities = await Entities.open(system, { store });

@@ -9,7 +9,8 @@ import { inStore, serverUrl } from "./clients.ts";
 
 const Posts = workflow("post", (n: number, { step }) => step("publish", () => n));
 
-Deno.test("Stored reruns and delays continue", () => inStore(({ store }) => assertRerunsContinue(store)));
+Deno.test("Reruns and delayed starts in a stored fixture resume", () =>
+  inStore(({ store }) => assertRerunsContinue(store)));
 
 Deno.test("A Caller and the command line get the result of their own start, not that of the run before", () =>
   inStore(async ({ store, schema }) => {

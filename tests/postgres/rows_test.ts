@@ -33,7 +33,7 @@ Deno.test("Large rows are read in pages, and housekeeping removes all detached r
     assertEquals([await count("collection"), await count("item")], [1, 2]);
   }));
 
-Deno.test("No collection is written while a node of an earlier release lives, and it stays out afterwards", () =>
+Deno.test("Collection writes are refused while a node of an older release is alive, and lock it out afterwards", () =>
   inStore(async ({ engine, run, schema }) => {
     // These are the statements of formats 1 and 2.
     const renewOld = () =>

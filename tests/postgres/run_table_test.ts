@@ -23,7 +23,7 @@ async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
   }
 }
 
-Deno.test("Rows of workflows that a node of format 1 has left missing or outdated are written by the next owner", () =>
+Deno.test("The next shard owner repairs workflow index rows that a format 1 node left missing or stale", () =>
   inStore(async ({ store, run, schema }) => {
     const rowsOf = async (sql: string) => JSON.parse(JSON.stringify(await run(sql.replaceAll("$.", `"${schema}".`))));
     const runs = () => rowsOf("select * from $.run order by stream");

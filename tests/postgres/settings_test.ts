@@ -23,7 +23,7 @@ async function refusal(given: TestClient): Promise<string> {
   return `${error.reason}: ${error.message}`;
 }
 
-Deno.test("A parameter that the server does not know is named (npm:postgres)", async () => {
+Deno.test("The error of open() names a URL parameter that the server does not know (npm:postgres)", async () => {
   for (const name of ["pgbouncer", "schema", "connection_limit", "pool_timeout", "sslaccept", "supa"]) {
     for (const max of [1, 10]) {
       const why = await refusal(postgresJs(withQuery(`${name}=1`), { max }));
@@ -33,19 +33,19 @@ Deno.test("A parameter that the server does not know is named (npm:postgres)", a
 });
 
 for (const [name, connect] of Object.entries(CLIENTS)) {
-  Deno.test(`A parameter with a wrong value is named (${name})`, async () => {
+  Deno.test(`The error of open() names a connection parameter with an invalid value (${name})`, async () => {
     for (const option of ["statement_timeout=soon", "max_connections=1", "nonsense"]) {
       const why = await refusal(connect(withQuery(`options=${encodeURIComponent(`-c ${option}`)}`)));
       assertMatch(why, new RegExp(`^misconfigured: .*${option.split("=")[0]}`));
     }
   });
 
-  Deno.test(`A read-only default is named (${name})`, async () => {
+  Deno.test(`The error of open() names default_transaction_read_only (${name})`, async () => {
     const url = withQuery(`options=${encodeURIComponent("-c default_transaction_read_only=on")}`);
     assertMatch(await refusal(connect(url)), /^read-only: .*default_transaction_read_only/);
   });
 
-  Deno.test(`A statement_timeout is named by a commit, and open() outlasts a lock that exceeds it (${name})`, () => {
+  Deno.test(`A commit's error names statement_timeout, and open() waits out a lock that exceeds it (${name})`, () => {
     const url = withQuery("statement_timeout=200");
     return inStore(async ({ schema, engine }) => {
       await using holder = postgresJs(serverUrl(), { max: 1 });
@@ -69,7 +69,7 @@ for (const [name, connect] of Object.entries(CLIENTS)) {
   });
 
   Deno.test({
-    name: `What PgBouncer refuses is named (${name})`,
+    name: `The error of open() names the setting that PgBouncer refuses (${name})`,
     ignore: !hasPgBouncer,
     fn: () =>
       behindPgBouncer(serverUrl(), async (url) => {

@@ -58,7 +58,7 @@ Deno.test("Of two living nodes that take a free shard at the same time, only the
     assertEquals(await second, { owner: "first", epoch: 2, version: 0 });
   }));
 
-Deno.test("A timer is stored however far away it is", () =>
+Deno.test("A timer is stored however far in the future it is due", () =>
   inEmptyStore("npm:pg", async ({ engine }) => {
     const store = engineIn(engine);
     const claim = await store.claim();
@@ -69,7 +69,7 @@ Deno.test("A timer is stored however far away it is", () =>
     assertEquals([(await store.load("k/a")).timers.length, await store.dueTimers(1e15, undefined)], [2, []]);
   }));
 
-Deno.test("Keys are listed for a range with a NUL character, which no key has", () =>
+Deno.test("keys() accepts a prefix or cursor that contains a NUL character", () =>
   inEmptyStore("npm:pg", async ({ engine }) => {
     const store = engineIn(engine);
     const claim = await store.claim();

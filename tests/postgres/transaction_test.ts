@@ -64,7 +64,7 @@ for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
     }));
 }
 
-Deno.test("A list of rows is refused as a result, because it would lose its count", () =>
+Deno.test("transaction() rejects an npm:postgres row list as its result, because its count would be lost", () =>
   withBooks(async ({ store, sql, insert, rows }) => {
     // @ts-expect-error: The compiler refuses it too.
     const code: Code = (_, { transaction }) => transaction("t", sql, (tx) => tx.unsafe(insert("lost")));
@@ -72,7 +72,7 @@ Deno.test("A list of rows is refused as a result, because it would lose its coun
     assertEquals(await rows(), []);
   }));
 
-Deno.test("A function that leaves a query running commits nothing, and one that begins later is refused", () =>
+Deno.test("A transaction that leaves a query running commits nothing, and a query after its end is rejected", () =>
   withBooks(async ({ store, all, insert, rows }) => {
     const late: (() => PromiseLike<unknown>)[] = [];
     const code: Code = (_, { key, transaction }) => {
@@ -134,7 +134,7 @@ for (const version of [3, 4]) {
     }));
 }
 
-Deno.test("An isolation level or a role that the function sets fails with advice, and the advice works", () =>
+Deno.test("Setting an isolation level or role inside transaction() fails with advice that works", () =>
   withBooks(async ({ store, sql, all }) => {
     const serializable: Database<unknown> = (run) => sql.begin("isolation level serializable", (tx) => run(tx, tx));
     const [level, role] = ["set transaction isolation level serializable", "set local role pg_monitor"];
@@ -154,7 +154,7 @@ Deno.test("An isolation level or a role that the function sets fails with advice
 
 type Begin = Extract<Database<unknown>, (run: never) => unknown>;
 
-Deno.test("A commit whose answer is lost counts, and a rollback that is hidden does not", () =>
+Deno.test("A transaction succeeds if only its commit's reply is lost, and fails if its wrapper hides a rollback", () =>
   withBooks(async ({ store, all: { drizzle: { database, run } }, insert, rows, marks }) => {
     const begin = database as Begin;
     const databases: Record<string, Begin> = {
@@ -188,7 +188,7 @@ Deno.test("A pool passed for a transaction is refused before it writes", () =>
     assertEquals([await rows(), await marks()], [[], []]);
   }));
 
-Deno.test("A database that is not the store's is refused, also if it has the same tables", () =>
+Deno.test("transaction() rejects a database other than the store's, even with the same tables", () =>
   withBooks(async ({ store, schema }) => {
     await using stack = new AsyncDisposableStack();
     const urls = [stack.use(await newDatabase()).url];
@@ -222,7 +222,7 @@ Deno.test("A step that ends its transaction itself is held, and can be skipped",
     assertEquals(await rows(), ["commit"]);
   }));
 
-Deno.test("skip and terminate bar a transaction that is open, and keep one that has committed", () =>
+Deno.test("skip() and terminate() prevent an open transaction from committing, and keep a committed one", () =>
   withBooks(async ({ store, all: { kysely: { database, run } }, insert, rows, marks }) => {
     const [gate, arrived] = [Promise.withResolvers<void>(), new Set<string>()];
     const wait = (key: string) => (arrived.add(key), gate.promise);

@@ -5,7 +5,7 @@ import { Entities } from "@cinema/cinema/durable";
 import { assertWritten, Boxes, Late, READ } from "../src/durable/values/program.ts";
 import { inStore } from "./clients.ts";
 
-Deno.test("The values that were stored once are read, and stored again", () =>
+Deno.test("Non-JSON values in a stored fixture can be read and stored again", () =>
   inStore(async ({ store }) => {
     await store.import((await Deno.open(new URL("../src/durable/values/stored.jsonl", import.meta.url))).readable);
     await using system = new ActorSystem({ onUnobservedFailure: () => {} });

@@ -11,5 +11,5 @@ for (const format of FORMATS) {
   }
 }
 
-Deno.test("Strict workflows with branches, shields, time and chance continue", () =>
+Deno.test("Strict workflows in a stored fixture resume with their branches, shields, time and random values", () =>
   inStore(({ store }) => assertStrictContinues(store)));

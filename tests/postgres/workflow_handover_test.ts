@@ -58,7 +58,7 @@ async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
   }
 }
 
-Deno.test("race, map, shield, the clock and chance continue on another node after a handover", async () => {
+Deno.test("race(), map(), shield(), time and random values replay on another node after a handover", async () => {
   const [schema, effects, reports] = [newSchema(), new Map() as Effects, [] as unknown[]];
   await using first = await startNode("first", schema, [], reports);
   await using second = await startNode("second", schema, [first.addr], reports);
@@ -95,7 +95,7 @@ Deno.test("race, map, shield, the clock and chance continue on another node afte
   assertEquals(reports, []);
 });
 
-Deno.test("retries count for a rate on every node of a cluster", async () => {
+Deno.test("retries on every node of a cluster count toward the queue's rate limit", async () => {
   const [schema, calls] = [newSchema(), [] as string[]];
   await using first = await startNode("first", schema, [], []);
   await using second = await startNode("second", schema, [first.addr], []);

@@ -20,7 +20,7 @@ async function gauge({ system }: Entities, series: string): Promise<number> {
   return Number(lines.find((line) => line.startsWith(`cinema_${series} `))?.split(" ")[1]);
 }
 
-Deno.test("a job in a long back-off shows in the next process, on both databases", async () => {
+Deno.test("the failing workflow gauge shows a job in a long backoff after a restart, on both databases", async () => {
   using _log = recordLog();
   await using server = await PostgresServer.start();
   const FAILING = 'failing_workflow_seconds{kind="job"}';
@@ -40,7 +40,7 @@ Deno.test("a job in a long back-off shows in the next process, on both databases
   }
 });
 
-Deno.test("a server that reports a full disk, or is down, shows until it works again", async () => {
+Deno.test("the store gauges show a full or stopped server until it recovers", async () => {
   using _log = recordLog();
   await using server = await PostgresServer.start();
   await using entities = await Entities.open(server.url);
@@ -61,7 +61,7 @@ Deno.test("a server that reports a full disk, or is down, shows until it works a
   await until("It answers", async () => await gauge(entities, "durable_silent_stores") === 0);
 });
 
-Deno.test("a locked table shows until the lock ends, although the lease is renewed", async () => {
+Deno.test("the blocked store gauge shows a locked table until the lock ends, although the lease is renewed", async () => {
   using _log = recordLog();
   await using server = await PostgresServer.start();
   await using entities = await Entities.open(server.url);

@@ -25,7 +25,7 @@ async function assertWorks(url: string): Promise<void> {
   assertEquals(await caller.result(Echoes, "a"), "hello");
 }
 
-Deno.test("a replica, a caller and a listening connection go on with a new password", async () => {
+Deno.test("a replica, a Caller and a LISTEN connection keep working after a password rotation", async () => {
   await using server = await PostgresServer.start();
   await using admin = postgresJs(server.url);
   await admin.run("create role app login superuser password 'first'");
@@ -57,7 +57,7 @@ Deno.test("a replica, a caller and a listening connection go on with a new passw
   await assertRejects(() => Caller.open(admin.client, { password }), TypeError, "without a URL");
 });
 
-Deno.test("a URL opens while its first host is silent", async () => {
+Deno.test("a multi-host URL connects while its first host is unresponsive", async () => {
   await using server = await PostgresServer.start();
   await using dead = silentProxy(new URL(server.url));
   await assertWorks(`${server.url.replace("@", `@${dead.addr},`)}?target_session_attrs=read-write`);

@@ -24,7 +24,7 @@ async function newDatabase(server: PostgresServer, clause = ""): Promise<string>
   return url.href;
 }
 
-Deno.test("pg_dump, pg_restore and CREATE DATABASE ... TEMPLATE", { ignore }, async (t) => {
+Deno.test("A store copied by pg_dump or from a template works, or open() explains the fix", { ignore }, async (t) => {
   await using server = await serverWithSample();
   const psql = (url: string, ...args: string[]) => server.tool("psql", "-Xq", ...args, url);
   /** Dumps as SQL, and runs that in a new database, after `before`. Like `psql`, it continues after an error. */
@@ -40,9 +40,9 @@ Deno.test("pg_dump, pg_restore and CREATE DATABASE ... TEMPLATE", { ignore }, as
       "--no-unlogged-table-data",
     ]]
   ) {
-    await t.step(`SQL ${flags.join(" ")}`, async () => await assertSample(await restored(flags)));
+    await t.step(`a SQL dump restores ${flags.join(" ")}`, async () => await assertSample(await restored(flags)));
   }
-  await t.step("--clean over another store", async () => {
+  await t.step("a dump with --clean replaces another store", async () => {
     await assertSample(await restored(["--clean", "--if-exists"], PostgresStore.script()));
   });
   for (
@@ -51,36 +51,36 @@ Deno.test("pg_dump, pg_restore and CREATE DATABASE ... TEMPLATE", { ignore }, as
       "--no-owner",
     ]] as const
   ) {
-    await t.step(`${format} ${flag}`, async () => {
+    await t.step(`pg_restore restores a ${format} dump with ${flag}`, async () => {
       const url = await newDatabase(server);
       await server.tool("pg_dump", "-F", format, "-f", format, server.url);
       await server.tool("pg_restore", flag, "-d", url, format);
       await assertSample(url);
     });
   }
-  await t.step("the schema, and then the data", async () => {
+  await t.step("a schema-only restore is refused until the data is restored too", async () => {
     const url = await restored(["--schema-only"]);
     assertMatch(await refusalAt(url), /Restore the data too/);
     await server.tool("pg_restore", "--data-only", "--disable-triggers", "--exit-on-error", "-d", url, "custom");
     await assertSample(url);
   });
-  await t.step("the data, into tables that Cinema has created", async () => {
+  await t.step("a data-only restore works only in unused tables with the same number of shards", async () => {
     await assertSample(await restored(["--data-only"], PostgresStore.script({ shards: 4 })));
     assertMatch(await refusalAt(await restored(["--data-only"], PostgresStore.script())), /^shards: .*data alone/);
     const used = `${PostgresStore.script({ shards: 4 })}
       insert into cinema.shard select 'account/' || n, 1, '', 0 from generate_series(0, 3) as n`;
     assertMatch(await refusalAt(await restored(["--data-only"], used)), /^damaged: .*data alone/);
   });
-  await t.step("parts of a dump", async () => {
+  await t.step("a partial restore is refused with the missing object named", async () => {
     assertMatch(await refusalAt(await restored(["--table=cinema.*"], "create schema cinema")), /function .* missing/);
     assertMatch(await refusalAt(await restored(["--section=pre-data", "--section=data"])), /primary key .* missing/);
   });
-  await t.step("a template", async () => {
+  await t.step("a database created from a template has a working store", async () => {
     await assertSample(await newDatabase(server, `template ${new URL(await restored([])).pathname.slice(1)}`));
   });
 });
 
-Deno.test("pg_dumpall", { ignore }, async () => {
+Deno.test("A store copied by pg_dumpall works on another server", { ignore }, async () => {
   await using old = await serverWithSample();
   await using next = await PostgresServer.start();
   await old.tool("pg_dumpall", "--no-role-passwords", "-d", old.url, "-f", "all.sql");
@@ -88,7 +88,7 @@ Deno.test("pg_dumpall", { ignore }, async () => {
   await assertSample(next.url);
 });
 
-Deno.test("pg_basebackup, and recovery to a point in time", { ignore }, async () => {
+Deno.test("A store works after pg_basebackup and after point-in-time recovery", { ignore }, async () => {
   await using server = await PostgresServer.start({
     settings: ["archive_mode=on", "archive_command=cp %p ../small/%f"],
   });
@@ -116,7 +116,7 @@ Deno.test("pg_basebackup, and recovery to a point in time", { ignore }, async ()
   await assertSample(recovered.url);
 });
 
-Deno.test("Logical replication", { ignore }, async () => {
+Deno.test("A store copied by logical replication works, and open() checks the subscription", { ignore }, async () => {
   await using old = await serverWithSample("wal_level=logical");
   await using next = await PostgresServer.start();
   await old.tool("pg_dump", "--schema-only", "-f", "schema.sql", old.url);

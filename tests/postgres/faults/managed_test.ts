@@ -59,7 +59,7 @@ for (const [name, client] of Object.entries(DEFAULTS)) {
       }, { client, url: primary.url })
     ));
 
-  Deno.test(`Statements that wait for a standby keep a few server connections, and say why (${name})`, () =>
+  Deno.test(`Statements that wait for a standby use few server connections, and the error names the standby (${name})`, () =>
     withStandby((primary, wal) =>
       inStore(async ({ engine }) => {
         const writer = await Writer.of(engineIn(engine));
@@ -76,7 +76,7 @@ for (const [name, client] of Object.entries(DEFAULTS)) {
       }, { client, url: primary.url, timeout: 800 })
     ));
 
-  Deno.test(`The store gets rid of a pool full of silent connections within one time-out (${name})`, async () => {
+  Deno.test(`The store replaces a pool full of unresponsive connections within one timeout (${name})`, async () => {
     await using relay = new Relay(serverUrl());
     await inStore(async (trial) => {
       await fillPool(trial);
@@ -86,7 +86,7 @@ for (const [name, client] of Object.entries(DEFAULTS)) {
     }, { client, url: relay.url });
   });
 
-  Deno.test(`The store is back after attempts to connect have hung (${name})`, async () => {
+  Deno.test(`The store recovers after connection attempts have hung (${name})`, async () => {
     await using relay = new Relay(serverUrl());
     await inStore(async ({ engine }) => {
       relay.hangsConnects = true;

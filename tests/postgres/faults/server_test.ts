@@ -48,7 +48,7 @@ const CLIENTS_AT_A_TIME = 20;
 
 for (const [name, client] of Object.entries(CLIENTS)) {
   for (const how of ["in order", "crash"] as const) {
-    Deno.test(`What was answered is stored once while the server is started anew: ${how} (${name})`, () =>
+    Deno.test(`Acknowledged changes are stored exactly once across a server restart: ${how} (${name})`, () =>
       onServer(async ({ server, entities, events }) => {
         const answered = Array.from({ length: CLIENTS_AT_A_TIME }, () => 0);
         const uncertain = answered.slice();
@@ -94,7 +94,7 @@ async function assertRefused(entities: Entities, reason: string, text: string): 
   assertEquals((await account.send({ type: "list" })).length, before);
 }
 
-Deno.test("A server that can only be read refuses changes, says so, and takes them again", () =>
+Deno.test("Changes fail with a clear error while the server is read-only, and succeed afterwards", () =>
   onServer(async ({ entities, events, run }) => {
     await entities.at(Kept, "ada").send(add(1));
     const setReadOnly = async (value: string): Promise<void> => {
@@ -109,7 +109,7 @@ Deno.test("A server that can only be read refuses changes, says so, and takes th
     await retried(() => entities.at(Kept, "ada").send(add(1)));
   }));
 
-Deno.test("A server that is away for too long is told of, and its actors go on when it is back", () =>
+Deno.test("A long server outage is reported, and actors resume when it ends", () =>
   onServer(async ({ server, entities, events }) => {
     const account = entities.at(Kept, "ada");
     await account.send(add(1));
@@ -127,7 +127,7 @@ Deno.test("A server that is away for too long is told of, and its actors go on w
     assertEquals((await account.send({ type: "list" })).length, total);
   }, { timeout: 1_000 }));
 
-Deno.test("A store that has forgotten what it had confirmed is not written by two owners, and says so", () =>
+Deno.test("A server that lost acknowledged commits causes a changes-lost event, and no shard gets two writers", () =>
   onServer(async ({ server, entities, events }) => {
     const account = entities.at(Kept, "ada");
     await account.send(add(1));
@@ -147,7 +147,7 @@ Deno.test("A store that has forgotten what it had confirmed is not written by tw
   }));
 
 Deno.test({
-  name: "A full disk refuses changes, says so, and takes them when there is room",
+  name: "Changes fail with a clear error while the disk is full, and succeed once space is freed",
   ignore: !hasOwnDisks,
   fn: () =>
     onServer(async ({ entities, run }) => {

@@ -36,7 +36,7 @@ class Books {
   }
 }
 
-Deno.test("Replicas without a port lose no confirmed change, and heal", { ignore }, async (t) => {
+Deno.test("Replicas with listen: false recover from faults and lose no acknowledged change", { ignore }, async (t) => {
   await using stack = new AsyncDisposableStack();
   let server = stack.use(await PostgresServer.start());
   const relay = stack.use(new Relay(server.url));

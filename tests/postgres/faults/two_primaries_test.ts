@@ -43,7 +43,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
     }, { client, url: address.url });
   });
 
-  Deno.test(`Replies go back only once, and the loss is logged once (${name})`, async () => {
+  Deno.test(`With two primaries, actor state rolls back only once, and the loss is logged once (${name})`, async () => {
     await using former = await PostgresServer.start();
     await using promoted = await former.replica();
     await using address = new Relay(former.url);

@@ -34,7 +34,7 @@ const STATES: Record<string, { enter(scene: Scene): unknown; leave?(scene: Scene
 
 for (const [way, listen] of [["TCP", "127.0.0.1:0"], ["the tunnel", false]] as const) {
   for (const [state, { enter, leave, givesUp }] of Object.entries(STATES)) {
-    posixTest(`A timeout of 2 s closes within 5 s with ${state}, over ${way}`, "SIGSTOP", async () => {
+    posixTest(`close() with a 2 s timeout returns within 5 s with ${state}, over ${way}`, "SIGSTOP", async () => {
       await using server = await PostgresServer.start();
       await using relay = new Relay(server.url);
       await using replica = await Replica.start({ url: relay.url, listen, hasStep: true });

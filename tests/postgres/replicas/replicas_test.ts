@@ -43,12 +43,12 @@ Deno.test("Replicas that start together on an empty database form one cluster", 
   await assertFormCluster(`${database.url}?schema=shop`);
 });
 
-Deno.test({ name: "So they do behind PgBouncer in transaction mode", ignore: !hasPgBouncer || !isLong }, async () => {
+Deno.test({ name: "Replicas form one cluster behind PgBouncer", ignore: !hasPgBouncer || !isLong }, async () => {
   await using database = await newDatabase();
   await behindPgBouncer(database.url, assertFormCluster);
 });
 
-Deno.test("A replica listens where it is told to, and lets nobody in who lacks the key", async () => {
+Deno.test("A replica listens on the configured address, and rejects peers without the cluster key", async () => {
   await using database = await newDatabase();
   const listen = `localhost:${freePort()}`;
   await using entities = await open(database.url, { listen });
@@ -66,7 +66,7 @@ Deno.test("Only addresses that the Internet does not route count as private", ()
   assertEquals([...inside, ...outside, "2001:db8::1", "fe80::1", "127.0.0.1"].filter(isPrivate), inside);
 });
 
-Deno.test("Only a URL upgrades a store beyond format 3, and not while another kind of process uses it", async () => {
+Deno.test("Only opening by URL upgrades a store beyond format 3, and not while a process opened otherwise uses it", async () => {
   await using database = await newDatabase();
   await using client = postgresJs(database.url);
   await client.run(FORMAT_3);
@@ -119,7 +119,7 @@ Deno.test(
   },
 );
 
-Deno.test({ name: "A lost address is recorded again, and those of former replicas go", ignore: !isLong }, async () => {
+Deno.test({ name: "A replica re-registers its lost address and removes stale ones", ignore: !isLong }, async () => {
   await using database = await newDatabase();
   await using client = postgresJs(database.url);
   await using entities = await open(database.url);
@@ -129,7 +129,7 @@ Deno.test({ name: "A lost address is recorded again, and those of former replica
   assertEquals((await names()).length, 1);
 });
 
-Deno.test({ name: "Each store has a key of its own, which is in no export", ignore: !isLong }, async () => {
+Deno.test({ name: "Each store has its own cluster key, which exports omit", ignore: !isLong }, async () => {
   const keys: string[] = [];
   for (const _ of [1, 2]) {
     await using database = await newDatabase();

@@ -6,7 +6,7 @@ import { Entities, workflow } from "@cinema/cinema/durable";
 import { readText } from "../../../.tools/lint/source_tree.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 
-Deno.test("a staging copy has a key of its own, and resumes the workflows of production", async () => {
+Deno.test("a staging copy has its own cluster key, and resumes the workflows of production", async () => {
   await using production = await PostgresServer.start();
   await using staging = await PostgresServer.start();
   const keys: string[] = [];

@@ -88,7 +88,7 @@ async function assertAllWorks(url: string): Promise<void> {
   await until("The observer shows the other", async () => (await get(`state?node=${rooms.node!.id}`)).status === 200);
 }
 
-Deno.test("Asks, workflows, queues, following, indexes, presence and the observer cross the tunnel", async () => {
+Deno.test("Asks, workflows, queues, feeds, indexes, presence and the observer work through the database tunnel", async () => {
   await using database = await newDatabase();
   using log = recordLog();
   await assertAllWorks(database.url);
@@ -96,7 +96,7 @@ Deno.test("Asks, workflows, queues, following, indexes, presence and the observe
 });
 
 Deno.test(
-  { name: "So they do behind PgBouncer, on whose connections nobody listens", ignore: !hasPgBouncer },
+  { name: "The database tunnel works behind PgBouncer without LISTEN", ignore: !hasPgBouncer },
   async () => {
     await using database = await newDatabase();
     await behindPgBouncer(database.url, async (pooled) => {
@@ -114,7 +114,7 @@ Deno.test(
   },
 );
 
-Deno.test("Only the option needs the table, and a role that may not create it is told the script", async () => {
+Deno.test("Only listen: false needs the packet table, and a role that cannot create it is told which script to run", async () => {
   await using database = await newDatabase();
   await using owner = postgresJs(database.url, { max: 1 });
   const role = newSchema();
@@ -135,7 +135,7 @@ Deno.test("Only the option needs the table, and a role that may not create it is
   }
 });
 
-Deno.test("Replicas that start together add the table to a store that lacks it", async () => {
+Deno.test("Replicas that start together add the packet table to a store that lacks it", async () => {
   await using database = await newDatabase();
   await using owner = postgresJs(database.url);
   await owner.run(FORMAT_5);
@@ -148,7 +148,7 @@ Deno.test("Replicas that start together add the table to a store that lacks it",
 const ROW = { peer: "a", number: "1", connection: 1, body: "a packet" };
 const TO_ITSELF = { received: [], outgoing: [ROW], cursors: new Map([["a", "0"]]) };
 
-Deno.test("A statement whose answer is lost is repeated, and no packet is lost or doubled", async () => {
+Deno.test("A tunnel statement whose reply is lost is retried, and no packet is lost or duplicated", async () => {
   await using proxy = new PostgresProxy(serverUrl());
   await inStore(async ({ store }) => {
     const { packets } = replicaTableOf(store);
@@ -158,7 +158,7 @@ Deno.test("A statement whose answer is lost is repeated, and no packet is lost o
   }, { url: proxy.url });
 });
 
-Deno.test("A packet is in no export, and is swept once it is old", () =>
+Deno.test("Tunnel packets are not exported, and are purged once they are old", () =>
   inStore(async ({ store, schema, run }) => {
     const { packets } = replicaTableOf(store);
     await packets.exchange("a", TO_ITSELF);
@@ -170,7 +170,7 @@ Deno.test("A packet is in no export, and is swept once it is old", () =>
     }
   }));
 
-Deno.test("Packets pass after the schema was renamed", async () => {
+Deno.test("Tunnel packets are delivered after the schema is renamed", async () => {
   const schema = newSchema();
   await inStore(({ schema: former, run }) => run(`alter schema "${former}" rename to "${schema}"`));
   assertEquals(await inStore(({ store }) => replicaTableOf(store).packets.exchange("a", TO_ITSELF), { schema }), [ROW]);

@@ -19,7 +19,7 @@ Deno.test("examples/service keeps a deposit through a restart, and ends well aft
 });
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  Deno.test(`After ${signal} it gives its lease up, despite a request that hangs and a further SIGTERM`, async () => {
+  Deno.test(`After ${signal} examples/service releases its lease, despite a hanging request and a further SIGTERM`, async () => {
     await using database = await newDatabase();
     await using client = postgresJs(database.url);
     await using node = new ServiceNode("node-1");
@@ -33,7 +33,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   });
 }
 
-Deno.test({ name: "Its health check fails while the database is down or read-only", ignore: !isLong }, async () => {
+Deno.test({ name: "examples/service is unhealthy if PostgreSQL is down or read-only", ignore: !isLong }, async () => {
   await using server = await PostgresServer.start();
   await using node = new ServiceNode("node-1");
   const status = async () => {
