@@ -94,7 +94,7 @@ function toggle(set: Set<string>, item: string): void {
 /** The law that a cluster comes to agree. */
 export const CONVERGENCE: readonly Property[] = [
   property(
-    "whatever lies, cuts, pauses and restarts a cluster has been through, in the end all know all to be up",
+    "all nodes eventually see each other as up after any false gossip, partitions, pauses and restarts",
     60,
     fc.tuple(fc.integer({ min: 2, max: 5 }), fc.array(anyStep, { maxLength: 16, size: "max" })),
     ([size, steps]) => {

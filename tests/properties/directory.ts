@@ -176,7 +176,7 @@ class Trial {
 /** The law of those who follow what others have. */
 export const DIRECTORY: readonly Property[] = [
   property(
-    "whatever pages are late, doubled or lost, who asks again knows all entries in the end, and hears of each change once",
+    "a directory replica converges and reports each change once despite late, duplicated or lost pages",
     80,
     fc.tuple(fc.constantFrom(4, 8, 8, 12, 1_500, 100_000), anyScript),
     ([entriesMax, steps]) => {

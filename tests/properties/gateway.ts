@@ -39,7 +39,7 @@ const anyDamaged = fc.tuple(anyFrame, fc.nat(), fc.nat(4), fc.constantFrom("", '
 
 export const GATEWAY: readonly Property[] = [
   property(
-    "any text is refused, or is a frame that has fields of the right types and is read the same again",
+    "parseFrame() either rejects a text or returns a well-typed frame that round-trips",
     1_000,
     fc.oneof(anyFrame, anyDamaged, fc.json(), anyText(40)),
     (text) => {
@@ -52,7 +52,7 @@ export const GATEWAY: readonly Property[] = [
     },
   ),
   asyncProperty(
-    "whatever a user sends, it reaches no other user's key, shows nothing of the server, and disturbs nobody",
+    "no client input reaches another user's key, leaks server details or disturbs other users",
     15,
     fc.array(fc.oneof({ weight: 9, arbitrary: anyFrame }, anyDamaged), { maxLength: 40, size: "max" }),
     async (texts) => {

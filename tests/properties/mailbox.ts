@@ -62,7 +62,7 @@ async function perform(trial: MailboxTrial, step: Step): Promise<void> {
 /** The law of mailboxes. */
 export const MAILBOX: readonly Property[] = [
   asyncProperty(
-    "no message is lost, doubled or overtaken, whoever sends in whichever way, through stops, restarts and escalations",
+    "no message is lost, duplicated or reordered by any mix of sends, stops, restarts and escalations",
     600,
     fc.tuple(anyTerms, fc.array(anyStep, { maxLength: 50, size: "max" }), fc.boolean()),
     async ([terms, steps, drain]) => {

@@ -183,7 +183,7 @@ export const MEMBERSHIP: readonly Property[] = [
     },
   ),
   property(
-    "two nodes that have heard the same news believe the same, in whichever order and however often",
+    "nodes that receive the same membership updates agree, regardless of order and duplicates",
     1_000,
     fc.array(anyNews(["b", "c", "d"]), { minLength: 1, maxLength: 8 }).chain((news) =>
       fc.tuple(
@@ -205,7 +205,7 @@ export const MEMBERSHIP: readonly Property[] = [
     },
   ),
   property(
-    "what a node believes of a member never goes back, and its events tell who is there",
+    "a node's record of a member never regresses, and its events match the member list",
     1_500,
     fc.array(anyStep, { maxLength: 20, size: "max" }),
     (steps) => {
@@ -223,7 +223,7 @@ export const MEMBERSHIP: readonly Property[] = [
     },
   ),
   property(
-    "no news make a node believe that it is dead, and it contradicts whatever is said of it as long as others reach it",
+    "no update makes a node consider itself dead, and it refutes rumors about itself while it is reachable",
     1_500,
     fc.array(anyStep, { maxLength: 20, size: "max" }),
     (steps) => {
@@ -245,7 +245,7 @@ export const MEMBERSHIP: readonly Property[] = [
     },
   ),
   property(
-    "whatever packets come and whenever, a node stays itself, within its bounds, and can be understood",
+    "under any incoming packets, a node keeps its identity, stays within its limits and sends valid packets",
     300,
     anyScript,
     runScript,

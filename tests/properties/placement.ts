@@ -25,7 +25,7 @@ const anyClaims = fc.uniqueArray(fc.record({ node: anyNode, entryUid: fc.nat(4) 
 /** The laws of who gets a key, and who a name. */
 export const PLACEMENT: readonly Property[] = [
   property(
-    "a key has the same place in whichever order the hosts are known",
+    "a key maps to the same host for any order of the hosts",
     500,
     fc.tuple(anyHosts(0), anyKey).chain(([hosts, key]) =>
       fc.tuple(fc.constant(hosts), fc.shuffledSubarray(hosts, { minLength: hosts.length }), fc.constant(key))
@@ -49,7 +49,7 @@ export const PLACEMENT: readonly Property[] = [
     },
   ),
   property(
-    "every host gets its share of many keys: none has half as much again as it should",
+    "keys are spread over hosts within 50% of an even share",
     20,
     fc.tuple(fc.uniqueArray(anyNode, { minLength: 2, maxLength: 8 }), anyText(10)),
     ([nodes, prefix]) => {
@@ -65,7 +65,7 @@ export const PLACEMENT: readonly Property[] = [
     },
   ),
   property(
-    "a name has one winner, the same in every order, and everybody else loses against it",
+    "conflicting claims to a name have the same single winner in any order",
     500,
     anyClaims.chain((claims) =>
       fc.tuple(fc.constant(claims), fc.shuffledSubarray(claims, { minLength: claims.length }))

@@ -60,7 +60,7 @@ const anyStep = fc.record({
 
 export const ROOMS: readonly Property[] = [
   asyncProperty(
-    "a room knows of a page before its calls, and gets no older list afterwards",
+    "an actor's presence list includes a page before its calls, and never reverts to an older list",
     25,
     fc.tuple(fc.nat(), fc.array(anyStep, { maxLength: 14, size: "max" })),
     async ([seed, steps]) => {

@@ -249,7 +249,7 @@ function takes(receive: () => void): boolean {
 /** The laws of sessions. */
 export const SESSIONS: readonly Property[] = [
   property(
-    "credit never runs out for good, and every message has one end, however slowly frames come and in whichever order they are settled",
+    "flow control never deadlocks and every message settles once, for any frame delays and settlement order",
     1_000,
     fc.tuple(anyTerms, fc.array(anyStep, { maxLength: 60, size: "max" })),
     ([terms, steps]) => {
@@ -259,7 +259,7 @@ export const SESSIONS: readonly Property[] = [
     },
   ),
   property(
-    "when the connection breaks, what is said not to be delivered was never seen, and nothing is forgotten",
+    "when a connection breaks, every message settles, and none reported as not delivered was received",
     1_000,
     fc.tuple(anyTerms, fc.array(anyStep, { maxLength: 60, size: "max" })),
     ([terms, steps]) => {

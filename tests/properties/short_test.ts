@@ -20,7 +20,7 @@ for (const [area, properties] of Object.entries(ALL_PROPERTIES)) {
 }
 
 Deno.test({
-  name: "frames: thousands of damaged frames are read or refused, and both happen in every place where bytes come in",
+  name: "frames: every decoder accepts some and rejects some of thousands of corrupted frames, without crashing",
   permissions: "none",
   fn() {
     const storm = new FrameStorm(SEED);
@@ -33,7 +33,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "frames: a frame that makes a decoder crash is reported by its bytes, and by as few as will do",
+  name: "frames: the fuzzer reports a frame that crashes a decoder, shrunk to minimal bytes",
   permissions: "none",
   fn() {
     const broken = new FrameStorm(SEED, (bytes) => {

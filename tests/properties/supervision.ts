@@ -226,19 +226,19 @@ async function checkFamily(
 /** The laws of supervision. */
 export const SUPERVISION: readonly Property[] = [
   property(
-    "an actor restarts exactly as often within its window as it may, and each restart knows which one it is",
+    "an actor restarts exactly as often as its limit allows per window, with the correct restart count",
     2_000,
     fc.tuple(anyLimit, fc.array(anyGap, { maxLength: 40, size: "max" })),
     ([limit, gaps]) => checkArithmetic(limit, gaps),
   ),
   asyncProperty(
-    "an actor that fails, wherever and whenever, starts again when it may and at its time, and ends when it may not",
+    "a failing actor restarts on schedule while its strategy allows, and stops otherwise",
     600,
     anyLife,
     checkLife,
   ),
   asyncProperty(
-    "among siblings only the one that failed is charged, and those restart with it that must",
+    "a failure counts only against the sibling that failed, and restarts the siblings that the strategy requires",
     400,
     anyFamily,
     checkFamily,

@@ -115,7 +115,7 @@ function compare(engine: EngineRun, plain: PlainRun): void {
 
 export const WORKFLOWS: readonly Property[] = [
   asyncProperty(
-    "a workflow has the effects and the outcome of its plain function",
+    "a workflow has the same effects and outcome as its code run as a plain async function",
     1_000,
     SCENARIOS,
     async (scenario) => {
@@ -132,7 +132,7 @@ export const WORKFLOWS: readonly Property[] = [
     },
   ),
   asyncProperty(
-    "pauses, timeouts, queues, children and forks keep their promises, whatever is requested or killed",
+    "pauses, timeouts, queues, children and forks keep their documented invariants under any requests and kills",
     300,
     SCENES,
     async (scene) => {
@@ -141,7 +141,7 @@ export const WORKFLOWS: readonly Property[] = [
     },
   ),
   asyncProperty(
-    "race, map, shield, the clock and chance keep their rules, at whichever commit the process is killed",
+    "race(), map(), shield(), time and randomness keep their invariants after a kill at any commit",
     300,
     BRANCH_SCENARIOS,
     async (scenario) => {

@@ -36,7 +36,7 @@ const PLANS = fc.record({
 });
 
 export const QUEUES: Property = asyncProperty(
-  "no job passes a pause or a rate, and all end, at whichever commit the process is killed",
+  "no job starts during a queue pause or above its rate, and all finish, after a kill at any commit",
   10,
   PLANS,
   async ({ queue, requests: planned }) => {

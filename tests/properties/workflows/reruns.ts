@@ -90,7 +90,7 @@ function checkKey({ rerun, acts }: Script, key: string, all: readonly Effect[]):
 }
 
 export const RERUNS: Property = asyncProperty(
-  "the runs of a key never overlap, repeat or begin early, and no start that its policy keeps is lost",
+  "runs of one key never overlap, repeat or start early, and no start that the rerun policy accepts is lost",
   50,
   SCRIPTS,
   async (script) => {
