@@ -1,9 +1,10 @@
 /**
- * Makes asks wait for the store and the CPU before their handlers, where they can still be refused.
+ * Admission control: queues asks for the store and the CPU before their handlers run, while they can still be shed.
  *
- * A process has a throttle only after an ask has timed out between its handler and its commit. Until then nothing tells
- * an overload from a burst that will fit its timeouts. An actor waits only once in each queue, however many messages it
- * has, so a hot key spares its neighbours.
+ * The throttle is enabled only after an ask has timed out between its handler and its commit. Until then, an overload
+ * cannot be distinguished from a burst that will finish in time. An actor takes only one place in each queue, however
+ * many messages it has, so a hot key cannot starve other keys.
+ *
  * @module
  */
 
@@ -41,9 +42,9 @@ export class AskThrottle {
   readonly #delaysMs: WeakMap<Cell, number> = new WeakMap();
   /** How many asks wait here and may be refused. */
   #waiting = 0;
-  /** The timeout that has proved too short. Asks with more patience wait only for the CPU, like tells. */
+  /** The longest timeout that has expired. Asks with a clearly longer one wait only for the CPU, like tells. */
   #timeoutMs = 0;
-  /** The quickest commit of any shard, which is about the distance to the store. */
+  /** The fastest commit of any shard, which approximates the round-trip time to the store. */
   #quickestMs = Infinity;
   #timedOutAt = 0;
   #delayedAt = 0;
@@ -59,13 +60,13 @@ export class AskThrottle {
     return this.#clock.now() - Math.max(this.#timedOutAt, this.#delayedAt) <= 2 * this.#timeoutMs;
   }
 
-  /** An ask has timed out while its turn waited to be stored. */
+  /** Records that an ask timed out while its turn was waiting to be committed. */
   timedOut(timeoutMs: number): void {
     this.#timeoutMs = Math.max(this.#timeoutMs, timeoutMs);
     if (timeoutMs >= OVERLOAD.nearly * this.#timeoutMs) this.#timedOutAt = this.#clock.now();
   }
 
-  /** Handles a message in its turn, unless its ask is given up or refused by then. */
+  /** Queues a message and then handles it, unless its ask has been abandoned or shed by then. */
   async run(ask: PendingAsk | undefined, call: HandlerCall): Promise<unknown> {
     if (ask?.isDone) return undefined;
     const mayRefuse = ask !== undefined && ask.timeoutMs * OVERLOAD.nearly <= this.#timeoutMs;
@@ -100,7 +101,7 @@ export class AskThrottle {
   /** How long the turn of an ask may take to be stored. */
   #storingMs(ask: PendingAsk, { pace }: Gate): number {
     this.#quickestMs = Math.min(this.#quickestMs, pace.quickestMs);
-    // Without this growth, a store that has become slow with any number of turns would stay throttled.
+    // The budget grows over time, or a store that is slow regardless of batch size would stay throttled forever.
     const share = OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
     return Math.max(share * ask.timeoutMs, Math.min(COMMITS_AHEAD_MIN * this.#quickestMs, ask.timeoutMs));
   }

@@ -19,11 +19,11 @@ export class CommitQueue {
   readonly #gate: Gate;
   readonly #clock: Clock;
   readonly #front: Semaphore = new Semaphore(1);
-  /** The async handlers that have passed, and whose turns are not at the gate yet. */
+  /** The number of admitted async handlers whose turns have not reached the gate yet. */
   #expected = 0;
-  /** When a wait for room last ended, and for how many turns of each waiting actor there was room then. */
+  /** When a wait for capacity last ended, and how many turns per waiting actor were available then. */
   #opening = { at: -Infinity, turnsEach: 0 };
-  /** Makes the ask at the front look for room again. */
+  /** Wakes the ask at the front of the queue to check the capacity again. */
   #wake: (() => void) | undefined;
 
   constructor(gate: Gate, clock: Clock) {
@@ -51,7 +51,7 @@ export class CommitQueue {
     return true;
   }
 
-  /** An actor that wants no more than its share of the room has only waited for others. Returns when that ended. */
+  /** When the last wait for capacity ended, if the actor is within its fair share and so did not cause the wait. */
   waitedForOthersUntil({ queued, isAwaited }: Cell): number | undefined {
     return !isAwaited && queued + 1 <= this.#opening.turnsEach ? this.#opening.at : undefined;
   }
@@ -61,7 +61,7 @@ export class CommitQueue {
     this.#front.release();
   }
 
-  /** Keeps room for the turn of an async handler, but not for long: the handler may wait for an ask in this queue. */
+  /** Reserves capacity for an async handler's turn, but only briefly: the handler may await an ask in this queue. */
   async expect(ask: PendingAsk, handled: Promise<unknown>): Promise<void> {
     this.#expected++;
     await waitAtMost(this.#clock, OVERLOAD.allowedWait * ask.timeoutMs, handled);
@@ -74,7 +74,7 @@ export class CommitQueue {
     const { waiting, pace, closed } = this.#gate;
     // The asks of a closed gate go on to the next owner, or fail.
     if (closed !== undefined) return Infinity;
-    // A shard that was just taken, perhaps after the overload had cost it, finds its pace with one turn.
+    // A newly claimed shard may still be overloaded, so it measures its commit speed with a single turn first.
     const turns = pace.quickestMs === Infinity ? 1 : storingMs / pace.msPerTurn(this.#clock.now());
     return Math.max(1, turns) - waiting - this.#expected;
   }

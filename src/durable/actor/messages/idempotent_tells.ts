@@ -11,15 +11,15 @@ import { contentHash } from "./answers.ts";
 import type { TellKey } from "./delivery.ts";
 
 /**
- * The version in the row of such a tell. No kind has that many migrations, so a release that would ignore the key holds
- * the tell instead. It is below the offset that marks the rows with tags, which may be added to it.
+ * The version that marks a stored tell as having an idempotency key. No kind has this many migrations, so an older
+ * release holds the tell instead of ignoring the key. The larger offset that marks tagged rows may be added to it.
  */
 export const IDEMPOTENT_TELL_VERSION = 900_000_000;
 
 /** The field that is added to the stored message. */
 const FIELD = "~key";
 
-/** The value of that field. It is stored, so its fields never change. */
+/** The value of a tell's `~key` field. This is a stored format, so its fields must not change. */
 export interface StoredKey {
   /** The id of the answer. */
   readonly id: string;

@@ -83,19 +83,18 @@ export class MessageStash {
   deferUntil(ready: Promise<void>): void {
     const deferred: Unanswered[] = this.#deferred = [];
     ready.then(() => this.#deferred === deferred && this.#redoSoon(), (cause) => {
-      // A closing actor handles them when it stops.
+      // While the shard closes, the actor handles its deferred messages as it stops.
       if (this.#deferred !== deferred || this.#host.isClosing) return;
       this.#deferred = undefined;
       for (const message of deferred) this.refuse(message, cause);
     });
   }
 
-  /** Adds a message to those that are deferred. */
   defer(message: Unanswered): void {
     this.#deferred!.push(message);
   }
 
-  /** Tells the sender of a message that it had no effect. */
+  /** Rejects a message with an error that says it had no effect. */
   refuse(message: Unanswered, cause: unknown): void {
     const error = notStoredError(this.#stream, message.received, { kind: "refused", cause });
     reject(this.#host, this.#stream, message, error);

@@ -16,7 +16,7 @@ import { type EncodedState, textOfState } from "./state_codec.ts";
 /** Checks that an earlier state of an actor, with the events since then replayed, gives the state in memory. */
 export class EventAudit {
   readonly #from: EncodedState;
-  /** The state that earlier events have led to, once they were too large to keep. */
+  /** The result of replaying earlier events, set once they became too large to buffer. */
   #replayed: object | undefined;
   #events: PersistedEvent[];
   #length = 0;
@@ -38,7 +38,7 @@ export class EventAudit {
     this.#length = 0;
   }
 
-  /** An audit that has these events too; undefined if the earlier ones were too large to keep. */
+  /** Returns a copy of the audit with `events` appended; undefined if the earlier events are no longer buffered. */
   with(events: readonly PersistedEvent[]): EventAudit | undefined {
     return this.#replayed === undefined ? new EventAudit(this.#from, [...this.#events, ...events]) : undefined;
   }
@@ -67,10 +67,10 @@ export class EventAudit {
 
 /** The objects at the top of a state that an actor saw when it started. Its fields may still refer to them. */
 export class SeenParts {
-  /** `content` is what a part held when it was found to have left the state. */
+  /** The objects by field name. `content` records an object's contents when it was first found detached. */
   readonly #parts: Map<string, { readonly part: object; content?: readonly unknown[] }> = new Map();
 
-  /** `seen` is the state that the actor saw, and `state` the one that it has. */
+  /** `seen` is the state that the actor read at startup, and `state` is its current state. */
   constructor(seen: object, state: object) {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(seen))) {
       if (typeof value === "object" && value !== null) this.#parts.set(name, { part: value });
@@ -78,7 +78,7 @@ export class SeenParts {
     this.check(state);
   }
 
-  /** Throws if one of them was changed after it left the state. */
+  /** Throws if a tracked object was modified after it was detached from the state. */
   check(state: object): void {
     for (const [name, seen] of this.#parts) {
       if (Reflect.get(state, name) === seen.part) continue;
@@ -96,15 +96,13 @@ export class SeenParts {
   }
 }
 
-/** What an object holds at its top. A registered object may give new parts each time, so its text stands for it. */
+/** An object's shallow contents. A registered class may return new parts each time, so its encoding is used. */
 function contentOf(part: object): readonly unknown[] {
   if (isFields(part) || Array.isArray(part)) return Object.entries(part).flat();
   return part instanceof Map || part instanceof Set ? partsOf(part) : [uncheckedText(part)];
 }
 
-/**
- * The objects seen in states, outside arrays. Each has its original content and, unless several share it, its state.
- */
+/** Maps each object seen in a state, outside arrays, to its first content hash and its owner, unless it is shared. */
 const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
 
 /**

@@ -24,7 +24,7 @@ export function watchDiscarded(state: object, onUse: OnUse): void {
   }
 }
 
-/** Returns the value of the field. */
+/** Replaces a writable field with accessors that call `onUse`, and returns the field's value. */
 function watchField(parent: object, name: string, onUse: OnUse): unknown {
   let { value, writable } = Object.getOwnPropertyDescriptor(parent, name)!;
   if (!writable) return value;

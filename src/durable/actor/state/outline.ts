@@ -9,7 +9,7 @@
  */
 export type Outline = readonly unknown[];
 
-/** Ends the parts of an object, so that a part cannot move to the next one unnoticed. */
+/** Marks the end of an object, so that moving a value into a neighbouring object changes the outline. */
 const END = Symbol("end");
 
 /** The outline of a state that has no cycle, and no objects but plain ones and arrays. */

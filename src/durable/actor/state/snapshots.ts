@@ -15,7 +15,7 @@ export interface Snapshot {
   readonly length: number;
 }
 
-/** The snapshot of any state. */
+/** Makes a snapshot, and checks that encoding loses no data. */
 export function checkedSnapshot(state: object): Snapshot {
   const encoded = encodeSnapshot(state);
   return { encoded, length: (encoded?.text ?? textOfState(state)).length };

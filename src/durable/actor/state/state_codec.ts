@@ -1,5 +1,6 @@
 /**
- * A state as the text of a row, and back.
+ * Encodes an actor's state for storage, and decodes it.
+ *
  * @module
  */
 
@@ -27,7 +28,7 @@ export interface Links {
   bare?: Path[] | undefined;
 }
 
-/** The text of a state. The paths of its links are those of the JSON, so they lead through tags. */
+/** An encoded state. The paths in `links` refer to the JSON, so they include the wrappers of type tags. */
 export interface EncodedState {
   readonly text: string;
   readonly links: Links | undefined;
@@ -35,11 +36,11 @@ export interface EncodedState {
   parts?: Parts | undefined;
   /** How many turns in a row have left this large state as it was. */
   reads?: number;
-  /** Made at the second of them. It is weak, so that it takes no memory from an idle actor. */
+  /** Built on the second consecutive read-only turn. The reference is weak, so idle actors do not retain it. */
   outline?: WeakRef<Outline> | undefined;
 }
 
-/** Items up to which all keys of an array are listed. */
+/** The maximum length of an array whose keys are enumerated to find named fields. */
 const LISTED_ITEMS_MAX = 32;
 
 /** How warnings name a state. */
@@ -127,7 +128,7 @@ export function jsonOfState(state: object): string | undefined {
   try {
     return JSON.stringify("toJSON" in state ? { ...state } : state);
   } catch {
-    // The codec writes it, or says where the fault is.
+    // The caller falls back to the full codec, which encodes the value or reports the offending path.
     return undefined;
   }
 }
@@ -155,13 +156,13 @@ export function tooDeep(what: string, path: Path): TypeError {
 export function strayKeyOf(array: readonly unknown[]): string | undefined {
   const isLong = array.length > LISTED_ITEMS_MAX;
   const key = isLong ? ((-1) in array ? "-1" : undefined) : Object.keys(array)[array.length];
-  // The result of a regular expression has such fields, but only its items matter.
+  // A regular expression match has named fields such as `index`, but only its items matter.
   const isRefused = key !== undefined && (key !== "index" || !("input" in array));
   if (!isRefused && (isLong || key !== undefined)) checkArray(array);
   return isRefused ? key : undefined;
 }
 
-/** Walks a state, tidies it and finds its links. If it has any but the usual values, the codec checks and writes it. */
+/** Normalizes a state and finds its shared references. Falls back to the full codec for non-JSON values. */
 class Scan {
   /** The total length of the strings, to refuse a huge state before it is encoded. */
   length = 0;
@@ -249,7 +250,7 @@ class Scan {
       const parts = [...value.values()];
       for (const [at, part] of parts.entries()) this.#value(parts, at, part);
     } else if (this.#getters === "refuse" && isError(value) && !hasOwnType(value)) {
-      // The events restore its class, and a snapshot would not.
+      // Replaying the events restores the error's class, but a snapshot would lose it.
       throw lossError(this.#what, `${pathText(this.#path)} is an error of a class that is not registered`);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The notes beside the text of a state. They hold what JSON cannot say, so that a loaded state behaves like the one
- * that was stored.
+ * Metadata stored with a state. It records what JSON cannot express, so that a loaded state behaves like the original.
+ *
  * @module
  */
 
@@ -9,7 +9,7 @@ import type { Path } from "../../value/paths.ts";
 import { isFields } from "../../value/storable.ts";
 import type { Links } from "./state_codec.ts";
 
-/** What is stored beside a state, in its row's `missing`. */
+/** A state's metadata, stored in the `missing` column of its row. */
 export interface Notes extends Links {
   /** The fields of an initial state that this state has deleted, and that must not get their defaults again. */
   readonly deleted: readonly Path[];
@@ -24,16 +24,16 @@ export interface Notes extends Links {
 /** The text for a row's `missing`. Code that knows only format 1 reads the paths, and skips the object after them. */
 export function encodeNotes({ deleted, release, isLoose, isOrigin, same, bare }: Notes): string {
   if ((isLoose ?? isOrigin ?? same ?? bare) === undefined && deleted.length === 0) {
-    // The usual case, in every turn.
+    // The fast path, which most turns take.
     return release === undefined ? "" : `[{"release":"${release}"}]`;
   }
   return JSON.stringify([...deleted, { release, isLoose, isOrigin, same, bare }]);
 }
 
-/** Most rows have the same notes as the one before. */
+/** Caches the last parsed notes, because consecutive rows usually have the same ones. */
 let lastNotes: { readonly missing: string; readonly notes: Notes } = { missing: "", notes: { deleted: [] } };
 
-/** The notes of a row. */
+/** Parses the metadata of a state's row. */
 export function notesOf({ missing }: StateRow): Notes {
   if (missing === lastNotes.missing) return lastNotes.notes;
   const entries: unknown[] = missing === "" ? [] : JSON.parse(missing);

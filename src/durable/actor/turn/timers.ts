@@ -15,24 +15,23 @@ interface Queued extends Due {
 /** Which timers come before a message: those that were set before `mark`, and were due at `sentAt`. */
 export interface Arrival {
   readonly mark: number;
-  /** Undefined stands for now. */
+  /** When the message was sent; undefined means now. */
   readonly sentAt: number | undefined;
 }
 
 /** Mirrors the actor's timers in the store, so that those that are due can run before a later message. */
 export class ActorTimers {
   readonly #byName: Map<string, TimerRow> = new Map();
-  /** May have entries of timers that were replaced, cancelled or passed. */
+  /** The timers by due time. Replaced, cancelled and skipped timers are removed lazily. */
   readonly #queue: Heap<Queued> = new Heap<Queued>(isDueBefore);
   /** The times of due timers that remain after their handler ran, because it failed or called `leaveTimer`. */
   #passed: Map<string, number> | undefined;
-  /** The errors of async handlers that ran for such timers, until the timers' own deliveries report and count them. */
+  /** The errors of async timer handlers that ran ahead of a message, kept for the timer's own delivery to report. */
   #failures: Map<string, { readonly failure: unknown }> | undefined;
-  /** The messages that were found waiting when a timer ran, up to the number `last`. */
+  /** The arrival time assigned to the messages that were queued when a timer ran, up to message number `last`. */
   #waiting: (Arrival & { readonly last: number }) | undefined;
   #order = 0;
 
-  /** How many there are. */
   get size(): number {
     return this.#byName.size;
   }
@@ -45,18 +44,17 @@ export class ActorTimers {
     return this.#order;
   }
 
-  /** By when the current message of the mailbox had arrived, if that was noted. */
+  /** The latest time at which the mailbox's current message can have arrived, if that was recorded. */
   arrivalIn({ taken }: Mailbox): Arrival | undefined {
     return this.#waiting !== undefined && taken <= this.#waiting.last ? this.#waiting : undefined;
   }
 
-  /** Keeps later timers behind the messages that wait now. One that sets itself again would run before each of them. */
+  /** Orders new timers after the messages queued now. Otherwise a repeating timer would run before each message. */
   noteWaiting(mailbox: Mailbox, now: number): void {
     if (this.arrivalIn(mailbox) !== undefined) return;
     this.#waiting = { mark: this.#order, sentAt: now, last: mailbox.taken + mailbox.queued };
   }
 
-  /** The timer of a name. */
   get(name: string): TimerRow | undefined {
     return this.#byName.get(name);
   }
@@ -92,7 +90,7 @@ export class ActorTimers {
     });
   }
 
-  /** Keeps a timer that remains after its handler from running before every message. Its own delivery still runs it. */
+  /** Stops a timer that survived its handler from running ahead of every message. Its own delivery still runs it. */
   pass(timer: TimerRow): void {
     if (this.#byName.get(timer.name) === timer) (this.#passed ??= new Map()).set(timer.name, timer.dueAt);
   }
@@ -102,14 +100,14 @@ export class ActorTimers {
     (this.#failures ??= new Map()).set(name, { failure });
   }
 
-  /** Returns that failure, once. */
+  /** Removes and returns the failure that `keepFailure` saved. */
   takeFailure({ name }: TimerRow): { readonly failure: unknown } | undefined {
     const kept = this.#failures?.get(name);
     this.#failures?.delete(name);
     return kept;
   }
 
-  /** The timer that is due first, unless it was passed, or set after `mark`. */
+  /** The earliest timer that `pass` has not marked; undefined if that timer was set after `mark`. */
   firstDue(mark: number): TimerRow | undefined {
     for (let first; (first = this.#queue.peek()) !== undefined; this.#queue.pop()) {
       if (this.#isWaiting(first)) return first.order < mark ? first.timer : undefined;

@@ -10,12 +10,12 @@ import { copyOf, type Fields, isEqual, isFields, uncheckedText } from "../../val
 import { migrateState, type Migration } from "./migration.ts";
 import { decodeFields, encodeSnapshot } from "../state/state_codec.ts";
 
-/** A migration that has kept all of a state. */
+/** An additive migration: one that neither changed nor removed any value of the state. */
 export interface Addition {
-  /** Its position in the list of migrations, which is the last version of the events that it must follow. */
+  /** The migration's index. It is reapplied after the events whose version is at most this number. */
   readonly index: number;
   readonly migration: Migration;
-  /** The fields that it has added outside arrays. */
+  /** The fields that the migration added outside arrays. */
   readonly paths: readonly Path[];
 }
 
@@ -48,7 +48,7 @@ export function addAgain(state: object, { migration, index, paths }: Addition): 
   if (after === undefined) return undefined;
   const conflict = firstLoss(before, after, []);
   if (conflict === undefined) return after;
-  // A conversion, such as a change of unit, removes the field or changes it each time. The events need none.
+  // A conversion, such as a change of unit, removes the field or is not idempotent. It must not be reapplied.
   const value = valueAt(after, conflict);
   const twice = valueAt(attempt(migration, copyOf(after), index), conflict);
   if (value === undefined || uncheckedText(twice) !== uncheckedText(value)) return undefined;
@@ -58,7 +58,7 @@ export function addAgain(state: object, { migration, index, paths }: Addition): 
   );
 }
 
-/** Undefined if it fails, as one does that converts the items of an array that the current event methods have built. */
+/** Runs a migration. Returns undefined if it throws, as it may on items that the current event methods built. */
 function attempt(migration: Migration, fields: Fields, index: number): Fields | undefined {
   try {
     return migrateState(migration, fields, index);
@@ -67,7 +67,7 @@ function attempt(migration: Migration, fields: Fields, index: number): Fields | 
   }
 }
 
-/** The first value of `before` that `after` does not have. It may have more fields. */
+/** The path of the first value of `before` that is missing or different in `after`. Extra fields are ignored. */
 function firstLoss(before: unknown, after: unknown, path: Path): Path | undefined {
   const isAlike = Array.isArray(before)
     ? Array.isArray(after) && after.length === before.length

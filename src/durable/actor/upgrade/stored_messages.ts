@@ -48,7 +48,7 @@ export class StoredMessages {
   readTimers(timers: readonly TimerRow[]): Map<string, TimerRow | undefined> | undefined {
     const migrated: [old: TimerRow, renamed: TimerRow | undefined][] = [];
     for (const timer of timers) {
-      // A timer that this process cannot read holds its actor.
+      // Timers with type tags are decoded even if current, so that an unreadable one fails the actor's load.
       if ((timer.version ?? 0) === this.version && !hasTags(timer.text)) continue;
       const stored: AnyMessage = decode(timer.text);
       const message = this.read(stored, timer.version ?? 0);
