@@ -5,7 +5,7 @@
 
 /** Something that is due at a time. */
 export interface Due {
-  /** When, in ms. */
+  /** The due time, in milliseconds. */
   readonly dueAt: number;
   /** The insertion order, which breaks ties. */
   readonly order: number;
@@ -26,7 +26,6 @@ export class Heap<T> {
     this.#before = before;
   }
 
-  /** How many items there are. */
   get size(): number {
     return this.#items.length;
   }
@@ -36,7 +35,6 @@ export class Heap<T> {
     return this.#items[0];
   }
 
-  /** Adds an item. */
   push(item: T): void {
     const items = this.#items;
     let i = items.push(item) - 1;

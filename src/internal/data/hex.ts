@@ -1,5 +1,6 @@
 /**
- * Bytes as text.
+ * Hexadecimal encoding of bytes.
+ *
  * @module
  */
 

@@ -6,20 +6,17 @@
 /** The most array elements that an empty queue keeps, so that one burst does not hold memory forever. */
 const KEPT = 1_024;
 
-/** First in, first out. */
+/** A FIFO queue. */
 export class Queue<T> {
-  /** How many items are in it. */
   length = 0;
-  /** Its length is a power of two. */
+  /** The ring buffer, whose length is always a power of two. */
   #ring: (T | undefined)[] = newRing(2);
   #head = 0;
 
-  /** The first item. */
   get first(): T | undefined {
     return this.#ring[this.#head];
   }
 
-  /** The last item. */
   get last(): T | undefined {
     return this.#ring[(this.#head + this.length - 1) & (this.#ring.length - 1)];
   }
@@ -48,7 +45,7 @@ export class Queue<T> {
     if (this.length > 0) this.#ring[(this.#head + --this.length) & (this.#ring.length - 1)] = undefined;
   }
 
-  /** All of them, in order. */
+  /** Returns a copy of the items, in order. */
   list(): T[] {
     const ring = this.#ring;
     const items: T[] = [];
@@ -56,7 +53,6 @@ export class Queue<T> {
     return items;
   }
 
-  /** Drops all of them. */
   clear(): void {
     this.#ring = newRing(2);
     this.length = this.#head = 0;

@@ -3,15 +3,17 @@
  * @module
  */
 
-/** The fewest deletions between two copies. Many more asks fit between two young collections, so a copy dies young. */
+/**
+ * The minimum number of deletions between copies of the map. It is low enough that a copy dies before V8 promotes it.
+ */
 const DELETIONS_MIN = 256;
 
 /**
- * A `Map` whose deleted entries are collected young.
+ * A `Map` whose deleted entries are freed by minor garbage collections.
  *
  * V8 gives a `Map` a new table whenever deletions have filled the last one, and links the old table to the new. Once a
  * table has reached the old generation, it keeps all later tables and their entries alive until a full collection.
- * Copying the map now and then ends that chain.
+ * Copying the map periodically breaks that chain.
  */
 export class TransientMap<K, V> {
   #map: Map<K, V> = new Map();

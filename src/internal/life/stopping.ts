@@ -5,7 +5,7 @@
 
 import type { ActorRef } from "../../addr.ts";
 
-/** Few actors have a listener, so a cell has no field for them. */
+/** The stop listeners by address. Few actors have any, so they are not a field of `Cell`. */
 const listeners: WeakMap<ActorRef<never>, Set<() => void>> = new WeakMap();
 
 let stopRequests = 0;

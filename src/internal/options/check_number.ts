@@ -13,11 +13,11 @@ export interface NumberRule {
   readonly above?: number;
   /** Whether `Infinity` is allowed. */
   readonly orInfinity?: boolean;
-  /** Whether it must be a whole number. */
+  /** Whether the value must be an integer. */
   readonly isWhole?: boolean;
 }
 
-/** Characters of a wrong value that an error shows. */
+/** The maximum number of characters of an invalid value that an error shows. */
 const VALUE_CHARS_MAX = 100;
 
 /**

@@ -11,7 +11,7 @@ export interface AsyncVariable<T> {
   readonly isMissing?: true;
 }
 
-/** The web has no async context yet, so there it is a stand-in that never has a value. */
+/** Creates an `AsyncLocalStorage` or, on platforms without one, a stub that never has a value. */
 export function newAsyncVariable<T>(): AsyncVariable<T> {
   type Hooks = { readonly AsyncLocalStorage: new () => AsyncVariable<T> };
   const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };

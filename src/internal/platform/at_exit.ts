@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Callbacks that may wait. Each keeps its owner in memory, so beyond this number the oldest is called early. */
+/** The maximum number of pending callbacks. Each retains its owner, so beyond this the oldest is called early. */
 const WAITING_MAX = 1_000;
 
 interface Process {

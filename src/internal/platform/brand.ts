@@ -10,10 +10,10 @@ import { warnOnce } from "../../log.ts";
 
 const isInstance = Function.prototype[Symbol.hasInstance];
 
-/** The names of the classes that an object stands in for. */
+/** The key under which a deserialized object keeps the names of its original class and superclasses. */
 const CLASSES = Symbol.for("@cinema/cinema classes");
 
-/** The stand-ins whose class is known only by its name. The others must not match another class of that name. */
+/** Deserialized objects that `instanceof` matches by class name. Other objects must not match a same-named class. */
 const namedOnly: WeakSet<object> = new WeakSet();
 
 /** Minifiers give such short names to different classes in different builds, so they cannot identify a class. */

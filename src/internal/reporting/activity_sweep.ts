@@ -7,7 +7,7 @@
 import type { Cell } from "../life/cell.ts";
 import type { Children } from "../life/children.ts";
 
-/** Actors that a snapshot examines for the first time, in all families together. It takes about a millisecond. */
+/** How many new actors a snapshot examines, across all sets of siblings. That takes about a millisecond. */
 const STRIDE = 2_500;
 
 /** Snapshots for which an actor stays listed after it was last active, so that rows do not flicker. */
@@ -58,7 +58,7 @@ export class ActivitySweep {
       const cell = ref.deref();
       if (cell !== undefined && children.has(cell) && this.#snapshot - at < LINGER) seenAt.set(cell, at);
     }
-    // An actor with fast handlers always looks idle. The windows overlap, so that its count is seen twice.
+    // An actor with fast handlers always looks idle, so windows overlap to compare two samples of its message count.
     const window = children.around(before?.cursor?.deref(), 2 * this.#stride);
     const taken = new WeakMap<Cell, number>();
     const troubled = new Set<Cell>();

@@ -6,7 +6,7 @@
 const HINT = ". Note that `await using` closes its object at the end of the block or module. " +
   "If a server or a timer needs it for longer, use `const`";
 
-/** Why entities refuse a new call. Their parts do not know how they were closed. */
+/** The error text for a call on closed entities. It always has the hint, because how they were closed is unknown. */
 export const ENTITIES_CLOSED: string = "the entities are closed" + HINT;
 
 /** What to append to an error of a system: nothing, unless `await using` has shut it down. */

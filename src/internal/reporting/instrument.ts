@@ -11,17 +11,15 @@ import type { DeadLetterReason } from "../../events.ts";
 
 /** Accompanies a message through a mailbox, with its send time and trace. */
 export interface MessageTrace {
-  /** The mailbox has accepted the message, after any wait for room. */
+  /** Called when the mailbox accepts the message, after any wait for capacity. */
   admitted(): void;
-  /** The message has left the mailbox: its turn has come, or it never will. */
+  /** Called when the message leaves the mailbox, to be handled or discarded. */
   taken(): void;
 }
 
 /** Observes a pending reply. Exactly one of the methods is called, once. */
 export interface ReplyProbe {
-  /** There is a reply. */
   replied(): void;
-  /** There is an error instead. */
   failed(error: unknown): void;
 }
 
@@ -32,7 +30,7 @@ export interface AskTrace extends MessageTrace, ReplyProbe {}
 export interface Handling {
   /** Calls the handler within the trace, and passes on its result or error. */
   run(call: () => unknown): unknown;
-  /** It has returned or settled. */
+  /** Called when the handler has returned or its promise has resolved. */
   succeeded(): void;
   /** The handler threw, rejected, was abandoned or does not exist. */
   failed(error: unknown): void;
@@ -40,17 +38,15 @@ export interface Handling {
 
 /** Observes one actor. */
 export interface ActorProbe {
-  /** A tell was sent, or an ask from another process, whose reply is traced there. */
+  /** Traces a tell, or an ask from another process, whose reply is traced by the sender. */
   posted(): MessageTrace;
-  /** The actor is asked. */
+  /** Traces a local ask. */
   asked(messageType: string): AskTrace;
   /** A handler is about to be called. A timer's message has no trace. */
   handle(messageType: string, trace: MessageTrace | undefined, isAsk: boolean): Handling;
-  /** The actor has failed. */
   failed(): void;
-  /** It has started again. */
   restarted(): void;
-  /** A message to it was not fully handled. */
+  /** Records that a message to the actor was not fully handled. */
   deadLetter(reason: DeadLetterReason): void;
   /** The actor has ended; called once. */
   ended(): void;
@@ -66,13 +62,13 @@ export interface RemoteCall extends ReplyProbe {
 export interface RemoteTell {
   /** See {@linkcode RemoteCall.traceparent}. */
   readonly traceparent: string;
-  /** The message is on its way, or never will be. */
+  /** Called when the message has been sent, or has failed to be sent. */
   ended(result: SendResult): void;
 }
 
 /** A message to another process. */
 export interface RemoteMessage {
-  /** The id of its actor. */
+  /** The id of the receiving actor. */
   readonly target: string;
   readonly messageType: string;
   /** The server's address. */
@@ -91,7 +87,7 @@ export interface ConnectionProbe {
 
 /** A node of a cluster, as far as metrics need it. */
 export interface MemberView {
-  /** Its membership status. */
+  /** The node's membership status. */
   readonly status: string;
   /** The round-trip time of the last probe in ms, if known. */
   readonly roundTripMs?: number | undefined;
@@ -136,7 +132,7 @@ export interface KindCounts {
   readonly unfinished?: number;
   readonly waiting?: number;
   readonly parked?: number;
-  /** By cause. */
+  /** The number of ended workflows, by cause. */
   readonly ended?: Readonly<Record<string, number>>;
 }
 
@@ -149,16 +145,16 @@ export interface QueueCounts {
   readonly oldestMs: number;
 }
 
-/** The name of a kind, and a figure of it. */
+/** A metric value for one kind. */
 export type KindFigure = readonly [kind: string, value: number];
 
-/** The figures of a store that stay up for as long as a trouble lasts. */
+/** The health gauges of a store, which stay raised for as long as a problem lasts. */
 export interface TroubleFigures {
   /** Whether the store does not renew the lease of this process. */
   readonly isSilent: boolean;
   /** Whether the latest commit has failed because the store could not write at all. */
   readonly isUnwritable: boolean;
-  /** Whether statements fail or get no answer although the store is neither silent nor unwritable, as under a lock. */
+  /** Whether statements fail or hang, as under a lock, although neither `isSilent` nor `isUnwritable` is set. */
   readonly isBlocked: boolean;
   /** Seconds for which one workflow, on any node, has been failing at every call of this method. */
   failingWorkflows(): Promise<readonly KindFigure[]>;
@@ -170,9 +166,9 @@ export interface TroubleFigures {
   overdueKinds(): Promise<readonly KindFigure[]>;
 }
 
-/** The scheduled times of the last and the next run of a schedule, in ms since 1970. */
+/** The scheduled times of a schedule's last and next run, as Unix time in milliseconds. */
 export interface ScheduleTimes {
-  /** The kind of its workflows. */
+  /** The kind of workflow that the schedule starts. */
   readonly kind: string;
   readonly name: string;
   readonly last: number | undefined;
@@ -202,7 +198,7 @@ export interface DurableProbe {
   storing(id: string): ReplyProbe;
   /** A message between actors, or a timer, is retried. */
   deliveredAgain(): void;
-  /** Something has failed that has no caller. `event` is the kind of its event, and `kind` that of its actor. */
+  /** Records a background failure. `event` is the kind of the emitted event, and `kind` is the actor's kind. */
   failed(event: string, kind: string): void;
   /**
    * A workflow begins, in the trace that `starter` names, or else in the active one. Returns a trace context to store
@@ -229,7 +225,7 @@ export interface Instrument {
   tell(message: RemoteMessage): RemoteTell | undefined;
   /** The trace that is active, for a message that is stored and delivered later; empty for none. */
   traceparent(): string;
-  /** A message came in: `deliver` hands it on, at once, as a part of the trace that its sender named. */
+  /** Calls `deliver` synchronously for an incoming message, within the sender's trace. */
   received(traceparent: string, deliver: () => void): void;
   /** A message to another process was lost. */
   lost(outcome: string): void;

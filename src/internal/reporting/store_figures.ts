@@ -1,5 +1,6 @@
 /**
- * Merges the figures of a process's stores, so that Prometheus and OpenTelemetry report the same values.
+ * Aggregates the metrics of a process's stores, so that Prometheus and OpenTelemetry report the same values.
+ *
  * @module
  */
 
@@ -8,12 +9,12 @@ import type { DurableCounts, KindCounts, QueueCounts, ScheduleTimes, TroubleFigu
 /** One value for each name, such as that of a kind. */
 export type FiguresByName = ReadonlyMap<string, number>;
 
-/** The times of a schedule's runs in seconds since 1970, with its kind and its name. */
+/** The kind and name of a schedule, and the Unix time of a run in seconds. */
 export type ScheduleFigure = readonly [kind: string, name: string, seconds: number];
 
 type KeysOf<T, Value> = { [K in keyof T]-?: T[K] extends Value ? K : never }[keyof T];
 
-/** The figures of some stores for one scrape. Lists that several figures share are read once. */
+/** The aggregated metrics of some stores for one scrape. Lists that several metrics share are read once. */
 export class StoreFigures {
   readonly #stores: readonly DurableCounts[];
   #kinds: readonly KindCounts[] | undefined;
@@ -29,7 +30,7 @@ export class StoreFigures {
     return this.#kinds ??= this.#stores.flatMap(({ kinds }) => [...kinds]);
   }
 
-  /** The sum of a count of each hosted kind that has it. */
+  /** Sums one count across the stores, by kind. */
   ofKinds(figure: Exclude<keyof KindCounts, "name" | "ended">): FiguresByName {
     return merged(this.kinds.map((kind) => [kind.name, kind[figure]]), sum);
   }
@@ -55,12 +56,12 @@ export class StoreFigures {
     return merged(projections.map(({ name, behindMs }) => [name, behindMs / 1_000]), Math.max);
   }
 
-  /** The highest value of a lasting trouble, for each kind. */
+  /** The maximum of a health gauge across the stores, by kind. */
   async ofTroubles(figure: KeysOf<TroubleFigures, () => unknown>): Promise<FiguresByName> {
     return merged((await Promise.all(this.#stores.map(({ troubles }) => troubles[figure]()))).flat(), Math.max);
   }
 
-  /** How many stores have a lasting trouble. */
+  /** How many stores have the given health flag set. */
   troubled(flag: KeysOf<TroubleFigures, boolean>): number {
     return this.#stores.filter(({ troubles }) => troubles[flag]).length;
   }

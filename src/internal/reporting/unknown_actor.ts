@@ -13,7 +13,7 @@ function refuse(): Promise<never> {
   return Promise.reject(new MailboxClosedError(text, { target: id, messageType: "(any)" }));
 }
 
-/** It behaves like the address of an actor that has ended. */
+/** A placeholder that behaves like the address of an actor that has ended. */
 export const UNKNOWN_ACTOR: ActorRef<never> = Object.freeze({
   id,
   send: refuse,

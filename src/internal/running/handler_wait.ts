@@ -29,9 +29,9 @@ const { then } = Promise.prototype;
 export class HandlerWait {
   readonly #clock: Clock;
   readonly #waiting: Waiting;
-  /** When all waits end. */
+  /** The deadline for the current wait and all later ones. */
   #until = Infinity;
-  /** When the current wait ends, if that is earlier. */
+  /** An additional deadline for the current wait only. */
   #currentUntil = Infinity;
   /** How long each wait may take. */
   #eachMs = Infinity;
@@ -112,7 +112,7 @@ export class HandlerWait {
     this.#cancelTimer();
   }
 
-  /** The promise has settled. */
+  /** Ends the current wait, and cancels its timer. */
   end(): void {
     this.#busySince = -1;
     this.#cancelTimer();

@@ -8,7 +8,7 @@
 
 import { AWAITED_HOPS_MAX } from "../../limits.ts";
 
-/** Holds the results of sends back, in their order, while the mailboxes of a system are being read. */
+/** Delays the results of sends, in order, while messages are still passing from actor to actor. */
 export class Hops {
   /** How many mailboxes wait for a read of their stream. */
   reading = 0;
@@ -20,12 +20,12 @@ export class Hops {
     return this.reading > 0 || this.#held !== undefined;
   }
 
-  /** The result of a tell, which resolves after the hops. A burst of tells shares it. */
+  /** Returns a tell's result, which resolves once pending mailbox reads finish. A burst of tells shares it. */
   sent(): Promise<"sent"> {
     return this.#sent ??= new Promise((resolve) => this.hold(resolve, "sent" as const));
   }
 
-  /** Calls `settle` with `result` after the hops. */
+  /** Calls `settle` with `result` once pending mailbox reads finish, or after `AWAITED_HOPS_MAX` microtasks. */
   hold<T>(settle: (result: T) => unknown, result: T): void {
     if (this.#held === undefined) this.#releaseAfterHops(this.#held = []);
     this.#held.push(() => settle(result));

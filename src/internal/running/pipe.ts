@@ -41,7 +41,7 @@ export function pipe<T>(cell: Cell, incarnation: Incarnation, promise: PromiseLi
   );
 }
 
-/** A plain stop is meant to cancel work, and a failure has its own report. But a drain is expected to lose nothing. */
+/** Warns if a drain, which should lose nothing, cancelled piped work. A plain stop or a failure needs no warning. */
 function cancelled(cell: Cell): void {
   if (originOfAbort(cell) !== "drain") return;
   const message = `A drain has cancelled work that ${lineOf(cell.id, LOGGED_CHARS_MAX)} had passed to pipeToSelf. ` +

@@ -23,7 +23,7 @@ export interface Turn {
   run(incarnation: Incarnation): unknown;
   /** Whether the turn must be skipped, as for the tick of a cancelled timer. */
   readonly isVoid?: boolean;
-  /** Whether it is the tick of a timer, which does not keep an actor from being idle. */
+  /** Whether the turn is a timer tick, which does not reset the actor's idle timeout. */
   readonly isTick?: boolean;
   /** Called instead of `run` if the actor ends first. */
   readonly discarded?: (() => void) | undefined;
@@ -36,7 +36,7 @@ export interface Turn {
 export abstract class Wrapper {
   /** The message, if any. */
   abstract readonly message: AnyMessage | undefined;
-  /** How much of the mailbox it takes; 0 for a turn. */
+  /** How much mailbox capacity the entry uses; 0 for a runtime turn. */
   abstract readonly size: number;
   /** The ask to answer; undefined for tells and turns. */
   abstract readonly ask: PendingAsk | undefined;
@@ -101,7 +101,7 @@ export function isWrapped(queued: Queued): queued is Wrapper {
   }
 }
 
-/** How much room an entry takes. */
+/** How much mailbox capacity an entry uses. */
 export function weightOf(queued: Queued): number {
   return isWrapped(queued) ? queued.size : 1;
 }

@@ -15,9 +15,7 @@ export interface Abortable {
 export class AbortListener {
   /** Notified when the signal aborts. */
   readonly target: Abortable;
-  /** The previous listener in the list. */
   previous: AbortListener | undefined;
-  /** The next listener in the list. */
   next: AbortListener | undefined;
   #all: AbortListeners | undefined;
 

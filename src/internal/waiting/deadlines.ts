@@ -10,15 +10,14 @@ import { Heap } from "../data/heap.ts";
 
 /** A wait that expires unless it is done in time. */
 export abstract class Deadline {
-  /** Milliseconds until it expires. */
   readonly timeoutMs: number;
-  /** Whether it no longer matters. */
+  /** Whether the wait has finished, so that the deadline can be dropped. */
   abstract readonly isDone: boolean;
-  /** When it expires; set by the queue. */
+  /** The expiry time, which the queue sets at its next tick. */
   expiresAt = 0;
   /** The queue that holds this deadline while it is fresh, that is, added since the last tick. */
   freshIn: Deadlines | undefined;
-  /** Its index in that queue's fresh list. */
+  /** The deadline's index in the list of `freshIn`. */
   freshAt = 0;
 
   /** Creates a deadline that is in no queue yet. */
@@ -26,7 +25,7 @@ export abstract class Deadline {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Called once when it expires and is not done. */
+  /** Called once if the deadline passes before `isDone` is true. */
   abstract expire(): void;
 
   /** Called instead of `expire` if the queue closes first, or was already closed. */
@@ -49,7 +48,7 @@ export class Deadlines {
   readonly #dated: Heap<Deadline> = new Heap<Deadline>((a, b) => a.expiresAt < b.expiresAt);
   #pruneAt = 1_024;
   #timer: ClockTimer | undefined;
-  /** The timers of the platform at the time when `#timer` was set. */
+  /** The timer implementation that set `#timer`, to detect when a test installs or removes fake timers. */
   #setWith: unknown;
   #isAsleep = false;
   #wakesAt = 0;
@@ -132,7 +131,7 @@ export class Deadlines {
     for (const deadline of this.#takeFresh()) {
       if (deadline.isDone) continue;
       const expiresAt = now + deadline.timeoutMs;
-      // Once the field has held a fraction, V8 allocates a number for it in every new ask.
+      // Rounded, because once the field has held a fraction, V8 allocates a heap number for it in every new ask.
       deadline.expiresAt = this.#clock.tickMs === 0 ? expiresAt : Math.ceil(expiresAt);
       this.#dated.push(deadline);
     }

@@ -14,9 +14,9 @@ const PRUNE_MIN = 64;
 class SharedTimer implements ClockTimer, Due {
   readonly dueAt: number;
   readonly order: number;
-  /** Undefined when it has fired or was cancelled. */
+  /** Undefined once the timer has fired or was cancelled. */
   callback: (() => void) | undefined;
-  /** Whether its time has not come yet. */
+  /** False once the timer is due and has been taken from the heap. */
   isQueued = true;
   readonly #clock: SharedClock;
 
@@ -45,7 +45,7 @@ export class SharedClock implements Clock {
   #cancelled = 0;
   #alarm: ClockTimer | undefined;
   #alarmAt = Infinity;
-  /** The timers of the platform at the time when the alarm was set. */
+  /** The timer implementation that set `#alarm`, to detect when a test installs or removes fake timers. */
   #setWith: unknown;
 
   /** Creates a clock on top of `clock`. */
