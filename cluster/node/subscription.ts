@@ -26,16 +26,16 @@ export interface SubscriptionHost {
   readonly remove: (watch: DirectoryWatch) => void;
 }
 
-/** The notice for one registration, from its first watch until no later watch can be a repeat. */
+/** Tracks the termination notice for one registration, for as long as it is needed to deduplicate watches. */
 interface Notice {
   readonly location: Location | undefined;
   /** Set while the registration lasts. */
   watch: DirectoryWatch | undefined;
-  /** How many watches had begun when the watcher took the notice. Infinity until then. */
+  /** How many watches had started when the watcher dequeued the notice. Infinity until then. */
   takenAfter: number;
 }
 
-/** Every reason, so that the compiler finds one that is missing. */
+/** All stop reasons, as a record so that the compiler reports a missing one. */
 const REASONS: Readonly<Record<StopReason, true>> = {
   "stopped": true,
   "failed": true,
@@ -91,10 +91,10 @@ export class WatchSubscription implements RemoteWatch {
   #isRepeat(number: number, { location, reason }: WatchTarget): boolean {
     return this.#notices.values().some((notice) => {
       if (notice.takenAfter < number) return false;
-      // Nobody has the name, and the watcher hears of the end of its last holder.
+      // The name is unregistered, and the watcher already gets a notice about its last holder.
       if (location === undefined) return true;
       if (notice.location === undefined || !isSameActor(notice.location, location)) return false;
-      // An actor whose node was down by mistake comes back, and can end a second time.
+      // An actor whose node was wrongly declared down comes back, and can end a second time.
       return reason !== undefined || notice.watch !== undefined;
     });
   }

@@ -12,7 +12,7 @@ import type { NameLookups } from "./name_lookups.ts";
 
 /** The registration that a watch refers to. */
 export interface WatchTarget {
-  /** Undefined if nobody has the name. */
+  /** Undefined if no actor is registered under the name. */
   readonly location: Location | undefined;
   /** Why the registration has ended, if it has. */
   readonly reason?: string;
@@ -26,10 +26,10 @@ export interface WatchTargetsOptions {
   readonly hosts: (name: string) => readonly Location[];
   /** Which of some entries gets the messages for a name and key. */
   readonly choose: (name: string, key: string, hosts: readonly Location[]) => Location | undefined;
-  /** The members with changes that this node has heard of, but not fetched. */
+  /** The members with announced directory changes that this node has not fetched yet. */
   readonly ahead: () => readonly Wanted[];
   readonly isKnown: (wanted: Wanted) => boolean;
-  /** Whether the run of the node that made a registration is alive. */
+  /** Whether the node that made a registration is alive, and has not restarted. */
   readonly isAlive: (location: Pick<Location, "node" | "uid">) => boolean;
 }
 
@@ -37,13 +37,13 @@ export interface WatchTargetsOptions {
 interface Search {
   readonly name: string;
   readonly key: string;
-  /** The versions that were heard of, but not fetched, when the watch began. */
+  /** The directory versions that were announced, but not fetched, when the watch started. */
   readonly missing: readonly Wanted[];
-  /** The registrations that were known then, by `idOf`, and whether each still lasted. */
+  /** The registrations that were known when the watch started, by `idOf`, and whether each was still active. */
   readonly known: ReadonlyMap<string, boolean>;
-  /** The holder of the name according to those registrations. */
+  /** The holder of the name according to the `known` registrations. */
   readonly expected: Location | undefined;
-  /** The entries of the name that have been removed since. */
+  /** The name's entries that have been removed since the watch started. */
   readonly removed: { readonly location: Location; readonly reason: string }[];
 }
 
@@ -73,7 +73,7 @@ export class WatchTargets {
     };
     const whenCaughtUp = () => {
       const target = this.#targetOf(search);
-      // Of two claims to one name, one may have ended without this node having heard of it.
+      // If two registrations conflict, one may have ended without this node's knowledge.
       const isContested = this.#holdersOf(search).filter(({ entryUid }) => entryUid > 0).length > 1;
       if (target !== undefined && !isContested && !this.#isUnconfirmed(target)) return finish(target);
       const whenAsked = () => finish(this.#targetOf(search) ?? this.#latestOf(search));
@@ -121,7 +121,7 @@ export class WatchTargets {
     return this.#options.hosts(search.name).filter((location) => wasHolder(search, location));
   }
 
-  /** Undefined if nobody is known to have had the name when the watch began. */
+  /** The registration that held the name when the watch started; undefined if none is known. */
   #targetOf(search: Search): WatchTarget | undefined {
     const { name, key, expected, removed } = search;
     const holders = this.#holdersOf(search);
@@ -134,7 +134,7 @@ export class WatchTargets {
     return ended && { location: ended, reason: this.#reasonOf(search, ended) };
   }
 
-  /** Whoever has the name now, or else has had it last. The name may have reached the watcher outside the cluster. */
+  /** The name's current holder, or else its last. The watcher may have learned the name outside the cluster. */
   #latestOf({ name, key, removed }: Search): WatchTarget {
     const { choose, hosts } = this.#options;
     const location = choose(name, key, hosts(name));
@@ -166,7 +166,7 @@ function wantedFor({ node, uid, addedIn }: Handover): Wanted {
   return { id: node, uid, version: addedIn };
 }
 
-/** A text that is different for each registration. */
+/** A unique key for a registration. */
 export function idOf({ name, node, uid, entryUid, addedIn }: Location): string {
   return `${entryUid} ${addedIn} ${uid} ${node} ${name}`;
 }
