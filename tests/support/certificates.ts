@@ -1,8 +1,8 @@
 /**
- * Certificates for tests, made when they are needed, so that no private key lies in the repository.
+ * Generates TLS certificates on demand, so that the repository contains no private key.
  *
- * X.509 is DER (ITU-T X.690) of a few nested lists (RFC 5280, section 4.1); Web Crypto makes the keys and signs. To
- * write the dozen fields that TLS looks at is shorter than to depend on a library for it.
+ * An X.509 certificate is the DER encoding (ITU-T X.690) of a few nested sequences (RFC 5280, section 4.1). Web Crypto
+ * generates the keys and signs. Writing the dozen fields that TLS checks is simpler than depending on a library.
  *
  * @module
  */
@@ -13,11 +13,10 @@ export interface Certificate {
   readonly key: string;
 }
 
-/** What a certificate says. */
 export interface CertificateOptions {
-  /** Host names and IPv4 addresses that it is for. */
+  /** The host names and IPv4 addresses that the certificate is valid for. */
   readonly names?: readonly string[];
-  /** How many hours from now it ends; a negative number makes one that has expired. */
+  /** Hours until the certificate expires. A negative number creates an expired one. */
   readonly hours?: number;
 }
 
@@ -32,9 +31,9 @@ const OID = {
 };
 const SIGNATURE_TYPE = sequence(oid(OID.ecdsaWithSha256));
 
-/** An authority of its own, which signs certificates. */
+/** A private certificate authority. */
 export class Authority {
-  /** Its certificate, PEM: the `ca` of who trusts it. */
+  /** The root certificate in PEM format. Pass it as `ca` to trust this authority. */
   readonly cert: string;
   readonly #name: string;
   readonly #keys: CryptoKeyPair;
@@ -77,7 +76,7 @@ async function sign(issuer: string, by: CryptoKeyPair, { subject, keys, hours, e
     der(TAG.integer, Uint8Array.of(1, ...crypto.getRandomValues(new Uint8Array(8)))),
     SIGNATURE_TYPE,
     distinguishedName(issuer),
-    // It begins well before it ends and before now, because the clocks of two machines differ.
+    // The validity period starts an hour early, to allow for clock skew.
     sequence(time(Math.min(end, Date.now()) - HOUR_MS), time(end)),
     distinguishedName(subject),
     new Uint8Array(await crypto.subtle.exportKey("spki", keys.publicKey)),
@@ -107,7 +106,7 @@ function time(ms: number): Uint8Array<ArrayBuffer> {
   return der(TAG.time, new TextEncoder().encode(digits));
 }
 
-/** A number >= 0 in as few bytes as it takes; a first bit of 1 would make it negative. */
+/** Encodes a non-negative DER integer in the fewest bytes. A leading zero keeps a high bit from making it negative. */
 function positive(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const start = bytes.findIndex((byte) => byte !== 0);
   const digits = bytes.subarray(start < 0 ? bytes.length - 1 : start);

@@ -1,4 +1,4 @@
-// Importing this makes a `MemoryStore` audit and forget the library's own actors too, such as journals and queues.
+// Importing this extends the audits and simulated crashes of `MemoryStore` to built-in actors, such as queues.
 
 import { HostedKind } from "../../src/durable/actor/hosted_kind.ts";
 

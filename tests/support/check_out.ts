@@ -1,4 +1,4 @@
-/** Checks a commit out into a folder, with some files of this checkout. Those may use only what both have. */
+/** Extracts a commit into `folder`, and adds `files` from this checkout, which must work with both versions. */
 export async function checkOut(commit: string, folder: string, files: readonly string[]): Promise<void> {
   const shell = new Deno.Command("sh", {
     args: ["-c", 'git archive --format=tar "$1" | tar -x -C "$2"', "sh", commit, folder],

@@ -7,47 +7,47 @@ import type { Body, Packet, Update } from "../../cluster/membership/messages.ts"
 import type { DirectoryMessage } from "../../cluster/wire/directory_codec.ts";
 import type { Seeded } from "./seeded.ts";
 
-/** A record of a healthy member, with what is said otherwise. */
+/** The record of a healthy member. `fields` overrides the defaults. */
 export function recordOf(fields: Partial<MemberRecord> = {}): MemberRecord {
   return { id: "node-1", addr: "127.0.0.1:7001", status: "up", uid: 1, incarnation: 0, version: 0, ...fields };
 }
 
-/** News about a healthy member, with what is said otherwise. */
+/** A gossip update about a healthy member. `fields` overrides the defaults. */
 export function updateOf(fields: Partial<Update> = {}): Update {
   return { ...recordOf(), from: "", isPortClosed: false, ...fields };
 }
 
-/** A packet with nothing but a sender, with what is said otherwise. */
+/** An empty gossip packet. `fields` overrides the defaults. */
 export function packetOf(fields: Partial<Packet> = {}): Packet {
   return { cluster: 7, sender: recordOf(), body: { kind: "gossip" }, updates: [], ...fields };
 }
 
-/** Where an actor lives. */
+/** The location of a sample actor. `fields` overrides the defaults. */
 export function locationOf(fields: Partial<Location> = {}): Location {
   return { name: "bank", node: "node-1", uid: 1, actorType: "Bank", entryUid: 1, ...fields };
 }
 
-/** An entry that is there. */
+/** A directory change that adds an entry. */
 export function present(name: string, fields: Partial<DirectoryChange> = {}): DirectoryChange {
   return { name, actorType: "Bank", entryUid: 1, reason: "", ...fields };
 }
 
-/** An entry that was taken away. */
+/** A directory change that removes an entry. */
 export function removed(name: string, reason = "stopped"): DirectoryChange {
   return { name, actorType: undefined, entryUid: 0, reason };
 }
 
-/** A page of changes; `since` to `version`. */
+/** A page of directory changes, empty by default. */
 export function pageOf(fields: Partial<DirectoryPage> = {}): DirectoryPage {
   return { uid: 1, since: 0, version: 1, changes: [], compacted: 0, ...fields };
 }
 
-/** The entries of a node, by its own word and in the order of their names. */
+/** A node's own directory entries, sorted by name. */
 export function ownLocations(own: OwnEntries, node: string, uid: number): Location[] {
   return [...own.names()].sort().map((name) => own.get(name, node, uid)!);
 }
 
-/** The entries of a node, as another knows them, in the order of their names. */
+/** A node's entries in another node's copy of the directory, sorted by name. */
 export function knownLocations(directory: Directory, node: string): Location[] {
   const known = [...directory.entries()].filter((location) => location.node === node);
   return known.sort((a, b) => a.name < b.name ? -1 : 1);
@@ -70,7 +70,7 @@ export function catchUp(directory: Directory, node: string, uid: number, own: Ow
 
 const TEXTS = ["a", "node-1", "calc.Add", "grüß €😀", "актёр", "x".repeat(127), "y".repeat(128), "€".repeat(255)];
 
-/** Any short text that may not be empty. */
+/** A random non-empty name. */
 function nameOf(random: Seeded): string {
   return random.pick([...TEXTS, `n${random.below(1_000)}`]);
 }
@@ -79,7 +79,7 @@ function textOf(random: Seeded): string {
   return random.below(3) === 0 ? "" : nameOf(random);
 }
 
-/** Any safe integer, small ones more often. */
+/** A random non-negative safe integer, biased towards boundary values. */
 function countOf(random: Seeded): number {
   return random.pick([0, 1, 127, 128, 2 ** 32, 2 ** 53 - 1, Math.floor(random.next() * 2 ** random.below(53))]);
 }
@@ -92,7 +92,6 @@ function flagOf(random: Seeded): boolean {
   return random.below(2) === 0;
 }
 
-/** Any record. */
 export function randomRecord(random: Seeded): MemberRecord {
   return {
     id: nameOf(random),
@@ -104,15 +103,13 @@ export function randomRecord(random: Seeded): MemberRecord {
   };
 }
 
-/** Any piece of news. */
 export function randomUpdate(random: Seeded): Update {
   return { ...randomRecord(random), from: textOf(random), isPortClosed: flagOf(random) };
 }
 
-/** The kinds of bodies. */
+/** The kinds of packet body. */
 export const KINDS = ["ping", "ack", "ping-req", "nack", "gossip", "digest", "state", "refusal"] as const;
 
-/** Any body of a kind. */
 export function randomBody(random: Seeded, kind: Body["kind"]): Body {
   const sequence = countOf(random);
   const target = { id: textOf(random), uid: countOf(random) };
@@ -136,7 +133,6 @@ export function randomBody(random: Seeded, kind: Body["kind"]): Body {
   }
 }
 
-/** Any packet, with a body of a kind. */
 export function randomPacket(random: Seeded, kind: Body["kind"]): Packet {
   return {
     cluster: wordOf(random),
@@ -146,7 +142,6 @@ export function randomPacket(random: Seeded, kind: Body["kind"]): Packet {
   };
 }
 
-/** Any message about the directory. */
 export function randomDirectoryMessage(random: Seeded): DirectoryMessage {
   const message = { cluster: wordOf(random), sender: randomRecord(random) };
   const [uid, since, version, compacted] = Array.from({ length: 4 }, () => countOf(random)) as [
@@ -168,7 +163,7 @@ export function randomDirectoryMessage(random: Seeded): DirectoryMessage {
   return { ...message, body: { kind: "page", page: { uid, since, version, changes, compacted, ...node } } };
 }
 
-/** Messages as protobufjs takes them: what has the default of its field is not there. */
+/** A message in the form that protobufjs takes, without the fields that have their default value. */
 type Fields = Record<string, unknown>;
 
 function lean(fields: Fields): Fields {
@@ -176,7 +171,7 @@ function lean(fields: Fields): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => isThere(value)));
 }
 
-/** A record, or news, as fields of `NodeInfo`. */
+/** Converts a member record or gossip update to the fields of `NodeInfo`. */
 export function nodeInfo(record: MemberRecord | Update): Fields {
   const { isPortClosed: isRefused, ...fields } = { isPortClosed: false, ...record };
   return lean({ ...fields, isRefused, status: STATUSES.indexOf(record.status) });

@@ -27,7 +27,7 @@ export interface Echo extends Message<string> {
   readonly text: string;
 }
 
-/** Notes a number; nothing is answered. */
+/** Records a number, without a reply. */
 export interface Note extends Message {
   readonly type: "note";
   readonly n: number;
@@ -40,16 +40,15 @@ export interface Wait extends Message<string> {
   readonly gate: string;
 }
 
-/** Fails in one way or another. */
+/** Makes the handler fail in the way that `how` selects. */
 export interface Fail extends Message<string> {
   readonly type: "fail";
   readonly how: "throw" | "reject" | "unencodable";
 }
 
-/** What a {@linkcode Desk} understands. */
 export type DeskMessage = Echo | Note | Wait | Fail;
 
-/** How it travels. */
+/** The wire protocol of a {@linkcode Desk}. */
 export const DeskProtocol: Protocol<DeskMessage> = protocol<DeskMessage>({
   echo: { name: "desk.Echo", request: json(), reply: json() },
   note: { name: "desk.Note", request: json() },
@@ -57,7 +56,7 @@ export const DeskProtocol: Protocol<DeskMessage> = protocol<DeskMessage>({
   fail: { name: "desk.Fail", request: json(), reply: json() },
 });
 
-/** The gates that handlers wait at, by name. */
+/** Named latches, on which handlers block until the test opens them. */
 export class Gates {
   readonly #gates: Map<string, PromiseWithResolvers<void>> = new Map();
 
@@ -66,7 +65,7 @@ export class Gates {
     return this.#gate(name).promise;
   }
 
-  /** Opens a gate, now or before anybody comes. */
+  /** Opens a gate for all current and future waiters. */
   open(name: string): void {
     this.#gate(name).resolve();
   }
@@ -78,7 +77,7 @@ export class Gates {
   }
 }
 
-/** The actor of the tests: it handles one message at a time, as any. */
+/** A general-purpose test actor that can echo, record, block or fail. */
 export class Desk extends Actor<DeskMessage> {
   readonly #notes: number[];
   readonly #gates: Gates;
@@ -111,7 +110,7 @@ export class Desk extends Actor<DeskMessage> {
   }
 }
 
-/** A server with desks, and as many clients as a test needs. Ends by closing all of them. */
+/** A test server that hosts {@linkcode Desk} actors, and its clients. Disposal closes all of them. */
 export class Office implements AsyncDisposable {
   readonly system: ActorSystem = new ActorSystem({ onUnobservedFailure: () => {} });
   readonly node: LocalNode = new LocalNode("office");
@@ -127,7 +126,7 @@ export class Office implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Opens an office with one desk, named "desk". The options count for both sides. */
+  /** Starts a server with one actor, named "desk". The options apply to the server and its clients. */
   static async open(options: Partial<ConnectOptions & BindOptions> = {}): Promise<Office> {
     const office = new Office(options);
     office.addDesk("desk");
@@ -143,14 +142,14 @@ export class Office implements AsyncDisposable {
     return this.#port;
   }
 
-  /** Adds a desk. */
+  /** Spawns a {@linkcode Desk} actor, and serves it under `name`. */
   addDesk(name: string, options: SpawnOptions<DeskMessage> = {}, notes: number[] = this.notes): Addr<DeskMessage> {
     const desk = this.system.spawn(() => new Desk(notes, this.gates), { name, ...options });
     this.router.route(DeskProtocol, this.node.handler(desk, { name }));
     return desk;
   }
 
-  /** Listens: at first on any port, later on the same. */
+  /** Starts listening. The first call picks a free port, and later calls reuse it. */
   async bind(options: Partial<BindOptions> = {}): Promise<RemoteServer> {
     const { signal: _, ...both } = this.#options;
     const server = await RemoteServer.bind(
@@ -162,12 +161,12 @@ export class Office implements AsyncDisposable {
     return server;
   }
 
-  /** Connects a client, which the office closes at its end. */
+  /** Connects a client, which is closed on disposal. */
   async connect(options: Partial<ConnectOptions> = {}): Promise<RemoteClient> {
     const client = await RemoteClient.connect({
       hostname: "127.0.0.1",
       port: this.#port,
-      // So long that a busy machine does not matter.
+      // Long enough not to expire on a busy machine.
       askTimeout: 60_000,
       ...this.#options,
       ...options,
@@ -176,7 +175,7 @@ export class Office implements AsyncDisposable {
     return client;
   }
 
-  /** The desk "desk", seen from a new client. */
+  /** Connects a new client, and returns its address for the actor named "desk". */
   async desk(options: Partial<ConnectOptions> = {}): Promise<RemoteAddr<DeskMessage>> {
     return (await this.connect(options)).remoteAddr("desk", DeskProtocol);
   }
@@ -188,14 +187,14 @@ export class Office implements AsyncDisposable {
   }
 }
 
-/** Resolves when everything that the client had sent before has arrived, whatever the desks are doing. */
+/** Resolves once everything that the client sent earlier has reached the server, even if the actors are blocked. */
 export async function roundTrip(client: RemoteClient): Promise<void> {
   const nobody = client.remoteAddr("nobody", DeskProtocol);
   const error = await nobody.send({ type: "echo", text: "" }).catch((error: unknown) => error);
   if (!(error instanceof NoRouteError)) throw new Error("Cannot make a round trip", { cause: error });
 }
 
-/** A message of any protocol, for what the types would refuse. */
+/** Casts a message, so that a test can send one that the compiler would reject. */
 export function untyped(message: object): never {
   return message as AnyMessage as never;
 }

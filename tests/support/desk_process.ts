@@ -1,4 +1,4 @@
-// A desk in a process of its own: prints its port, and serves until it is killed.
+// Serves a `Desk` test actor in a separate process. Prints the port, and runs until it is killed.
 
 import { Office } from "./desk.ts";
 

@@ -8,11 +8,11 @@ import {
 } from "../../remote/mod.ts";
 import { type ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 
-/** What stands between two hosts: whether anything passes at the moment. */
+/** Blocks or allows the traffic between two hosts. */
 class Gate {
   #closed: PromiseWithResolvers<void> | undefined;
 
-  /** Resolves when something may pass; undefined when it may at once. */
+  /** Resolves when traffic is unblocked; undefined if it is not blocked. */
   get held(): Promise<void> | undefined {
     return this.#closed?.promise;
   }
@@ -27,7 +27,7 @@ class Gate {
   }
 }
 
-/** A connection that one host has made to another, as the first sees it. What does not pass waits, as TCP has it. */
+/** The client end of a connection between two hosts. As with TCP, blocked data is delayed instead of lost. */
 class Wire implements Connection {
   readonly remote: Address;
   readonly hosts: readonly string[];
@@ -64,7 +64,7 @@ class Wire implements Connection {
     this.#over();
   }
 
-  /** From now on nothing passes, and nobody is told. */
+  /** Silently blocks this connection forever. */
   forget(): void {
     this.#gate = new Gate();
     this.#gate.close();
@@ -77,7 +77,7 @@ class Wire implements Connection {
   }
 }
 
-/** A process: what it has opened ends with it. */
+/** A simulated process, whose connections and listeners close when it is killed. */
 class Process {
   readonly host: string;
   readonly wires: Set<Wire> = new Set();
@@ -102,7 +102,7 @@ export class Hosts {
     this.#network = new MemoryNetwork({ clock, random: new SeededRandom(7) });
   }
 
-  /** The network, as a new process of a host uses it. */
+  /** Starts a simulated process on a host, and returns its transport. */
   of(host: string): Transport {
     const process = new Process(host);
     this.#processes.set(host, process);
@@ -121,29 +121,29 @@ export class Hosts {
     return [...this.#processes.get(from)?.wires ?? []].filter((wire) => wire.hosts.includes(to)).length;
   }
 
-  /** From now on nothing passes between two hosts. It waits, until they are healed. */
+  /** Partitions two hosts. Their traffic is delayed until `heal`. */
   cut(one: string, other: string): void {
     this.#gate(one, other).close();
   }
 
-  /** Lets everything pass again that the two have for each other. */
+  /** Ends the partition between two hosts, and delivers the delayed traffic. */
   heal(one: string, other: string): void {
     this.#gate(one, other).open();
   }
 
-  /** A process stops running: whoever connects is connected, and never hears anything. */
+  /** Simulates a hung process: `others` can connect to it, but receive nothing. */
   hang(host: string, others: readonly string[]): void {
     this.#hung.add(host);
     for (const other of others) this.cut(host, other);
   }
 
-  /** It runs again. */
+  /** Resumes a process after `hang`. */
   resume(host: string, others: readonly string[]): void {
     this.#hung.delete(host);
     for (const other of others) this.heal(host, other);
   }
 
-  /** A process dies: its connections break, and its port refuses. The objects in it go on, but nobody hears of it. */
+  /** Simulates a crash: connections break and the port closes. The process's objects keep running, but are isolated. */
   kill(host: string): void {
     const process = this.#processes.get(host)!;
     process.isDead = true;
@@ -151,17 +151,14 @@ export class Hosts {
     this.breakConnections(host);
   }
 
-  /** Breaks all connections of a host, which lives on. */
+  /** Breaks all connections of a host, without killing its process. */
   breakConnections(host: string): void {
     for (const { wires } of this.#processes.values()) {
       for (const wire of wires) if (wire.hosts.includes(host)) wire.close();
     }
   }
 
-  /**
-   * Everything is dropped that belongs to the connections of this moment, without a word to anybody; new ones can be
-   * made. So does a firewall that has lost its table.
-   */
+  /** Silently blocks all existing connections but allows new ones, like a firewall that has lost its state. */
   forgetConnections(): void {
     for (const { wires } of this.#processes.values()) for (const wire of wires) wire.forget();
   }
@@ -186,7 +183,7 @@ export class Hosts {
   }
 }
 
-/** Waits until something passes, as a first packet that is sent again and again. */
+/** Waits until the hosts can reach each other, like a TCP connect that retransmits its SYN. */
 async function reachable(gate: Gate, signal: AbortSignal | undefined): Promise<void> {
   const aborted = Promise.withResolvers<void>();
   const abort = () => aborted.resolve();

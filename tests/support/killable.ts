@@ -5,22 +5,22 @@ import { kill } from "../../examples/support/kill.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
-/** How long a process may run, should nobody kill it. */
+/** How long a process may run before the watchdog kills it. */
 const LIFE_MAX_MS = 60_000;
 
 export interface KillableOptions {
   readonly program: URL;
-  /** What it may do, as flags of `deno run`. */
+  /** The permission flags for `deno run`. */
   readonly rights: readonly string[];
-  /** What it is told, as JSON. */
+  /** The program's argument, which is passed as JSON. */
   readonly argument: unknown;
-  /** Whether it comes to its end by itself, and is killed only otherwise. */
+  /** Whether the process must exit successfully by itself. Otherwise the test must kill it. */
   readonly isLast: boolean;
-  /** The lines that it may log. Any other fails the test. */
+  /** The lines that the process may write to stderr. Any other fails the test. */
   readonly expectedErrors?: ReadonlySet<string>;
 }
 
-/** Runs a process, and gives its lines to `heard` with a way to kill it. Resolves when it has ended as it should. */
+/** Runs a process, calls `heard` with each output line and a kill function, and asserts how the process ended. */
 export async function runKillable(
   { program, rights, argument, isLast, expectedErrors }: KillableOptions,
   heard: (line: string, kill: () => void) => void,

@@ -4,17 +4,14 @@ import { assertEquals, assertLess } from "@std/assert";
 export interface Item {
   readonly name: string;
   readonly size: number;
-  /** Whether its asker has given up: it is skipped when its turn comes. */
+  /** Whether the ask was cancelled, so that the message is skipped when it is dequeued. */
   isCancelled: boolean;
 }
 
-/** What a mailbox does with a message that comes. */
+/** What a mailbox does with an incoming message. */
 export type Admission = "accepted" | "waits" | "full";
 
-/**
- * A mailbox as its documentation describes it, in the plainest way: two arrays and no care for speed. A test drives it
- * beside the real one and compares them.
- */
+/** A simple reference model of the documented mailbox, which tests compare with the real one. */
 export class MailboxModel {
   readonly #mark: number;
   readonly #waitingMax: number;
@@ -26,12 +23,12 @@ export class MailboxModel {
     this.#waitingMax = waitingMax;
   }
 
-  /** The room that is left, less what the waiting ones need. */
+  /** The remaining capacity, minus the size of the waiting messages. */
   get desiredSize(): number {
     return this.#mark - this.#used - sum(this.#waiting);
   }
 
-  /** Whether a message lies in the queue that is to be skipped. */
+  /** Whether a cancelled message is still queued. */
   get holdsCancelled(): boolean {
     return this.#queue.some(({ isCancelled }) => isCancelled);
   }
@@ -40,14 +37,14 @@ export class MailboxModel {
     return sum(this.#queue);
   }
 
-  /** A message that does not wait. */
+  /** Models `trySend`, which never waits. */
   offer(item: Item): "sent" | "full" {
     if (!this.#hasRoom || this.#waiting.length > 0) return "full";
     this.#accept(item);
     return "sent";
   }
 
-  /** A message that waits where there is no room. */
+  /** Models a send that waits while the mailbox is full. */
   send(item: Item): Admission {
     if (this.offer(item) === "sent") return "accepted";
     if (this.#waiting.length >= this.#waitingMax) return "full";
@@ -55,7 +52,7 @@ export class MailboxModel {
     return "waits";
   }
 
-  /** A handler starts: it must be that of the oldest message. */
+  /** Dequeues a message whose handler starts, and asserts that it is the oldest. */
   start(name: string): void {
     this.skipCancelled();
     assertEquals(this.#queue[0]?.name, name, "the oldest message comes first");
@@ -63,7 +60,7 @@ export class MailboxModel {
     this.#admit();
   }
 
-  /** The actor has nothing to do: it has skipped what nobody waits for any more. */
+  /** Drops the cancelled messages at the front of the queue. */
   skipCancelled(): void {
     while (this.#queue[0]?.isCancelled) {
       this.#queue.shift();
@@ -71,12 +68,12 @@ export class MailboxModel {
     }
   }
 
-  /** A sender gave up: its message leaves the queue, if it still stands in it. */
+  /** Removes a message whose sender stopped waiting for capacity. */
   leave(item: Item): void {
     this.#waiting = this.#waiting.filter((other) => other !== item);
   }
 
-  /** An asker gave up: its message leaves the queue, or is skipped when its turn comes. */
+  /** Cancels an ask. A waiting message is removed, and a queued one is skipped later. */
   cancel(item: Item): void {
     this.leave(item);
     item.isCancelled = true;

@@ -13,10 +13,10 @@ import { Swim } from "../../cluster/membership/swim.ts";
 import { View } from "../../cluster/membership/view.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
 
-/** The hash of the cluster that all tests are about. */
+/** The hash of the test cluster's name. */
 export const CLUSTER: number = clusterTag("test");
 
-/** A test that shows with its permissions that it is pure. */
+/** Registers a test without any permissions, which shows that it does no I/O. */
 export function pure(name: string, fn: () => void): void {
   Deno.test({ name, permissions: "none", fn });
 }
@@ -26,7 +26,7 @@ export function memberOf(id: string, change: Partial<MemberRecord> = {}): Member
   return { id, uid: 100, addr: `${id}:1`, incarnation: 0, status: "up", version: 0, ...change };
 }
 
-/** A piece of news about a member, said by nobody in particular. */
+/** A gossip update about a member, without an originator. */
 export function updateOf(id: string, change: Partial<Update> = {}): Update {
   return { ...memberOf(id), from: "", isPortClosed: false, ...change };
 }
@@ -42,7 +42,7 @@ export function brief(events: readonly MemberEvent[]): string[] {
   });
 }
 
-/** A view of a node named "a", with what it has told. */
+/** The membership view of a node named "a", which records its events. */
 export class Seen extends View {
   /** The time, which {@linkcode Seen.pass} moves. */
   readonly time: ActiveTime;
@@ -67,28 +67,25 @@ export class Seen extends View {
     this.events = events;
   }
 
-  /** Time passes. */
+  /** Advances time by `ms`, and runs the timers that are due. */
   pass(ms: number): void {
     this.time.pass(this.#now += ms);
     this.time.run();
   }
 
-  /** The status of a member. */
   statusOf(id: string): NodeStatus | undefined {
     return this.list.get(id)?.status;
   }
 
-  /** The short forms of the events since the last look. */
+  /** Removes the recorded events, and returns them as short strings. */
   heard(): string[] {
     return brief(this.events.splice(0));
   }
 }
 
-/** What a machine did: packets by address, and events. */
+/** The effects of a SWIM state machine, split into packets and events. */
 export class Outcome {
-  /** The packets that it wants sent. */
   readonly sends: readonly (Effect & { kind: "send" })[];
-  /** What it told. */
   readonly events: readonly MemberEvent[];
 
   constructor(effects: readonly Effect[]) {
@@ -113,11 +110,10 @@ export class Outcome {
   }
 }
 
-/** One machine, "a" at "a:1", whose peers are played by the test. */
+/** A single SWIM state machine, "a" at "a:1", whose peers the test simulates. */
 export class Lone {
-  /** The machine. */
   readonly swim: Swim;
-  /** The time outside. */
+  /** The simulated time in milliseconds. */
   now = 0;
 
   constructor(config: Partial<MembershipConfig> = {}, seed = 1) {
@@ -126,7 +122,7 @@ export class Lone {
     this.swim = new Swim({ ...options, config: { ...PRESETS.lan, ...config } }, 0);
   }
 
-  /** Starts, with members who are up. */
+  /** Starts a state machine that sees the given members as up. */
   static with(ids: readonly string[], config: Partial<MembershipConfig> = {}, seed = 1): Lone {
     const lone = new Lone(config, seed);
     lone.swim.start(0);
@@ -134,17 +130,17 @@ export class Lone {
     return lone;
   }
 
-  /** A peer sends a packet. */
+  /** Delivers a packet from a peer. */
   hear(sender: MemberRecord, body: Body, updates: readonly Update[] = [], cluster: number = CLUSTER): Outcome {
     return new Outcome(this.swim.receive({ cluster, sender, body, updates }, this.now));
   }
 
-  /** A peer sends nothing but news. */
+  /** Delivers a packet that contains only gossip updates. */
   gossip(sender: MemberRecord, ...updates: Update[]): Outcome {
     return this.hear(sender, { kind: "gossip" }, updates);
   }
 
-  /** Time passes, with a wake-up wherever the machine wants one; `answer` plays the peers. */
+  /** Advances time by `ms`, and fires each timer when it is due. `answer` receives the outgoing packets. */
   run(ms: number, answer: (addr: string, packet: Packet) => void = () => {}): Outcome {
     const until = this.now + ms;
     const effects: Effect[] = [];
@@ -158,13 +154,12 @@ export class Lone {
     return new Outcome(effects);
   }
 
-  /** The machine does not run for a while, and then wakes up late. */
+  /** Simulates a process pause: skips `ms`, and only then fires the overdue timers. */
   sleep(ms: number): Outcome {
     this.now += ms;
     return new Outcome(this.swim.advance(this.now));
   }
 
-  /** The status of a member. */
   statusOf(id: string): NodeStatus | undefined {
     return this.swim.member(id)?.status;
   }
@@ -177,17 +172,16 @@ interface Flight {
   readonly packet: Packet;
 }
 
-/** Several machines that hear each other over a network without io: each packet takes 1 ms. */
+/** Several SWIM state machines on a simulated network, where each packet takes 1 ms. */
 export class Machines {
   /** The machines by id. */
   readonly nodes: Map<string, Swim> = new Map();
-  /** What each has told, in short forms, with the time. */
+  /** The events of all nodes as short strings, with their times. */
   readonly told: { readonly at: number; readonly id: string; readonly text: string }[] = [];
   /** Which packets get through. */
   passes: (from: string, to: string, packet: Packet) => boolean = () => true;
-  /** The time. */
   now = 0;
-  /** Who neither runs nor hears; what it is sent waits. */
+  /** The ids of the paused nodes. Their timers and incoming packets are delayed. */
   readonly paused: Set<string> = new Set();
   #flights: Flight[] = [];
   readonly #config: MembershipConfig;
@@ -206,7 +200,7 @@ export class Machines {
     return machines;
   }
 
-  /** Starts a node, in place of an older start of the same id. */
+  /** Starts a node, replacing any earlier one with the same id. */
   start(id: string, options: { uid?: number; addr?: string; seeds?: readonly string[] } = {}): Swim {
     const { uid = 100, addr = `${id}:1`, seeds = [] } = options;
     const random = new SeededRandom(this.#seed++);
@@ -219,7 +213,7 @@ export class Machines {
     return swim;
   }
 
-  /** Does something with a node, and carries out what comes of it. */
+  /** Calls `act` on a node's state machine, and performs the resulting effects. */
   perform(id: string, act: (now: number, swim: Swim) => Effect[]): void {
     for (const effect of act(this.now, this.nodes.get(id)!)) {
       if (effect.kind === "event") {
@@ -228,7 +222,7 @@ export class Machines {
     }
   }
 
-  /** Time passes for all. */
+  /** Advances time by `ms` for all nodes. */
   run(ms: number): void {
     const until = this.now + ms;
     for (;;) {
@@ -243,14 +237,14 @@ export class Machines {
     this.now = until;
   }
 
-  /** What one node believes of all: `"a up, b suspect"`. */
+  /** One node's view of the membership, such as `"a up, b suspect"`. */
   viewOf(id: string): string {
     const swim = this.nodes.get(id)!;
     const records = [swim.self, ...swim.members].map((record) => `${record.id} ${record.status}`);
     return records.sort().join(", ");
   }
 
-  /** What was told of a kind, by all. */
+  /** The events of all nodes that match `pattern`. */
   heard(pattern: RegExp): string[] {
     return this.told.filter(({ text }) => pattern.test(text)).map(({ id, text }) => `${id}: ${text}`);
   }

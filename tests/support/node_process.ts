@@ -10,10 +10,10 @@ const PROGRAM = new URL("./node_program.ts", import.meta.url).href;
 /** How long a test waits for anything before it fails. */
 const PATIENCE_MS = 30_000;
 
-/** How much of what a node said a failure shows. */
+/** How many lines of a node's output a failure message shows. */
 const TAIL_LINES = 20;
 
-/** What an ask failed with. */
+/** An error that a node process returned for a command. */
 class NodeAnswerError extends Error {
   readonly error: NodeError;
   constructor(error: NodeError) {
@@ -22,11 +22,11 @@ class NodeAnswerError extends Error {
   }
 }
 
-/** A real process that runs a node of a cluster, and everything that it has said. `await using` ends it. */
+/** A child process that runs a cluster node, and its recorded output. Disposal kills it. */
 export class NodeProcess implements AsyncDisposable {
   readonly id: string;
   readonly lines: NodeLine[] = [];
-  /** What it wrote to standard error: nothing, where all is well. */
+  /** The process's standard error output, which is normally empty. */
   stderr = "";
   readonly #child: Deno.ChildProcess;
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
@@ -43,8 +43,8 @@ export class NodeProcess implements AsyncDisposable {
   }
 
   /**
-   * Starts a node, and resolves when it listens; it may not have joined by then. `around` makes another command line of
-   * its own, as one that runs it on another host.
+   * Starts a node, and resolves once it listens; it may not have joined yet. `around` can wrap the command line, for
+   * example to run it on another host.
    */
   static async start(
     setup: NodeSetup,
@@ -69,13 +69,13 @@ export class NodeProcess implements AsyncDisposable {
     return node;
   }
 
-  /** The end of what it has said, and all that it has complained about: for failures. */
+  /** The last lines of stdout and all of stderr, for failure messages. */
   get tail(): string {
     const said = this.lines.slice(-TAIL_LINES).map((line) => `  ${JSON.stringify(line)}`);
     return [`${this.id}, process ${this.pid}:`, ...said, this.stderr].join("\n");
   }
 
-  /** Where it can be reached. */
+  /** The address on which the node listens. */
   get addr(): string {
     const line = this.lines.find(({ kind }) => kind === "listening");
     if (line?.kind !== "listening") throw new Error(`${this.id} does not listen`);
@@ -86,14 +86,12 @@ export class NodeProcess implements AsyncDisposable {
     return this.#child.pid;
   }
 
-  /** How many lines there are by now: what comes later is behind this mark. */
+  /** The number of output lines so far. Pass it as `from` to search only later lines. */
   get mark(): number {
     return this.lines.length;
   }
 
-  /**
-   * The first line that passes, of those from number `from` on; `what` names it in the failure when it does not come.
-   */
+  /** Waits for the first matching output line from index `from` on. `what` describes it in the failure message. */
   async line(what: string, passes: (line: NodeLine) => boolean, from = 0): Promise<NodeLine> {
     const deadline = performance.now() + PATIENCE_MS;
     for (let at = from;;) {
@@ -108,12 +106,12 @@ export class NodeProcess implements AsyncDisposable {
     }
   }
 
-  /** Resolves when it has joined. */
+  /** Resolves when the node has joined the cluster. */
   async ready(): Promise<void> {
     await this.line("ready", ({ kind }) => kind === "ready");
   }
 
-  /** The first event of a kind that is about a node, an actor or an address, of the lines from number `from` on. */
+  /** Waits for the first event of `kind` that mentions `about`, from output line `from` on. */
   async event(kind: ClusterEvent["kind"], about: string, from = 0): Promise<NodeLine> {
     return await this.line(
       `${kind} ${about}`,
@@ -122,7 +120,7 @@ export class NodeProcess implements AsyncDisposable {
     );
   }
 
-  /** Its events from line number `from` on, as short texts. */
+  /** The node's events from output line `from` on, as short strings. */
   events(from = 0): string[] {
     return this.lines.slice(from).flatMap((line) => {
       if (line.kind !== "event") return [];
@@ -137,7 +135,7 @@ export class NodeProcess implements AsyncDisposable {
     });
   }
 
-  /** Asks for something, and resolves with the answer. */
+  /** Sends a command to the process, and resolves with its result. */
   async ask(command: NodeCommand): Promise<unknown> {
     const number = this.#number++;
     await this.#writer.write(new TextEncoder().encode(`${JSON.stringify({ number, command })}\n`));
@@ -148,7 +146,7 @@ export class NodeProcess implements AsyncDisposable {
     return line.value;
   }
 
-  /** Asks for something that cannot be had, and resolves with what the failure was. */
+  /** Sends a command that must fail, and resolves with its error. */
   failure(command: NodeCommand): Promise<NodeError> {
     const failing = this.ask(command).then((value) => {
       throw new Error(`${this.id} should have failed, and answered ${JSON.stringify(value)}`);
@@ -165,13 +163,13 @@ export class NodeProcess implements AsyncDisposable {
     return await this.ask({ kind: "ask", name, text });
   }
 
-  /** How every member is, as this node sees it: `id status`, by id. */
+  /** The node's view of the membership, as `"id status"` strings. */
   async view(): Promise<string[]> {
     const members = await this.ask({ kind: "members" }) as { id: string; status: string }[];
     return members.map(({ id, status }) => `${id} ${status}`);
   }
 
-  /** Resolves when it sees the members so: `id status`, by id. */
+  /** Resolves once the node's `view()` equals `expected`. */
   async sees(expected: readonly string[]): Promise<void> {
     for (let view: string[] = [];;) {
       const from = this.mark;
@@ -181,21 +179,21 @@ export class NodeProcess implements AsyncDisposable {
     }
   }
 
-  /** Sends a signal, and returns when that was, as the lines tell the time. */
+  /** Sends a signal, and returns a timestamp that is comparable with the `at` of output lines. */
   signal(name: Deno.Signal): number {
     const at = performance.timeOrigin + performance.now();
     this.#child.kill(name);
     return at;
   }
 
-  /** Kills it, and resolves when it is gone. */
+  /** Kills the process, waits for its exit, and returns the time of the kill. */
   async kill(): Promise<number> {
     const at = this.signal("SIGKILL");
     await this.ended();
     return at;
   }
 
-  /** Resolves when it has ended. */
+  /** Resolves when the process has exited and its output has been read. */
   async ended(): Promise<Deno.CommandStatus> {
     const status = await this.#child.status;
     await this.#reading;
@@ -236,10 +234,10 @@ export class NodeProcess implements AsyncDisposable {
   }
 }
 
-/** Nodes that end together. */
+/** Node processes that are disposed of together. */
 export type NodeCluster = NodeProcess[] & AsyncDisposable;
 
-/** Makes nodes end together. */
+/** Makes an array of node processes disposable. */
 export function clusterOf(nodes: NodeProcess[]): NodeCluster {
   return Object.assign(nodes, {
     async [Symbol.asyncDispose](): Promise<void> {
@@ -248,12 +246,12 @@ export function clusterOf(nodes: NodeProcess[]): NodeCluster {
   });
 }
 
-/** Starts all of them; where one does not start, none stays behind. */
+/** Starts several nodes. If one fails to start, the others are killed. */
 export function startAll(setups: readonly NodeSetup[]): Promise<NodeCluster> {
   return gather(setups.map((setup) => NodeProcess.start(setup)));
 }
 
-/** Waits for nodes that are starting; where one does not start, none stays behind. */
+/** Waits for nodes that are starting. If one fails to start, the others are killed. */
 export async function gather(starting: readonly Promise<NodeProcess>[]): Promise<NodeCluster> {
   const started = await Promise.allSettled(starting);
   const nodes = clusterOf(started.flatMap((one) => one.status === "fulfilled" ? [one.value] : []));
@@ -268,7 +266,7 @@ export async function meet(nodes: readonly NodeProcess[]): Promise<void> {
   for (const node of nodes) for (const other of nodes) if (other !== node) await node.event("up", other.id);
 }
 
-/** Starts `count` nodes that all know the first, and resolves when everybody sees everybody up. */
+/** Starts `count` nodes with the first as their seed, and waits until all see each other as up. */
 export async function startCluster(
   count: number,
   setup: Partial<Omit<NodeSetup, "id" | "seeds">> = {},
@@ -288,9 +286,7 @@ export async function startCluster(
   }
 }
 
-/**
- * Runs a test among nodes; where it fails, the error shows what each of them has said. They end with it in any case.
- */
+/** Runs a test with node processes, and then kills them. On failure, their output is appended to the error. */
 export async function among<N extends NodeProcess[] & AsyncDisposable>(
   starting: Promise<N>,
   test: (nodes: N) => Promise<void>,

@@ -1,5 +1,5 @@
-// A node of a cluster in a process of its own. Its only argument is JSON: see `NodeSetup`. It prints one JSON line for
-// each event, with the time of the machine, and does what the lines of its standard input ask for.
+// Runs a cluster node in a separate process. The only argument is a `NodeSetup` as JSON. Prints one timestamped JSON
+// line for each event, and executes the commands on standard input.
 
 import { Actor, ActorSystem, type Message, type Random, systemRandom } from "@cinema/cinema";
 import {
@@ -19,11 +19,11 @@ export interface NodeSetup {
   readonly seeds: readonly string[];
   readonly options?: Omit<ClusterNodeOptions, "transport" | "clock" | "random">;
   readonly gossip?: GossipOptions;
-  /** From 0 to 1: how high the number is that this start of the node draws, where it should not be left to chance. */
+  /** Fixes the random number, from 0 to 1, from which the node derives its uid. */
   readonly draw?: number;
 }
 
-/** What can be asked of a node process, as a line of JSON with a number that its answer has. */
+/** A command for a node process. It is sent as a line of JSON, with a number that identifies its answer. */
 export type NodeCommand =
   | { readonly kind: "register"; readonly name: string; readonly group?: boolean }
   | { readonly kind: "unregister"; readonly name: string }
@@ -32,7 +32,7 @@ export type NodeCommand =
     readonly name: string;
     readonly text: string;
     readonly slow?: boolean;
-    /** Chooses among a group. */
+    /** The routing key that selects one actor of a group. */
     readonly key?: string;
   }
   | { readonly kind: "tell"; readonly name: string; readonly text: string }
@@ -40,14 +40,14 @@ export type NodeCommand =
   | { readonly kind: "wait"; readonly name: string }
   | { readonly kind: "members" }
   | { readonly kind: "actors" }
-  /** Blocks the event loop for `ms`, so many times; between two of them it gets one turn, or some, in turn. */
+  /** Blocks the event loop for `ms`, `times` times. The gaps alternate between a zero timeout and `LISTEN_MS`. */
   | { readonly kind: "block"; readonly ms: number; readonly times?: number }
   | { readonly kind: "leave" };
 
 /** A line that a node process prints, and when that was. */
 export type NodeLine = NodeWord & { readonly at: number };
 
-/** What a node process says in a line. */
+/** The content of one output line of a node process. */
 export type NodeWord =
   | { readonly kind: "event"; readonly event: ClusterEvent }
   | { readonly kind: "listening"; readonly addr: string }
@@ -58,7 +58,7 @@ export type NodeWord =
   | { readonly kind: "terminated"; readonly name: string; readonly reason: string }
   | { readonly kind: "answer"; readonly number: number; readonly value?: unknown; readonly error?: NodeError };
 
-/** An error as a node process tells it. */
+/** An error as a node process serializes it. */
 export interface NodeError {
   readonly name: string;
   readonly message: string;
@@ -121,7 +121,7 @@ const system = new ActorSystem();
 const node = new ClusterNode(setup.id, setup.addr, { ...setup.options, random: drawing(setup.draw) });
 const client = new ClusterClient(node);
 
-/** Randomness of which the first number is given: the one that a node draws for its start. */
+/** A random source whose first number, which determines the node's uid, is fixed. */
 function drawing(first: number | undefined): Random {
   let drawn = first;
   return {
@@ -146,7 +146,7 @@ async function report(): Promise<void> {
   for await (const event of node.events) say({ kind: "event", event });
 }
 
-/** Does what was asked; the result is the answer. */
+/** Executes a command, and returns its result. */
 async function perform(command: NodeCommand): Promise<unknown> {
   switch (command.kind) {
     case "register":
@@ -174,7 +174,7 @@ async function perform(command: NodeCommand): Promise<unknown> {
     case "block":
       for (let left = command.times ?? 1; left > 0; left--) {
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, command.ms);
-        // In one turn it can send, but not hear an answer before it is blocked again.
+        // A zero timeout lets the node send, but not receive the reply before it is blocked again.
         await new Promise((resolve) => setTimeout(resolve, left % 2 === 0 ? 0 : LISTEN_MS));
       }
       return;

@@ -1,4 +1,4 @@
-// Orders that need a service outside: each is charged and shipped, or charged and refunded.
+// Order workflows that call an external service. Each order is charged, and then either shipped or refunded.
 
 import { type Message, Rejection } from "@cinema/cinema";
 import {
@@ -11,41 +11,41 @@ import {
   workflow,
 } from "@cinema/cinema/durable";
 
-/** What a process of `orders_process.ts` is told. */
+/** The argument of `orders_process.ts`. */
 export interface Shift {
   readonly path: string;
   /** The address of the service. */
   readonly service: string;
   /** How many orders there are by now. */
   readonly orders: number;
-  /** Whether it ends when all of them have. */
+  /** Whether the process exits once all orders have ended. */
   readonly isLast: boolean;
 }
 
-/** What the service has done: each thing once for each key. */
+/** An effect that the external service performed, at most once per idempotency key. */
 export interface Done {
   readonly key: string;
   readonly what: "charge" | "refund" | "ship";
   readonly order: number;
 }
 
-/** What the service knows. */
+/** The external service's record of its effects and calls. */
 export interface Ledger {
   readonly done: readonly Done[];
-  /** How often it was called. */
+  /** The number of calls, including failures and duplicates. */
   readonly calls: number;
 }
 
-/** How the orders have ended, and what is left on the shelf. */
+/** The final status of each order, and the remaining stock. */
 export interface Ends {
   readonly kinds: readonly string[];
   readonly left: number;
 }
 
-/** Things on the shelf before the first order. */
+/** The initial stock. */
 export const STOCK = 1_000;
 
-/** The orders that are charged, and that nobody can ship. */
+/** Whether shipping rejects this order after it has been charged. */
 export function isRefused(order: number): boolean {
   return order % 4 === 3;
 }

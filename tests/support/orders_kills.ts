@@ -1,5 +1,5 @@
-// Kills processes that work on orders, one after the other on the same store, and compares what a service outside has
-// done with how the orders have ended.
+// Repeatedly kills a process that runs order workflows on one store, and compares the external service's effects with
+// the outcomes of the orders.
 
 import { assert, assertEquals } from "@std/assert";
 import type { Random } from "../../mod.ts";
@@ -18,8 +18,8 @@ export interface OrderKills {
 }
 
 /**
- * Places orders under kills. Each has to end done or undone, with each of its effects once. Returns what the service
- * knows of that.
+ * Runs orders while processes are killed, and asserts that each ends as done or undone with every effect performed
+ * once. Returns the service's ledger.
  */
 export async function orderUnderKills({ folder, random, orders, kills, livesMs, killed }: OrderKills): Promise<Ledger> {
   await using service = await Service.start(Math.floor(random.next() * 1e9));
@@ -30,7 +30,7 @@ export async function orderUnderKills({ folder, random, orders, kills, livesMs, 
   let ends: Ends | undefined;
   for (let life = 1; life <= kills + 1; life++) {
     const isLast = life > kills;
-    // Some orders are new in each life, and some have been under way for long.
+    // Each process starts some new orders, and resumes older ones.
     const count = Math.ceil(orders * Math.min(1, life / kills));
     const argument: Shift = { path: `${folder}/store.db`, service: service.address, orders: count, isLast };
     const program = new URL("orders_process.ts", import.meta.url);
@@ -59,7 +59,7 @@ function checkEffects(done: readonly Done[], orders: number): void {
   assertEquals(done.length, 2 * orders);
 }
 
-/** The service outside, in a process of its own. */
+/** The external service, in a separate process. */
 class Service implements AsyncDisposable {
   readonly address: string;
   readonly #child: Deno.ChildProcess;

@@ -20,7 +20,7 @@ await using entities = await Entities.open(system, { store });
 hostOrders(entities, service);
 console.log("open");
 const all = Array.from({ length: orders }, (_, order) => entities.at(Orders, `${order}`));
-// Those that have begun already go on by themselves.
+// Orders that an earlier process started resume by themselves.
 await Promise.all(all.map((order, n) => order.start(n, { timeout: Infinity })));
 const kinds = await Promise.all(all.map(async (order) => {
   if (isLast) {
@@ -36,5 +36,5 @@ if (isLast) {
   console.log(JSON.stringify({ kinds, left } satisfies Ends));
 } else await new Promise(() => setInterval(() => {}, 60_000));
 
-/** Its status says so, too. */
+/** Ignores the rejection of an undone order, whose status is checked instead. */
 function isUndone(): void {}

@@ -1,5 +1,5 @@
-// A service that does nothing twice for one key. Often it fails, before it has done what it was asked for or after
-// that. It ends with whoever has started it.
+// An idempotent HTTP service that fails at random, before or after it performs the requested effect. It exits when its
+// parent closes standard input.
 
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { type Done, isRefused, type Ledger } from "./orders.ts";

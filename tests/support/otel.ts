@@ -23,7 +23,7 @@ import {
   type Tracer,
 } from "@opentelemetry/api";
 
-/** Keeps the context of whoever goes on after an `await`. */
+/** An OpenTelemetry context manager that propagates the context across `await`. */
 class LocalContext implements ContextManager {
   readonly #storage = new AsyncLocalStorage<Context>();
   readonly #sabotage: (what: string) => void;
@@ -60,17 +60,17 @@ class LocalContext implements ContextManager {
   }
 }
 
-/** A span, and what was said of it. */
+/** A span that records its attributes, status and exceptions. */
 export class RecordedSpan implements Span {
   readonly name: string;
   readonly kind: number;
   readonly parentId: string | undefined;
-  /** The ids of the traces that it is linked with. */
+  /** The ids of the linked traces. */
   readonly links: readonly string[];
   readonly attributes: Attributes = {};
   readonly exceptions: string[] = [];
   readonly stacks: string[] = [];
-  /** The types, as an SDK finds them: by the code, where there is one. */
+  /** The exception types as an SDK derives them: the error's code, or else its name. */
   readonly types: string[] = [];
   status: SpanStatus = { code: SpanStatusCode.UNSET };
   ends = 0;
@@ -185,19 +185,17 @@ function keyOf(attributes: Attributes): string {
   return Object.values(attributes).join(" ");
 }
 
-/**
- * An SDK of OpenTelemetry that keeps everything in memory: registered for the whole process until it is disposed of.
- */
+/** An in-memory OpenTelemetry SDK, which is registered globally until it is disposed of. */
 export class MemoryTelemetry implements Disposable {
   /** The spans, in the order in which they began. */
   readonly spans: RecordedSpan[] = [];
-  /** What was told as an error of telemetry itself. */
+  /** The errors that were reported to OpenTelemetry's diagnostic logger. */
   readonly errors: string[] = [];
   /** The type of each metric. */
   readonly types: Map<string, string> = new Map();
   readonly #series: Map<string, Series> = new Map();
 
-  /** Registers it; `sabotage` is called before each thing that is asked of it, and may throw. */
+  /** Registers the SDK. `sabotage` runs before each span, metric or context call, and may throw to inject a fault. */
   constructor(sabotage: (what: string) => void = () => {}) {
     const tracer = {
       startSpan: (name: string, options: SpanOptions = {}, parent: Context = context.active()) => {
@@ -229,7 +227,7 @@ export class MemoryTelemetry implements Disposable {
     diag.setLogger(logger as unknown as DiagLogger, { logLevel: DiagLogLevel.ERROR, suppressOverrideMessage: true });
   }
 
-  /** Does something in a span of its own, and returns the id of its trace. */
+  /** Runs `act` in a new root span, and returns the trace id. */
   within(name: string, act: () => void): string {
     const span = this.#start(name, {}, ROOT_CONTEXT);
     context.with(trace.setSpan(ROOT_CONTEXT, span), act);
@@ -261,7 +259,7 @@ export class MemoryTelemetry implements Disposable {
     return this.spans.filter(({ ends }) => ends !== 1).map(({ name }) => name);
   }
 
-  /** The values of a metric, by those of its attributes. */
+  /** The values of a metric, keyed by their attribute values joined with spaces. */
   metric(name: string): Record<string, number[]> {
     const series = this.#series.get(name);
     if (series === undefined) throw new Error(`There is no metric "${name}"`);
@@ -286,7 +284,7 @@ export class MemoryTelemetry implements Disposable {
     return Object.fromEntries([...this.#series].map(([name, { options }]) => [name, options.unit]));
   }
 
-  /** How many callbacks there are. */
+  /** The number of callbacks that are registered on observable metrics. */
   get callbacks(): number {
     return [...this.#series.values()].reduce((sum, { callbacks }) => sum + callbacks.size, 0);
   }

@@ -11,7 +11,7 @@ import { recordAll } from "./record.ts";
 const seconds = Number(Deno.args[0] ?? 10);
 const { gc } = globalThis as unknown as { gc(): void };
 
-/** What the heap keeps, after garbage collection. Buffers outside of it are freed when the platform likes to. */
+/** The heap size after garbage collection. Off-heap buffers are excluded, because they are freed unpredictably. */
 function kept(): number {
   gc();
   return Deno.memoryUsage().heapUsed;
@@ -42,7 +42,7 @@ const letters = recordAll(client.events);
 const addr = client.remoteAddr("slow", SlowProtocol);
 await client.remoteAddr("desk", DeskProtocol).send({ type: "echo", text: "warm" });
 
-// The first second compiles the code and fills the caches; what grows then, grows with the messages.
+// The first second warms up the JIT and the caches, so later growth is caused by the messages.
 let before = 0;
 let growth = 0;
 let sent = 0;

@@ -1,12 +1,11 @@
-// Programs that run with a disk of their own, which is small or cannot be written: in a mount namespace, which ends
-// with them. That takes Linux and root.
+// Runs programs with a small or read-only disk, in a temporary mount namespace. Requires Linux and root.
 
 import type { Result } from "./program.ts";
 import { HANG_MS } from "./patience.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
-/** Whether this machine can do it; tests that need it are ignored elsewhere, and say so. */
+/** Whether this machine can mount a private disk. Tests that need one are skipped otherwise. */
 export const hasOwnDisks: boolean = Deno.build.os === "linux" && canMount();
 
 function canMount(): boolean {
@@ -18,7 +17,7 @@ function canMount(): boolean {
   }
 }
 
-/** Runs the text of a program, with these permissions and after these commands of the shell. */
+/** Runs source text with the given permissions. `before` is a shell command to run first, in a new mount namespace. */
 export async function runText(text: string, permissions: readonly string[], before?: string): Promise<Result> {
   const deno = [Deno.execPath(), "run", "--quiet", "--no-check", ...permissions, "-"];
   const args = before === undefined

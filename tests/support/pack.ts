@@ -1,8 +1,8 @@
 /**
- * The package as others get it: {@linkcode Consumer} packs it, beside a project of its own that imports it by name.
+ * Builds the package as it is published. {@linkcode Consumer} places it beside projects that import it by name.
  *
- * Tests may not write files, so this file is also the program that does it for them. It says where the project is, and
- * deletes everything when its input ends, also when the test has died.
+ * Tests may not write files, so this module also runs as a child process that writes them. It prints the folder, and
+ * deletes it when standard input closes, even if the test has crashed.
  *
  * @module
  */
@@ -11,20 +11,20 @@ import { ROOT } from "../../.tools/lint/source_tree.ts";
 import { toLines } from "./to_lines.ts";
 import { HANG_MS } from "./patience.ts";
 
-/** What a command of a consumer printed, and whether it ended well. */
+/** The exit code and output of a command in a consumer project. */
 export interface Outcome {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** What the packing program says. */
+/** The output of the child process that packs the package. */
 interface Packed {
   readonly folder: string;
   readonly files: readonly string[];
 }
 
-/** Plain output and no questions. */
+/** Disables colours, prompts, update checks and V8's optimizer. */
 const ENVIRONMENT = { NO_COLOR: "1", DENO_V8_FLAGS: "--no-opt", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" };
 
 /** A folder with the packed package and projects that import it; `await using` deletes it. */
@@ -95,7 +95,7 @@ export function withFullSpecifiers(text: string, imports: Readonly<Record<string
 
 /** The files as they are published, by their paths. */
 export async function pack(): Promise<Record<string, string>> {
-  // The types are the concern of another step of the gate.
+  // Another step of `deno task test` checks the types.
   const { success, stderr } = await deno(ROOT, ["publish", "--dry-run", "--allow-dirty", "--no-check"]).output();
   const report = new TextDecoder().decode(stderr);
   if (!success) throw new Error(report);
@@ -105,12 +105,12 @@ export async function pack(): Promise<Record<string, string>> {
     const text = await Deno.readTextFile(new URL(path, ROOT));
     files[path] = /\.[jt]s$/.test(path) ? withFullSpecifiers(text, imports) : text;
   }
-  // What the registry goes by; whatever else the file says is for the work on the package.
+  // Keep only the fields that the registry uses; the others are for development.
   files["deno.json"] = JSON.stringify({ name, version, license, exports });
   return files;
 }
 
-/** The lock of a project: the versions of the repository, so that a new one of a dependency changes no test. */
+/** A lockfile with the repository's versions, so that a dependency's new release cannot affect the tests. */
 async function lock(): Promise<string> {
   const { version, specifiers, npm } = JSON.parse(await Deno.readTextFile(new URL("deno.lock", ROOT)));
   return JSON.stringify({ version, specifiers, npm });
@@ -128,7 +128,7 @@ export async function writeAll(folder: string, files: Readonly<Record<string, st
 async function main(): Promise<void> {
   const lines = toLines(Deno.stdin.readable)[Symbol.asyncIterator]();
   const projects = JSON.parse((await lines.next()).value ?? "{}");
-  // The real path: where the folder for temporary files is a link, `deno` would name other files than these.
+  // Resolve symlinks in the temporary folder's path, so that it matches the paths that `deno` prints.
   const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema_consumer_" }));
   try {
     const files = await pack();
@@ -138,7 +138,7 @@ async function main(): Promise<void> {
       await Deno.writeTextFile(`${folder}/${path.replace(/json$/, "lock")}`, await lock());
     }
     console.log(JSON.stringify({ folder, files: Object.keys(files) }));
-    // It ends when the test lets go of it, or is gone.
+    // Standard input closes when the test disposes of the consumer, or exits.
     while (!(await lines.next()).done);
   } finally {
     await Deno.remove(folder, { recursive: true });

@@ -5,7 +5,7 @@
 
 import process from "node:process";
 
-/** Ms after which a test takes a program or a wait to hang. It only ends a test that has failed anyway. */
+/** The time after which a program or a wait counts as hung. It only ends a test that has failed anyway. */
 export const HANG_MS = 300_000;
 
 /** The CPU time that this thread has used, in ms. Unlike the clock, it stands still while other processes run. */

@@ -1,5 +1,5 @@
-// Payments between durable accounts, each made from its number alone: so every process that is killed can be followed
-// by one that goes on, and in the end everybody can tell what each account must have.
+// Payments between durable accounts. Each is derived from its id alone, so a new process can continue after a kill, and
+// the expected final balances can be computed.
 
 import type { Message } from "@cinema/cinema";
 import { Collection, DurableActor, type DurableContext, type Entity, entity } from "@cinema/cinema/durable";
@@ -9,19 +9,17 @@ const ACCOUNTS = 40;
 /** Payments that a process makes at a time. */
 export const AT_A_TIME = 50;
 
-/** What a process of `payments_process.ts` is told. */
+/** The argument of `payments_process.ts`. */
 export interface Shift {
   readonly path: string;
   readonly durability: "power-cut" | "crash";
-  /** Payments of which nobody knows whether they were made: they are made again, with the same keys. */
+  /** Payments with an unknown outcome, which are retried with the same idempotency keys. */
   readonly again: readonly number[];
-  /** The first payment that is new; `undefined` where there are none, and all accounts are to be read. */
+  /** The id of the first new payment. If undefined, the process only retries, and then reads all accounts. */
   readonly next: number | undefined;
 }
 
-/**
- * What an account has done: `sum` is made of the numbers of all payments, so that none can take another one's place.
- */
+/** An account's totals. `sum` is a checksum of the payment ids, so that a duplicate cannot hide a lost payment. */
 export interface Book {
   cents: number;
   paid: number;
@@ -49,20 +47,20 @@ export interface Payment {
   readonly cents: number;
 }
 
-/** A number that looks like any other. */
+/** Hashes an integer. */
 function mixed(n: number): number {
   let h = Math.imul(n + 1, 0x9e3779b1);
   h = Math.imul(h ^ (h >>> 15), 0x85ebca77);
   return (h ^ (h >>> 13)) >>> 0;
 }
 
-/** The payment with a number. */
+/** Derives a payment from its id. */
 export function paymentOf(id: number): Payment {
   const [from, to] = [mixed(id) % ACCOUNTS, mixed(-id - 2) % ACCOUNTS];
   return { from: `${from}`, to: `${to}`, cents: 1 + mixed(id + 7) % 1_000 };
 }
 
-/** Changes what an account has by one side of a payment. */
+/** Applies the debit or the credit of a payment to an account. */
 function enter(book: Book, id: number, isPayer: boolean): void {
   const { cents } = paymentOf(id);
   book.cents += isPayer ? -cents : cents;
@@ -73,7 +71,7 @@ function enter(book: Book, id: number, isPayer: boolean): void {
 
 const empty = (): Book => ({ cents: 0, paid: 0, received: 0, sum: 0 });
 
-/** The payments of an account as rows, by side and number: all of them, and those since every 64th. */
+/** An account's payments in two collections: one has all of them, and one is cleared at every 64th. */
 class Entries {
   readonly #all: Collection<[string, number], number>;
   readonly #recent: Collection<number, null>;
@@ -87,7 +85,7 @@ class Entries {
     if ((paid + received) % 64 === 0) this.#recent.clear();
     else this.#recent.set(paid + received, null);
   }
-  /** Returns the book, unless the rows disagree with it. */
+  /** Returns the account's totals, and throws if the row counts disagree with them. */
   check({ cents, paid, received, sum }: Book): Book {
     const count = paid + received;
     const recent = this.#recent.range({ limit: 100 }).length;
@@ -118,7 +116,7 @@ export class PlainAccount extends DurableActor<AccountMessage, Book> {
   }
 }
 
-/** Accounts that have a history. */
+/** The state of an event-sourced account. */
 export class History {
   cents = 0;
   paid = 0;

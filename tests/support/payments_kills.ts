@@ -1,17 +1,17 @@
-// Kills processes that make payments, one after the other on the same store, and keeps the account: what was answered
-// has happened, and everything has happened once.
+// Repeatedly kills a process that makes payments on one store, and checks that every acknowledged payment is stored,
+// and that none is applied twice.
 
 import { assertEquals } from "@std/assert";
 import type { Random } from "../../mod.ts";
 import { runKillable } from "./killable.ts";
 import { AT_A_TIME, booksAfter, type Shift } from "./payments.ts";
 
-/** What came of it. */
+/** The statistics of a kill test. */
 export interface KillReport {
   readonly kills: number;
   /** Payments that were answered before their process was killed. */
   readonly answered: number;
-  /** Payments that nobody knew of when their process was killed, and that were made again. */
+  /** Payments whose outcome was unknown after a kill, and that were retried. */
   readonly again: number;
 }
 
@@ -21,7 +21,7 @@ export interface KillOptions {
   readonly durability: Shift["durability"];
   /** How long a process lives at most after its first answer. */
   readonly livesMs: number;
-  /** Asked before each process but the last one. */
+  /** Whether to stop killing and verify the accounts. Called before each round. */
   readonly isOver: (kills: number) => boolean;
 }
 
@@ -32,7 +32,7 @@ async function run(folder: string, shift: Shift, heard: (line: string, kill: () 
   await runKillable({ program, rights, argument: shift, isLast: shift.next === undefined }, heard);
 }
 
-/** Kills processes until it is over, and compares what all accounts have with what they must have. */
+/** Kills processes until `isOver`, and then compares all accounts with their expected totals. */
 export async function payUnderKills(options: KillOptions): Promise<KillReport> {
   const { folder, random, durability, livesMs, isOver } = options;
   const path = `${folder}/store.db`;
@@ -56,7 +56,7 @@ export async function payUnderKills(options: KillOptions): Promise<KillReport> {
       isTimed = true;
       setTimeout(kill, random.next() * livesMs);
     });
-    // Those that were under way may have been stored, too.
+    // The payments in flight may have been stored too.
     last += AT_A_TIME;
     for (let id = next; id <= last; id++) open.add(id);
     again = [...open].filter((id) => !wasAnswered.has(id));

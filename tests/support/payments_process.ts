@@ -17,7 +17,7 @@ import {
 
 const { path, durability, again, next }: Shift = JSON.parse(Deno.args[0]!);
 const encoder = new TextEncoder();
-// At once, and not when there is time: what is said here has happened.
+// Writes synchronously, so that a kill cannot lose an acknowledgement in a buffer.
 const say = (text: string | number) => void Deno.stdout.writeSync(encoder.encode(`${text}\n`));
 
 await using system = new ActorSystem();
@@ -48,7 +48,7 @@ async function read(): Promise<Record<string, Book>> {
   }
 }
 
-/** Copies, exports and compacts all the time, so that kills meet that, too. */
+/** Runs backups, exports and compactions continuously, so that kills interrupt them too. */
 async function maintain(): Promise<never> {
   for (;;) {
     const copy = `${path}-copy`;

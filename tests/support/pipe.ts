@@ -1,12 +1,12 @@
 import type { Address, Connection } from "../../remote/transport/transport.ts";
 
-/** Who writes. */
+/** One side of a connection. */
 export type End = "client" | "server";
 
-/** What stands between the two: it gets a write, and says which writes arrive in its place. */
+/** Intercepts a write, and returns the chunks to deliver instead. */
 export type Middle = (bytes: Uint8Array, from: End) => readonly Uint8Array[];
 
-/** One direction. */
+/** The buffer for one direction of a pipe. */
 class Lane {
   #chunks: Uint8Array[] = [];
   #isEnded = false;
@@ -35,10 +35,9 @@ class Lane {
   }
 }
 
-/** One end of a pipe. */
 export class PipeEnd implements Connection {
   readonly remote: Address = { hostname: "pipe", port: 1 };
-  /** Whether it was closed from here. */
+  /** Whether this end was closed. */
   isClosed = false;
   readonly #incoming: Lane;
   readonly #outgoing: Lane;
@@ -68,7 +67,7 @@ export class PipeEnd implements Connection {
   }
 }
 
-/** A connection without a network; both ends of it, with somebody in the middle where that is wanted. */
+/** Creates both ends of an in-memory connection. `middle` can alter the traffic. */
 export function pipe(middle: Middle = (bytes) => [bytes]): Record<End, PipeEnd> {
   const [up, down] = [new Lane(), new Lane()];
   return {
@@ -77,7 +76,7 @@ export function pipe(middle: Middle = (bytes) => [bytes]): Record<End, PipeEnd> 
   };
 }
 
-/** A middle that cuts every write into pieces of `size` bytes. */
+/** An interceptor that splits every write into chunks of `size` bytes. */
 export function chopped(size: number): Middle {
   return (bytes) => {
     const parts: Uint8Array[] = [];

@@ -8,5 +8,5 @@ export function posixTest(name: string, needs: string, fn: (t: Deno.TestContext)
   Deno.test({ name: isWindows ? `${name} (skipped: Windows has no ${needs})` : name, ignore: isWindows, fn });
 }
 
-/** What a test needs that takes a file away from under a store. */
+/** The `needs` text of `posixTest` for a test that deletes or moves the file of an open store. */
 export const UNLINKING = "way to delete or move a file that SQLite has open";

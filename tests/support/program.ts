@@ -4,20 +4,20 @@ import { kill } from "../../examples/support/kill.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
-/** What a program has left behind. */
+/** The exit code and output of a program. */
 export interface Result {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** The folder that a program runs in, unless that is the root, and its further variables. */
+/** A program's working directory, by default the repository root, and additional environment variables. */
 interface Surroundings {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** An example, as a user starts it; `args` begins with its path from the root. */
+/** Builds the `deno run` command with which a user would start an example. */
 function command(args: readonly string[], stdin: "null" | "piped", { cwd, env }: Surroundings = {}): Deno.Command {
   return new Deno.Command(Deno.execPath(), {
     args: ["run", ...args],
@@ -46,7 +46,7 @@ export class Program implements AsyncDisposable {
   #seen = 0;
   #isOver = false;
 
-  /** Takes the arguments of `deno run`, after its surroundings, if any. */
+  /** Takes the arguments of `deno run`, and optionally an object with `cwd` and `env`. */
   constructor(...args: (string | Surroundings)[]) {
     const surroundings = args.find((arg) => typeof arg !== "string");
     this.#child = command(args.filter((arg) => typeof arg === "string"), "piped", surroundings).spawn();
@@ -54,12 +54,12 @@ export class Program implements AsyncDisposable {
     this.#reading = Promise.all([this.#read(), new Response(this.#child.stderr).text()]);
   }
 
-  /** Types a line. */
+  /** Writes a line to standard input. */
   async type(line: string): Promise<void> {
     await this.#input.write(new TextEncoder().encode(`${line}\n`));
   }
 
-  /** The next line with `text` in it, of those that no earlier call has gone past. */
+  /** Waits for the next output line that contains `text`, and consumes all lines up to it. */
   async until(text: string): Promise<string> {
     for (;;) {
       while (this.#seen < this.lines.length) {
@@ -71,12 +71,11 @@ export class Program implements AsyncDisposable {
     }
   }
 
-  /** Sends a signal. */
   signal(name: Deno.Signal): void {
     this.#child.kill(name);
   }
 
-  /** Resolves when it has ended, with what it left behind. */
+  /** Waits for the program to exit, and returns its exit code and output. */
   async ended(): Promise<Result> {
     const [{ code }, [, stderr]] = await Promise.all([this.#child.status, this.#reading]);
     return { code, stdout: this.lines.join("\n"), stderr };

@@ -1,6 +1,6 @@
 import type { ActorSystem, SystemEvent } from "../../mod.ts";
 
-/** Keeps what a stream of events gives, from now on. */
+/** Collects a stream's events into the returned array as they arrive. */
 export function recordAll<T>(events: ReadableStream<T>): T[] {
   const kept: T[] = [];
   const read = async () => {

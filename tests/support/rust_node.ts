@@ -2,7 +2,7 @@ import protobuf from "protobufjs";
 import type { Address, Connection, Listener, Transport } from "../../remote/mod.ts";
 import { tcpTransport } from "../../remote/spi.ts";
 
-// From the messages of the original; protobufjs, so that nothing here shares code with what is tested.
+// The messages of Cinema-rs, parsed with protobufjs so that this mock shares no code with the codec under test.
 const { root } = protobuf.parse(`
   syntax = "proto3";
   message Envelope {
@@ -17,7 +17,7 @@ const { root } = protobuf.parse(`
 const EnvelopeType = root.lookupType("Envelope");
 const ClusterType = root.lookupType("ClusterMessage");
 
-/** An envelope of the original. */
+/** A message envelope of Cinema-rs. */
 export interface RustEnvelope {
   readonly messageType: string;
   readonly payload: Uint8Array;
@@ -27,21 +27,21 @@ export interface RustEnvelope {
   readonly isResponse: boolean;
 }
 
-/** A node as gossip has it; up is 0, suspect 1, down 2. */
+/** A member in Cinema-rs gossip. `status` is 0 for up, 1 for suspect and 2 for down. */
 export interface RustMember {
   readonly id: string;
   readonly addr: string;
   readonly status?: number;
 }
 
-/** An actor as gossip has it. */
+/** An actor's location in Cinema-rs gossip. */
 export interface RustActor {
   readonly actorId: string;
   readonly nodeId: string;
   readonly actorType: string;
 }
 
-/** What a cluster frame of the original holds. */
+/** The content of a Cinema-rs cluster frame. */
 export interface RustFrame {
   readonly senderNode: string;
   readonly isResponse: boolean;
@@ -49,7 +49,7 @@ export interface RustFrame {
   readonly gossip?: { readonly members: RustMember[]; readonly actors: RustActor[] };
 }
 
-/** Encodes a frame, its header included. What has the default of its field is left out, as the original does. */
+/** Encodes a frame with its header. Like Cinema-rs, it omits fields that have their default value. */
 export function rustFrame({ senderNode, isResponse, envelope, gossip }: RustFrame): Uint8Array {
   const inner = envelope === undefined ? { gossip: withoutDefaults(gossip!) } : { envelope: withoutDefaults(envelope) };
   const payload = ClusterType.encode(inner).finish();
@@ -83,36 +83,35 @@ function withoutDefaults(fields: object): Record<string, unknown> {
   );
 }
 
-/** Handles a message: its payload goes in, the type and the payload of the answer come out; undefined is silence. */
+/** Maps a request's payload to the reply's type and payload, or to undefined for no reply. */
 export type RustHandler = (payload: Uint8Array) => { messageType: string; payload: Uint8Array } | undefined;
 
 /** How a {@linkcode RustNode} is set up. */
 export interface RustNodeOptions {
-  /** Its name. */
   readonly id: string;
-  /** Where it listens. Without it a free port of this machine. */
+  /** The address to listen on. Defaults to a free loopback port. */
   readonly at?: Address;
-  /** What carries the bytes. Without it TCP. */
+  /** Defaults to TCP. */
   readonly transport?: Transport;
-  /** Its actors: what they are called, and of what kind they are. */
+  /** The types of the node's actors, by actor name. */
   readonly actors?: Readonly<Record<string, string>>;
-  /** What its actors do, by the type of the message alone. */
+  /** The handlers by message type, which all of the node's actors share. */
   readonly handlers?: Readonly<Record<string, RustHandler>>;
 }
 
 /**
- * A node of Cinema-rs 0.1: believes everything that anybody gossips, answers one frame of a connection at a time, and
- * does nothing by itself: its test says when it gossips.
+ * A mock Cinema-rs 0.1 node. It trusts all gossip, answers one frame per connection at a time, and starts a gossip
+ * round only when the test calls `gossip`.
  */
 export class RustNode implements AsyncDisposable {
   readonly id: string;
-  /** What it believes of others, by their names. */
+  /** The members learned from gossip, by id. */
   readonly members: Map<string, RustMember> = new Map();
-  /** Where it believes actors to be, by their names. */
+  /** The known actor locations, by actor name. */
   readonly actors: Map<string, RustActor> = new Map();
   /** Everything that others have sent. */
   readonly received: RustFrame[] = [];
-  /** While it is set, it accepts connections and answers nothing, as a process that hangs. */
+  /** Simulates a hung process, which accepts connections but never replies. */
   isHung = false;
   readonly #transport: Transport;
   readonly #handlers: Readonly<Record<string, RustHandler>>;
@@ -138,19 +137,19 @@ export class RustNode implements AsyncDisposable {
     return new RustNode(options, transport, await transport.listen(at));
   }
 
-  /** Where it says that it listens. */
+  /** The address that the node advertises. */
   get addr(): string {
     const { hostname, port } = this.#listener.address;
     return `${hostname}:${port}`;
   }
 
-  /** How it believes a node to be. */
+  /** A member's status in this node's view. */
   statusOf(id: string): number | undefined {
     const member = this.members.get(id);
     return member && (member.status ?? 0);
   }
 
-  /** One round of gossip: connect, say everything, read one answer, close. False where there was none. */
+  /** Runs one gossip round: connects, sends the full state and merges the reply. Returns false without a reply. */
   async gossip(with_: Address): Promise<boolean> {
     const { promise, connection } = await this.#ask(with_, this.#frame({ gossip: this.#state() }));
     const answer = await promise;
@@ -174,7 +173,7 @@ export class RustNode implements AsyncDisposable {
     return answer?.isResponse && answer.correlationId === envelope.correlationId ? answer : undefined;
   }
 
-  /** Ends at once, as a process that is killed. */
+  /** Closes the port and all connections abruptly, like a killed process. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#listener.close();
     for (const connection of this.#connections) connection.close();
@@ -247,10 +246,10 @@ export class RustNode implements AsyncDisposable {
   }
 }
 
-/** A connection that breaks has ended, and nothing else. */
+/** Treats a connection error as the end of the stream. */
 function asEnd(): undefined {}
 
-/** The frames that come; it ends where the connection does, in order or not. */
+/** Yields the incoming frames until the connection closes or breaks. */
 async function* readFrames(connection: Connection): AsyncGenerator<RustFrame> {
   let bytes = new Uint8Array(0);
   for (;;) {

@@ -17,7 +17,7 @@ export interface Script {
 
 /** An actor that does what its test says. */
 export class Scripted extends Actor<Do> {
-  /** State of the incarnation, to see whether it is fresh. */
+  /** Per-instance state, by which a test can detect a restart. */
   count = 0;
   readonly #script: Script;
 
@@ -76,7 +76,7 @@ export function noting(log: string[], name: string, script: Script = {}): Script
   };
 }
 
-/** What a test in virtual time needs. Ends by shutting its system down. */
+/** A test fixture with an actor system in virtual time. Disposal shuts the system down. */
 export class Stage implements AsyncDisposable {
   readonly clock: ManualClock = new ManualClock();
   readonly log: string[] = [];
@@ -95,7 +95,7 @@ export class Stage implements AsyncDisposable {
     return addr;
   }
 
-  /** Takes what has been noted since the last time. */
+  /** Removes and returns the log entries. */
   take(): string[] {
     return this.log.splice(0);
   }
@@ -108,7 +108,7 @@ export class Stage implements AsyncDisposable {
   }
 }
 
-/** What a child of a {@linkcode Stage} is. */
+/** The spawn options and hooks of a child in {@linkcode parentOf}. */
 export interface Child extends SpawnOptions<Do> {
   readonly script?: Script;
 }

@@ -1,7 +1,7 @@
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { shortened } from "./long.ts";
 
-/** The generator of the test kit, with what tests choose by it. */
+/** A seeded random generator with methods to pick integers and items. */
 export class Seeded extends SeededRandom {
   /** The next whole number, >= 0 and < `limit`. */
   below(limit: number): number {

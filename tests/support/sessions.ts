@@ -6,12 +6,12 @@ import type { WireEnvelope } from "../../remote/wire/envelope.ts";
 import { FrameWriter, wireRoute } from "../../remote/wire/frame_writer.ts";
 import { envelopeOf, readFrames } from "./frames.ts";
 
-/** A client's session whose callers are texts, and what it told of them. */
+/** A fixture for `ClientSession`, which identifies messages by strings and logs the session's effects. */
 export class ClientStage {
   readonly writer: FrameWriter = new FrameWriter();
   readonly log: string[] = [];
   readonly session: ClientSession<string, string>;
-  /** Called where there is room for a target again. */
+  /** Called when a target has flow-control capacity again. */
   onRoom: (target: string) => void = () => {};
 
   constructor(options: Partial<ClientSessionOptions> = {}, isCinemaRs = false) {
@@ -32,26 +32,25 @@ export class ClientStage {
       : new ClientSession(this.writer, effects, all);
   }
 
-  /** Asks, and returns the number of the ask. */
+  /** Sends an ask, and returns its correlation id. */
   ask(text: string, target = "a"): number {
     const { session } = this;
     return session.ask(session.windowOf(target), wireRoute("Ask", target), new TextEncoder().encode(text), 0, text);
   }
 
-  /** Tells. */
   tell(text: string, target = "a"): void {
     const { session } = this;
     session.tell(session.windowOf(target), wireRoute("Tell", target), new TextEncoder().encode(text), text);
   }
 
-  /** Hands over what was written. */
+  /** Removes and returns the frames that the session has written. */
   flush(): WireEnvelope[] {
     const frames = readFrames([this.writer.take()]);
     this.session.flushed();
     return frames;
   }
 
-  /** Takes a frame with these fields. */
+  /** Feeds the session one frame for each envelope. */
   receive(...envelopes: readonly Partial<WireEnvelope>[]): void {
     for (const envelope of envelopes) this.session.receive(envelopeOf(envelope));
   }
@@ -61,7 +60,7 @@ export class ClientStage {
     return this.log.splice(0);
   }
 
-  /** Ends the session, and tells what is known of each message. */
+  /** Simulates a lost connection, and returns the outcome of each pending message. */
   lose(): string[] {
     const lost: string[] = [];
     this.session.lost(
@@ -72,7 +71,7 @@ export class ClientStage {
   }
 }
 
-/** A server's session, and what it was given. */
+/** A fixture for `ServerSession`, which records the delivered messages. */
 export class ServerStage {
   readonly writer: FrameWriter = new FrameWriter();
   readonly inbound: Inbound[] = [];
@@ -100,12 +99,12 @@ export class ServerStage {
     );
   }
 
-  /** Takes a frame with these fields. */
+  /** Feeds the session one frame for each envelope. */
   receive(...envelopes: readonly Partial<WireEnvelope>[]): void {
     for (const envelope of envelopes) this.session.receive(envelopeOf(envelope));
   }
 
-  /** What was written since the last time. */
+  /** Removes and returns the frames that the session has written. */
   flush(): WireEnvelope[] {
     return readFrames([this.writer.take()]);
   }

@@ -5,7 +5,7 @@ export class CountingSignal {
   readonly #controller: AbortController = new AbortController();
   /** The signal to pass on. */
   readonly signal: AbortSignal = this.#controller.signal;
-  /** How many listeners it has. */
+  /** The number of listeners on the signal. */
   listeners = 0;
 
   constructor() {
@@ -15,19 +15,18 @@ export class CountingSignal {
     signal.removeEventListener = (...args: Parameters<typeof remove>) => (this.listeners--, remove(...args));
   }
 
-  /** How many listeners stay: one that nobody needs goes when the event loop has had its turn. */
+  /** The number of listeners after one macrotask, by which time unused ones have been removed. */
   async listenersLeft(): Promise<number> {
     await systemClock.yield();
     return this.listeners;
   }
 
-  /** Aborts. */
   abort(reason?: unknown): void {
     this.#controller.abort(reason);
   }
 }
 
-/** How a promise ended by now: its value, its error, or `"pending"`. */
+/** Tracks a promise. `ended` is its value, its error, or `"pending"`. */
 export function watch(promise: Promise<unknown>): { ended: unknown } {
   const state: { ended: unknown } = { ended: "pending" };
   promise.then((value) => state.ended = value, (error) => state.ended = error);

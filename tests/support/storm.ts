@@ -4,27 +4,27 @@ import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { DeskProtocol, Office } from "./desk.ts";
 import { recordAll } from "./record.ts";
 
-/** What became of the messages of a storm, by their numbers. */
+/** The outcomes of the numbered messages that {@linkcode storm} sent. */
 export interface Wreckage {
-  /** Those that were handled, in that order. */
+  /** The messages that were handled, in order. */
   readonly handled: number[];
-  /** Tells that `doSend` or `trySend` called sent. */
+  /** Tells for which `doSend` or `trySend` returned `"sent"`. */
   readonly sent: number[];
-  /** Tells that became dead letters, by what is known of them. */
+  /** Tells that became dead letters, by outcome. */
   readonly lost: { readonly "not-delivered": number[]; readonly unknown: number[] };
   /** Asks that were answered. */
   readonly answered: number[];
-  /** Asks that failed, by what is known of them. */
+  /** Asks that failed, by outcome. */
   readonly failed: { readonly "not-delivered": number[]; readonly unknown: number[] };
   /** Asks that had not settled at the end. */
   readonly open: number;
-  /** Connections that there were. */
+  /** The number of connections that were established. */
   readonly connections: number;
 }
 
 /**
- * Sends numbered messages in every way, in virtual time, while the network breaks every connection again and again. The
- * same seed gives the same storm.
+ * Sends numbered asks and tells in virtual time, while the network repeatedly resets all connections. The run is
+ * reproducible from its seed.
  */
 export async function storm(seed: number, resets: number): Promise<Wreckage> {
   const random = new SeededRandom(seed);
@@ -60,10 +60,10 @@ export async function storm(seed: number, resets: number): Promise<Wreckage> {
     }
     await clock.advance(random.next() * 8);
     transport.reset();
-    // Sometimes it is back by then, sometimes the next burst waits for it.
+    // The delay is random, so the next burst may come before or after the client has reconnected.
     await clock.advance(random.next() * 80);
   }
-  // Everything that waits is sent, confirmed or given up.
+  // Let every pending message be delivered or time out.
   await clock.advance(20_000);
   const letters = events.flatMap((event) => event.kind === "dead-letter" ? [event] : []);
   const numbers = (outcome: string) =>

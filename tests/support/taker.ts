@@ -1,6 +1,6 @@
 import { Actor, type ActorSystem, type Addr, type Message, type SpawnOptions } from "../../mod.ts";
 
-/** A message that is told from others by its number; the reply is the number. */
+/** A numbered message, whose reply is its number. */
 export interface Take extends Message<number> {
   readonly type: "take";
   readonly n: number;
@@ -11,7 +11,7 @@ export function take(n: number): Take {
   return { type: "take", n };
 }
 
-/** What a {@linkcode Taker} shares with its test: what it has handled, and a brake. */
+/** Records what a {@linkcode Taker} has handled, and lets the test block its handlers. */
 export class Ledger {
   /** The numbers of the messages that were handled, in order. */
   readonly handled: number[] = [];
@@ -24,12 +24,12 @@ export class Ledger {
     return this.#held?.promise;
   }
 
-  /** From now on, each handler that starts is held. */
+  /** Blocks every handler that starts from now on, until `release`. */
   hold(): void {
     this.#held ??= Promise.withResolvers();
   }
 
-  /** Lets them go on, and those that follow. */
+  /** Unblocks the current and future handlers. */
   release(): void {
     this.#held?.resolve();
     this.#held = undefined;
@@ -57,13 +57,13 @@ export class Taker extends Actor<Take> {
   }
 }
 
-/** A taker and what it shares with its test. */
+/** The address of a {@linkcode Taker} actor, and its record of messages. */
 export interface Spawned {
   readonly addr: Addr<Take>;
   readonly ledger: Ledger;
 }
 
-/** Spawns a taker; one that is `held` takes its first message into its handler and keeps it there. */
+/** Spawns a {@linkcode Taker}. With `held`, its first handler blocks until `ledger.release()`. */
 export function spawnTaker(system: ActorSystem, options: SpawnOptions<Take> & { held?: boolean } = {}): Spawned {
   const { held = false, ...rest } = options;
   const ledger = new Ledger();

@@ -3,11 +3,10 @@ import { SHUTDOWN_TIMEOUT_MS } from "../../src/limits.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 
 /**
- * A system in virtual time for `await using`. At the end its time moves on, so that a test that fails in the middle
- * says why, rather than wait for ever for a handler that it holds.
+ * An actor system in virtual time. Disposal advances the clock past the shutdown timeout, so that a failing test
+ * reports its error instead of waiting forever for a blocked handler.
  */
 export class VirtualSystem extends ActorSystem {
-  /** Its clock. */
   override readonly clock: ManualClock;
 
   constructor(options: Omit<ActorSystemOptions, "clock"> = {}) {

@@ -1,4 +1,4 @@
-// Runs the command line in this process, and a shop for it to look at.
+// Runs the CLI in this process, against a sample shop application.
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { type CliHost, run } from "../../../cluster/cli/run.ts";
@@ -17,7 +17,7 @@ import {
 
 export const TOKEN = "a-token-for-the-tests";
 
-/** Sets a title, clears the screen, returns the cursor, and reverses the text. */
+/** Terminal control sequences that set the title, clear the screen, move the cursor and reverse the text. */
 export const HOSTILE = "\x1b]0;x\x07\x9b2J\r\n\u202eevil\u2066";
 
 export interface Ran {
@@ -34,7 +34,7 @@ export interface RunOptions extends Partial<Pick<CliHost, "env" | "signal" | "cl
 
 export type Cinema = typeof cinema;
 
-/** A string is split at its spaces. Whatever the command, it checks that nothing unsafe is printed. */
+/** Runs the CLI, and asserts that it prints no unsafe control characters. A string `args` is split at spaces. */
 export async function cinema(args: string | readonly string[], options: RunOptions = {}): Promise<Ran> {
   const { stdin = "", columns, onError, ...host } = options;
   const printed = { out: "", err: "" };
@@ -58,7 +58,7 @@ export async function cinema(args: string | readonly string[], options: RunOptio
   return { code, ...printed };
 }
 
-/** The command line with these variables. */
+/** Returns a CLI runner with these environment variables. */
 export function withEnv(env: Record<string, string>): Cinema {
   return (args, options) => cinema(args, { ...options, env: { ...env, ...options?.env } });
 }
@@ -117,7 +117,7 @@ export const Accounts: Entity<MessagesOf<Account>> = entity<Account>("account");
 
 /** Hosts the kinds. `bug.isFixed` lets held orders continue. */
 export function hostShop(entities: Pick<Entities, "host" | "events">, bug = { isFixed: false }): void {
-  // With a reader, held workflows are not logged.
+  // Reading the events keeps held workflows out of the log.
   entities.events.pipeTo(new WritableStream()).catch(ignore("No test needs the events"));
   entities.host(Accounts, () => new Account({ cents: 0, opened: new Date(0) }));
   entities.host(Orders, async (order: Order | undefined, { step, receive }) => {
@@ -179,7 +179,7 @@ export async function fillShop(entities: Pick<Entities, "at">): Promise<void> {
   for (const key of ["ada", "al's", "bob"]) await entities.at(Accounts, key).send({ type: "deposit", cents: 5 });
 }
 
-/** `list` and `show` give the same through a service and from either database. */
+/** Checks the output of `list` and `show`, which must be the same through a service and from either database. */
 export async function assertReads(cinema: Cinema): Promise<void> {
   const keys = async (args: string) => (await json(cinema(`list ${args} --json`))).map(({ key }) => key);
   const held = `4${HOSTILE}`;

@@ -1,6 +1,7 @@
 /**
- * What two nodes of Cinema-rs 0.1 said to each other, as the running programs were seen to: its key-value store, with
- * the actor "kv-store" on node-1, and node-2 joining and calling it. Requests and answers alternate.
+ * Traffic captured between two Cinema-rs 0.1 nodes that ran its key-value store. node-1 hosts the actor "kv-store", and
+ * node-2 joins and calls it. Requests and responses alternate.
+ *
  * @module
  */
 
@@ -8,13 +9,13 @@ import { fromHex } from "../../support/frames.ts";
 
 /** One frame, and who sent it. */
 export interface Captured {
-  /** The node that sent it. */
+  /** The id of the sending node. */
   readonly from: string;
   /** The frame, with its header. */
   readonly bytes: Uint8Array;
 }
 
-/** All frames in order; blanks and line breaks mean nothing. */
+/** All frames in order. Whitespace in the hex strings is ignored. */
 export const CAPTURED: readonly Captured[] = [
   from(
     "node-2",

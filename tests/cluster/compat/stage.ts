@@ -6,7 +6,7 @@ import { LocalNode, MemoryNetwork, MessageRouter, type Protocol, protocol } from
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { type RustHandler, RustNode, type RustNodeOptions } from "../../support/rust_node.ts";
 
-/** The messages of the original's key-value store. */
+/** A message of the Cinema-rs key-value store. */
 export interface Get extends Message<{ value?: string | null }> {
   readonly type: "get";
   readonly key: string;
@@ -36,21 +36,21 @@ const { root } = protobuf.parse(`
 function entry<T extends string>(type: T) {
   const name = `distributed_kv::proto::${type}`;
   const [request, reply] = [root.lookupType(type), root.lookupType(`${type}Response`)];
-  // What has the default of its field is left out, as proto3 does; protobufjs writes what is there.
+  // Omit default values as proto3 does, because protobufjs writes every field that is present.
   const encode = (value: Record<string, unknown>) =>
     reply.encode(Object.fromEntries(Object.entries(value).filter(([, it]) => it !== false && it !== undefined)));
   const decode = (bytes: Uint8Array) => reply.decode(bytes);
   return { name: `${name}Request`, request, reply: { encode, decode }, replyName: `${name}Response` };
 }
 
-/** How they travel, under the names that the original gives them. */
+/** The wire protocol of the key-value store, with the message names of Cinema-rs. */
 export const KvProtocol: Protocol<Get | Set | Delete> = protocol<Get | Set | Delete>({
   get: entry("Get") as never,
   set: entry("Set") as never,
   delete: entry("Delete") as never,
 });
 
-/** The store, as the original has it. */
+/** A key-value store that behaves like that of Cinema-rs. */
 export class KvStore extends Actor<Get | Set | Delete> {
   readonly #values: Map<string, string> = new Map();
 
@@ -82,7 +82,7 @@ export const RUST_STORE: Pick<RustNodeOptions, "actors" | "handlers"> = {
   handlers: { "distributed_kv::proto::GetRequest": echoKey },
 };
 
-/** The bridge of "deno-1", in virtual time on a network in memory where nothing else is said. */
+/** A fixture with the Cinema-rs bridge of node "deno-1", by default in virtual time on an in-memory network. */
 export class Stage implements AsyncDisposable {
   readonly clock: ManualClock = new ManualClock();
   readonly network: MemoryNetwork = new MemoryNetwork();
@@ -91,7 +91,7 @@ export class Stage implements AsyncDisposable {
   readonly router: MessageRouter = new MessageRouter();
   bridge!: CompatBridge;
 
-  /** Opens it: it listens at deno:7000, gossips every 100 ms, and a peer is Suspect after 500 ms. */
+  /** Opens a bridge that listens at deno:7000, gossips every 100 ms, and suspects a peer after 500 ms. */
   static async open(options: Partial<CompatBridgeOptions> = {}): Promise<Stage> {
     const stage = new Stage();
     const { system, router, events, clock } = stage;
@@ -119,12 +119,12 @@ export class Stage implements AsyncDisposable {
     return RustNode.start({ id, at: { hostname: id, port: 7000 }, transport: this.network, ...options });
   }
 
-  /** How peers are seen. */
+  /** The status of each peer, by id. */
   get statuses(): Record<string, string> {
     return Object.fromEntries(this.bridge.peers.map(({ id, status }) => [id, status]));
   }
 
-  /** Takes the events so far, in short. */
+  /** Removes the recorded events, and returns them as short strings. */
   take(): string[] {
     return this.events.splice(0).map((event) => {
       if (event.kind === "status") return `${event.id} ${event.status}`;

@@ -20,7 +20,7 @@ const lately = (value: number, minutes = 3) => `0x${MINUTES - minutes} ${value}x
 const ended = (cause: string) => `cinema_ended_workflows_total{kind="job",cause="${cause}"}`;
 const MEMBERS = 'cinema_cluster_members{status="up"}';
 
-/** What differs from a healthy process, and the only alert that must fire. */
+/** The scenarios: the series that differ from a healthy process, and the only alert that must fire. */
 const DAYS: [Values, string?][] = [
   [{}],
   [{ [ended("done")]: lately(9), [ended("cancelled")]: lately(9) }],
@@ -65,7 +65,7 @@ async function healthyValues(): Promise<Values> {
   return Object.fromEntries(samples.map(([, series, value]) => [series, always(series === MEMBERS ? 3 : +value!)]));
 }
 
-/** `firing` has the alerts that must fire in some minutes, in which no others may. */
+/** Builds a promtool test. `firing` lists exactly which alerts must fire at the given minutes. */
 function promtoolTest(values: Values, firing: readonly (readonly [minute: number, alerts: string[]])[]): object {
   const withJob = (series: string) =>
     series.includes("{") ? series.replace("{", '{job="wallets",') : `${series}{job="wallets"}`;

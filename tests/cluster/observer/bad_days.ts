@@ -1,4 +1,4 @@
-// Troubles that last for hours, on replicas in virtual time whose metrics are scraped once a minute.
+// Incidents that last for hours, on replicas in virtual time whose metrics are scraped once a minute.
 
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { observer } from "../../../cluster/observer/mod.ts";
@@ -52,7 +52,7 @@ class Probe extends DurableMethodActor<Notes> {
   }
 }
 
-/** Replicas whose code fails until the fleet is mended. */
+/** Replicas whose code fails until `mend` is called. */
 export class Fleet {
   readonly sim: Simulation = new Simulation({ seed: 1 });
   isFull = false;
@@ -61,7 +61,7 @@ export class Fleet {
   readonly #replicas: { id: string; entities: Entities; node: ClusterNode; page: ReturnType<typeof observer> }[] = [];
   #isMended = false;
 
-  /** Those of the oldest replica. */
+  /** The entities of the oldest replica. */
   get entities(): Entities {
     return this.#replicas[0]!.entities;
   }

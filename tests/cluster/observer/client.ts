@@ -1,10 +1,10 @@
-// A client of the routes for what is stored.
+// A test client for the observer's routes that inspect and repair stored data.
 
 import { createHash } from "node:crypto";
 import type { Observer } from "../../../cluster/observer/mod.ts";
 import { HERE } from "../../support/observer.ts";
 
-// The token is hashed on another thread. On a busy machine, virtual time would run out meanwhile.
+// Hash synchronously. Web Crypto uses another thread, and on a busy machine virtual time would run out meanwhile.
 crypto.subtle.digest = (_name, data) => {
   const bytes = ArrayBuffer.isView(data) ? data as Uint8Array : new Uint8Array(data);
   return Promise.resolve(new Uint8Array(createHash("sha256").update(bytes).digest()).buffer);

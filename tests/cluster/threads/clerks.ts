@@ -1,5 +1,6 @@
 /**
- * The thread module of the tests: each thread has a clerk, under the id of the thread and in the group "clerks".
+ * The tests' thread module. Each thread registers a `Clerk` actor under its own id, and in the group "clerks".
+ *
  * @module
  */
 
@@ -7,7 +8,7 @@ import { Actor, type Context, LateReply, type Message, SupervisorStrategy } from
 import { type ThreadContext, type ThreadModule, threadModule, type Threads } from "../../../cluster/threads/mod.ts";
 import { json, type Protocol, protocol } from "../../../remote/mod.ts";
 
-/** The words of `Orders.flags`: whether blocked clerks may go on, and counts of what has happened. */
+/** Indexes into `Orders.flags`: the flag that releases blocked threads, and three event counters. */
 export const FLAG = { released: 0, blocked: 1, stopped: 2, disposed: 3 } as const;
 
 /** What the threads are started with. */
@@ -17,7 +18,7 @@ export interface Orders {
   readonly setup?: "throws" | "hangs";
 }
 
-/** Does the job of that name. */
+/** Calls the method `name` of {@linkcode Jobs}. */
 export interface Job extends Message<unknown> {
   readonly type: "job";
   readonly name: keyof Jobs;
@@ -26,12 +27,12 @@ export interface Job extends Message<unknown> {
 
 export const JobProtocol: Protocol<Job> = protocol<Job>({ job: { name: "Job", request: json(), reply: json() } });
 
-/** Asks the clerk of a thread. */
+/** Asks the `Clerk` actor of thread `id` to run a job. */
 export function ask({ client }: Pick<Threads, "client">, id: string, name: keyof Jobs, text = ""): Promise<unknown> {
   return client.remoteAddr(id, JobProtocol).send({ type: "job", name, text }, { timeout: 120_000 });
 }
 
-/** What a clerk can do. */
+/** The operations that a test can run in a thread. */
 export class Jobs {
   readonly #thread: ThreadContext<Orders>;
   readonly #notes: string[] = [];
@@ -70,7 +71,7 @@ export class Jobs {
   hang(): LateReply<unknown> {
     return new LateReply();
   }
-  /** Holds the event loop up as a computation does, but needs no core. */
+  /** Blocks the event loop like a long computation, but without using the CPU. */
   block(): void {
     count(this.#thread.data, FLAG.blocked);
     Atomics.wait(this.#thread.data.flags!, FLAG.released, 0);
@@ -91,7 +92,7 @@ export class Jobs {
   exit(): never {
     Deno.exit(3);
   }
-  /** Takes 160 MB. */
+  /** Allocates 160 MB. */
   hoard(): number {
     return Array.from({ length: 2_000 }, () => new Array(10_000).fill(0.5)).length;
   }
@@ -134,11 +135,11 @@ export const Clerks: ThreadModule<Orders> = threadModule(import.meta.url, async 
   node.register("clerks", clerk, JobProtocol, { group: true });
 });
 
-/** The flags, as the main thread holds them. At the end it lets blocked clerks go on. */
+/** The main thread's handle on the shared flags. Disposal releases the blocked threads. */
 export class Flags implements Disposable {
   readonly flags: Int32Array = new Int32Array(new SharedArrayBuffer(16));
 
-  /** Resolves when clerks have blocked so many times. */
+  /** Resolves once threads have blocked `times` times in total. */
   async blocked(times: number): Promise<void> {
     for (let seen = 0; seen < times; seen = Atomics.load(this.flags, FLAG.blocked)) {
       await Atomics.waitAsync(this.flags, FLAG.blocked, seen).value;

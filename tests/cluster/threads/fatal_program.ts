@@ -1,6 +1,7 @@
 /**
- * What needs a process of its own: permissions, an uncaught error, a full heap, an endless loop and logs. It prints
- * what it sees, and must end by itself.
+ * The thread scenarios that need a separate process: permissions, an uncaught error, a full heap, an endless loop and
+ * logs. The program prints its observations, and must exit by itself.
+ *
  * @module
  */
 
@@ -30,7 +31,7 @@ await data.blocked(1);
 await threads.shutdown({ timeout: 100 });
 console.log(await looping);
 
-// The node has left, so nothing but the exit can sum these up.
+// The node has left, so only the exit hook can log the total of these dropped tells.
 const gone = threads.client.remoteAddr("thread-1", JobProtocol);
 for (let n = 0; n < 13; n++) {
   await new Promise((resolve) => setTimeout(resolve, 1));

@@ -1,5 +1,5 @@
-// What takes too long for the gate, and 2 GB: `deno task test:slow threads`. It runs with type checks, which Deno
-// repeats in a thread with the types of a worker.
+// Slow thread tests, which need 2 GB: `deno task test:slow threads`. They run with type checks, which Deno repeats in
+// each thread with the types of a worker.
 
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";

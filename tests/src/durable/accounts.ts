@@ -1,4 +1,4 @@
-// Accounts that the tests of durable actors share: one with a plain state, one with a history.
+// Account actors for the tests of durable actors: one with a plain state, and one that is event-sourced.
 
 import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import {
@@ -37,7 +37,7 @@ export interface Close extends Message<string> {
 }
 export type AccountMessage = Add | List | Pay | Later | Cancel | Close;
 
-/** An unlucky number is refused, and a devilish one is a bug. Both tell how many entries there were before. */
+/** Throws a `Rejection` for 13 and an `Error` for 666. Both messages reveal the number of earlier entries. */
 function check(n: number, list: readonly number[]): void {
   if (n === 13) throw new Rejection(`Bad luck after ${list.length - 1}`);
   if (n === 666) throw new Error(`A bug after ${list.length - 1}`);
@@ -112,7 +112,7 @@ export class KeptAccount extends DurableActor<AccountMessage, Balance> {
   }
 }
 
-/** One life of a process that hosts both kinds. */
+/** Simulates one process lifetime: hosts both kinds of account, runs `act`, and closes. */
 export async function live<T>(
   store: Store,
   act: (entities: Entities, clock: ManualClock, system: ActorSystem) => Promise<T>,

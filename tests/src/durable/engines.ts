@@ -1,4 +1,4 @@
-// The stores as the engine sees them, and turns to write.
+// Access to the internal interfaces of stores, and builders for turns and batches.
 
 import "../../support/check_built_ins.ts";
 import { type Clock, systemClock } from "../../../src/clock.ts";
@@ -8,10 +8,10 @@ import { Batch } from "../../../src/durable/store/batch.ts";
 import { type EventRow, type StateRow, Turn } from "../../../src/durable/store/turn.ts";
 import { isWindows } from "../../support/posix.ts";
 
-/** A store as one process uses it. */
+/** The internal interface through which a single process uses a store. */
 export const engineOf = (store: Store): ExclusiveStore => backendOf(store).exclusive!;
 
-/** A store as nodes share it. */
+/** The internal interface through which cluster nodes share a store. */
 export const sharedStoreOf = (store: Store, clock: Clock = systemClock): SharedStore => backendOf(store).shared!(clock);
 
 /** A store that can only be shared, like PostgreSQL. */
@@ -32,7 +32,7 @@ export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<
   }
 }
 
-/** Windows deletes no open file, and a thread that was terminated closes its files a moment later. */
+/** Removes a folder. Retries on Windows, where a terminated thread's open files briefly prevent deletion. */
 async function remove(folder: string): Promise<void> {
   for (let triesLeft = isWindows ? 100 : 0;; triesLeft--) {
     try {
@@ -44,12 +44,12 @@ async function remove(folder: string): Promise<void> {
   }
 }
 
-/** A turn that writes something. */
+/** Builds a turn with the given writes. */
 export function turn(stream: string, fields: Partial<Turn>): Turn {
   return Object.assign(new Turn(stream), fields);
 }
 
-/** The turns as one commit after a claim. */
+/** Builds a batch of turns that starts at the claim's position. */
 export function batch({ position }: Pick<Claim, "position">, ...turns: Turn[]): Batch {
   const made = new Batch(position);
   for (const one of turns) made.add(one);
@@ -80,7 +80,7 @@ export class Writer {
     return new Writer(engine, await engine.claim());
   }
 
-  /** Commits, and goes on from the new position where it was stored. */
+  /** Commits the turns, advances the position on success, and returns the kind of outcome. */
   async write(...turns: Turn[]): Promise<string> {
     const { kind } = await this.engine.commit(this.claim, batch(this.claim, ...turns));
     if (kind === "stored") this.claim = { ...this.claim, position: this.claim.position + turns.length };

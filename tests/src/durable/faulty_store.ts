@@ -1,4 +1,4 @@
-// A store whose commits are refused, whose answers are lost before or after the deed, or whose deeds come late.
+// Fault injection for a store: commits fail, are applied late, or lose their request or their response.
 
 import type { Random } from "../../../mod.ts";
 import type { Store } from "../../../src/durable/mod.ts";
@@ -13,13 +13,13 @@ const LOST = new Error("The answer was lost");
 
 const SLOW_READS = ["load", "eventsAfter", "answered", "dueTimers", "tells", "collections", "rowsAt", "rowsIn"];
 
-/** Puts faults between an engine and its store. */
+/** Wraps a store, and injects faults into its commits and reads. */
 export class FaultyStore implements Store {
-  /** Asked before each commit. */
+  /** Chooses the fault for each commit, if any. */
   fault: (batch: Batch) => Fault | undefined = () => undefined;
   /** Asked before each read; `true` fails it. */
   failsRead: (method: string) => boolean = () => false;
-  /** How long each answer takes, besides a few ms. */
+  /** The latency of each commit and read, in addition to up to 10 ms of jitter. */
   pauseMs = 0;
   readonly "~engine": unknown;
 
@@ -43,7 +43,7 @@ export class FaultyStore implements Store {
         const stored = await commit();
         return fault === "lost after" ? { kind: "unknown", error: LOST } : stored;
       },
-      // What was read may have changed when the answer comes.
+      // Delay the response after the read, so that the data may be stale when it arrives.
       call: (call, method) => {
         if (!SLOW_READS.includes(method)) return call();
         return (this.failsRead(method) ? Promise.reject(new Error("The read has failed")) : call()).finally(pause);

@@ -1,4 +1,4 @@
-// What users rely on, for every store: the sentences of the guide, each with what finds out whether it is true.
+// The guarantees that the guide makes for every store, each with a check.
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { Rejection } from "../../../mod.ts";
@@ -11,7 +11,7 @@ import { type AccountMessage, add, live, type Plain } from "./accounts.ts";
 /** A store whose next commits can be refused. */
 type RefusingStore = Store & { fault: (batch: Batch) => Fault | undefined };
 
-/** What must be true, and a check of it on a plain state or on one with a history. */
+/** Each guarantee, and a check that works for both plain and event-sourced actors. */
 export const GUARANTEES: [
   sentence: string,
   check: (kind: typeof Plain, store: RefusingStore, clock: ManualClock) => Promise<void>,
@@ -23,7 +23,7 @@ function guarantee(...one: typeof GUARANTEES[number]): void {
 
 const DAY = 86_400_000;
 
-/** The next commits find a disk that is full. */
+/** Makes the next `count` commits fail with a full disk. */
 function failNext(store: RefusingStore, count: number): void {
   store.fault = () => count-- > 0 ? "full" : undefined;
 }
@@ -70,11 +70,11 @@ guarantee(
       const ada = entities.at(kind, "ada");
       for (let n = 1; n <= 5; n++) {
         const changed = ada.send(add(1));
-        // Asked while the change is on its way, and after its answer.
+        // Read once while the change is in flight, and once after its reply.
         const during = ada.send({ type: "list" });
         assertEquals([await changed, (await during).length, (await ada.send({ type: "list" })).length], [n, n, n]);
       }
-      // Nobody is told of what is not stored in the end: neither by an answer nor by a refusal.
+      // Neither a reply nor a rejection may reveal a change whose commit fails.
       failNext(store, 1);
       const asked = [add(1), { type: "list" } as const, add(13)].map((message) => ada.send(message));
       const told = await Promise.allSettled<unknown>(asked);
@@ -112,7 +112,7 @@ guarantee(
       const ada = entities.at(kind, "ada");
       failNext(store, 1);
       await assertRejects(() => ada.send({ type: "pay", to: "bob", n: 3 }), NotStoredError);
-      // The one who gets it cannot take it: the store fails with the next commit.
+      // All later commits fail, so the receiver cannot handle the tell in this process.
       const answer = await ada.send({ type: "pay", to: "bob", n: 5 });
       failNext(store, Infinity);
       return answer;
@@ -122,7 +122,7 @@ guarantee(
     failNext(store, 0);
     await live(store, async (entities) => {
       const bob = entities.at(kind, "bob");
-      // A file answers in its own time.
+      // Poll, because a file-based store does not run in virtual time.
       for (let tries = 0; tries < 1_000 && (await bob.send({ type: "list" })).length === 0; tries++) {
         await clock.advance(10);
       }
@@ -130,7 +130,7 @@ guarantee(
     }, clock);
     await live(store, async (entities) => {
       const bob = entities.at(kind, "bob");
-      // A file answers in its own time.
+      // Poll, because a file-based store does not run in virtual time.
       for (let tries = 0; tries < 1_000 && (await bob.send({ type: "list" })).length === 0; tries++) {
         await clock.advance(10);
       }

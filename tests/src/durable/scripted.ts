@@ -58,7 +58,7 @@ export class Scripted extends DurableActor<ScriptedMessage, { notes: string[] }>
   }
 }
 
-/** One life of a process, in virtual time. */
+/** A simulated process that hosts `Scripted` actors in virtual time. */
 export class Process implements AsyncDisposable {
   readonly clock: ManualClock;
   entities!: Entities;

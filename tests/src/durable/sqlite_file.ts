@@ -38,7 +38,7 @@ export function sqlOf(path: string): string {
   return `${lines.join("\n")}\ncommit;\n`;
 }
 
-/** A value as SQL writes it. */
+/** Formats a value as a SQL literal. */
 function literal(value: unknown): string {
   return typeof value === "string" ? `'${value.replaceAll("'", "''")}'` : `${value}`;
 }

@@ -8,12 +8,12 @@ import type { Gateway } from "../../../src/web/mod.ts";
 import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { ORIGIN, type Page } from "./site.ts";
 
-/** About what a browser sends besides the body. */
+/** The approximate size of a browser's request headers. */
 const HEADER_BYTES = 650;
 
-/** All its pages are tabs of one browser. */
+/** A simulated HTTP network. Its pages share one connection limit, like the tabs of a browser. */
 export class HttpNetwork {
-  /** Each request goes to the next of these. */
+  /** The gateways, which receive requests round-robin. */
   replicas: Pick<Gateway<unknown>, "fetch">[];
   /** Whether a response arrives only when it has ended. */
   buffers = false;
@@ -23,7 +23,7 @@ export class HttpNetwork {
   /** The bytes that travel in one ms, for all requests together. */
   uplink = 1e9;
   #busyUntil = 0;
-  /** A body parser refuses more bytes than these. */
+  /** The largest request body. Larger ones get status 413, as from a body parser. */
   bodyBytesMax = 1e9;
   requests = 0;
   /** The connections that are in use. A request waits while there are six. */
@@ -38,7 +38,7 @@ export class HttpNetwork {
     this.replicas = replicas;
   }
 
-  /** A real client. With `openSocket`, it tries that first. */
+  /** Creates a real client. With `openSocket`, it tries that socket before it falls back to HTTP. */
   page(token: string | (() => string), openSocket?: () => ClientSocket): Page {
     const [statuses, retries]: [string[], string[]] = [[], []];
     const platform: Platform = {

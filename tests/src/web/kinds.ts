@@ -13,7 +13,7 @@ import {
   workflow,
 } from "../../../src/durable/mod.ts";
 
-/** Stands in every error of the server, and in every event that is not listed. */
+/** A marker in server errors and unexposed events, by which tests detect leaks to the client. */
 export const SECRET = "hunter2";
 
 export interface Say extends Message<number> {

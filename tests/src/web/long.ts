@@ -56,7 +56,7 @@ test("frames that are too large, too many, too deep or too late close their sock
     for (const frame of frames) socket.send(frame);
     assertEquals(await codeOf(socket), code);
   }
-  // Its code may be lost, because a connection that is closed with unread bytes is reset.
+  // The close code is not checked: closing a connection with unread bytes resets it, which can lose the code.
   let pongs = 0;
   const flood = await side.open(() => pongs++);
   for (let frames = 0; frames < 10_000; frames++) flood.write({ op: "ping" });
@@ -82,7 +82,7 @@ test("the 129th subscription is refused", async (side) => {
 
 test("the 10,001st socket is refused, until another has gone", async (side) => {
   const peers: Peer[] = [];
-  // The bystander has one.
+  // The client that chats in the background already uses one socket.
   while (peers.length < 9_999) peers.push(...await Promise.all(Array.from({ length: 99 }, () => side.open())));
   await assertRejects(() => side.open());
   peers[0]!.socket.close();

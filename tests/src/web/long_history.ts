@@ -16,7 +16,7 @@ import { collect, openGateway, openPage, Site, textsOf } from "./site.ts";
 interface Server {
   store: SqliteStore;
   tell(text: string): Promise<number>;
-  /** Lets the page come back. */
+  /** Opens the gateway, so that the client can reconnect. */
   listen(): void;
 }
 

@@ -33,7 +33,7 @@ export class Replicas {
     });
   }
 
-  /** Ends a replica in order. */
+  /** Shuts a replica down gracefully. */
   async shutDown(id: string): Promise<void> {
     const { api, entities, node } = this.all.get(id)!;
     await this.sim.run(api.close().then(() => entities.close()).then(() => node[Symbol.asyncDispose]()));

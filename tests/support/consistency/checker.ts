@@ -14,7 +14,7 @@ export interface Final extends Target {
   readonly contents: Result<Contents>;
 }
 
-/** An operation in the proposed order. A change has the version that it made; a read is half a step later. */
+/** An operation in the proposed order. A write is placed at the version it created, and a read at its version + 0.5. */
 interface Placed {
   readonly operation: Operation;
   readonly place: number;

@@ -1,6 +1,6 @@
 /**
- * A register of the workload that keeps its value and its log in collections, which it reads in both ways. Nodes of
- * format 1 cannot import it.
+ * A register that keeps its value and log in collections, and reads them both synchronously and asynchronously. Nodes
+ * of format 1 cannot import this module.
  *
  * @module
  */
@@ -36,7 +36,7 @@ class RowRegister extends DurableActor<Read | Dump | Write, { last: number }> {
   }
 }
 
-/** Hosts the registers. They are soon idle, and then load their rows again. */
+/** Hosts the registers with a short idle timeout, so that they often reload their rows. */
 export function hostRowRegisters(entities: Entities): void {
   entities.host(Registers, () => new RowRegister({ last: 0 }), { idleTimeout: 500 });
 }

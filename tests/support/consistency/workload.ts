@@ -8,14 +8,14 @@
 import { type Message, MessageError, type Random } from "../../../mod.ts";
 import { DurableActor, type DurableContext, type Entities, type Entity, entity } from "../../../src/durable/mod.ts";
 
-/** What an actor is after an operation. `version` counts its changes. */
+/** An actor's value after an operation. `version` counts its changes. */
 export interface Reply {
   readonly value: number;
   readonly version: number;
   readonly hasChanged: boolean;
 }
 
-/** All that an actor has. Money that has arrived is logged as the negative id of its transfer. */
+/** An actor's value and operation log. An incoming credit is logged as the negated id of its transfer. */
 export interface Contents {
   value: number;
   log: number[];
@@ -39,13 +39,13 @@ interface Add extends Message<Reply> {
   readonly id: number;
   readonly amount: number;
 }
-/** Changes nothing where the account has too little. */
+/** Moves money to another account. Does nothing if the balance is too low. */
 interface Transfer extends Message<Reply> {
   readonly type: "transfer";
   readonly id: number;
   readonly amount: number;
   readonly to: string;
-  /** Leaves the credit to a timer, which it shares with the transfers that already wait. */
+  /** Delays the credit with a timer, which all pending transfers of the account share. */
   readonly afterMs?: number;
 }
 interface Release extends Message {
@@ -62,7 +62,7 @@ export interface Projected {
   readonly uid: string | undefined;
 }
 
-/** One actor. */
+/** Identifies one actor of the workload. */
 export interface Target {
   readonly kind: "register" | "counter" | "account";
   readonly key: string;
@@ -74,7 +74,7 @@ export interface Request extends Target {
   readonly idempotencyKey?: string;
 }
 
-/** What a client was told: a reply, that nothing has happened, or that nobody knows. */
+/** The outcome that a client sees: a reply, a definite failure without effect, or an unknown outcome. */
 export type Result<T = Reply> = T | "failed" | "unknown";
 
 /** A request with all its tries, timed by one clock. */
@@ -184,7 +184,7 @@ class Counter extends DurableActor<Read | Dump | Add, Sum> {
   }
 }
 
-/** What only nodes of today's code can host. */
+/** The parts of the workload that older releases cannot host. */
 export interface NewerActors {
   readonly hostRegisters: (entities: Entities) => void;
   /** What the async handlers of accounts wait for. */
@@ -209,7 +209,7 @@ export function projectCounters(entities: Entities, into: (batch: readonly Proje
   });
 }
 
-/** One of some items. */
+/** Picks a random item. */
 export function pick<T>(random: Random, items: Iterable<T>): T {
   const all = [...items];
   return all[Math.floor(random.next() * all.length)]!;

@@ -75,12 +75,12 @@ export class Box extends DurableActor<Do, Contents> {
 export interface Opened extends AsyncDisposable {
   entities: Entities;
   clock: ManualClock;
-  /** All but the commits. */
+  /** All events except `"committed"`. */
   events: DurableEvent[];
   run(handler: (inside: Inside) => unknown, key?: string): Promise<Any>;
 }
 
-/** One life of a process that hosts boxes. */
+/** Simulates the start of a process that hosts `Box` actors. */
 export async function open(
   store: Store,
   options: HostOptions & EntitiesOptions & { name?: string; initial?: unknown; clock?: ManualClock } = {},

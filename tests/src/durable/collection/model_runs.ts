@@ -44,7 +44,7 @@ async function until<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
   return await promise;
 }
 
-/** Three lives of a process on a store whose commits and reads fail. */
+/** Runs the model check in three successive processes, on a store whose commits and reads fail at random. */
 export async function checkInOneProcess(seed: number, messages: number): Promise<void> {
   const random = new SeededRandom(seed);
   const draw = new Draw(random, isMixed(seed));
@@ -72,7 +72,7 @@ export async function checkInOneProcess(seed: number, messages: number): Promise
   answers.check(seed);
 }
 
-/** Nodes that come, leave, are killed, and lose the store. */
+/** Runs the model check on a cluster whose nodes join, leave, crash and lose their store connection. */
 export async function checkInCluster(seed: number, messages: number): Promise<void> {
   const draw = new Draw(new SeededRandom(seed), isMixed(seed));
   await using nodes = new Nodes(new MemoryStore({ forgets: seed % 4 === 0, shards: 4 }));
@@ -110,7 +110,7 @@ export async function checkInCluster(seed: number, messages: number): Promise<vo
   answers.check(seed);
 }
 
-/** Three lives of a process, with ten messages at a time. */
+/** Runs the model check on a real database, in three successive processes with ten concurrent messages. */
 export async function checkOnDatabase(database: Store, seed: number, messages: number): Promise<void> {
   const draw = new Draw(new SeededRandom(seed), isMixed(seed));
   const store = new FaultyStore(database);

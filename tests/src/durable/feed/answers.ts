@@ -4,14 +4,14 @@ import { type Entities, type OutputItem, type Workflow, workflow } from "../../.
 
 export const Answers: Workflow<string, string> = workflow<string, string>("answer");
 
-/** Reads the output of an answer in the background. */
+/** Reads the output of an `Answers` workflow in the background. */
 export class Page {
   readonly items: OutputItem<string>[] = [];
   /** Resolves with the error of the stream, if any. */
   readonly ended: Promise<unknown>;
   readonly #reader: ReadableStreamDefaultReader<OutputItem<string>>;
 
-  /** With `before`, it goes on where that page has stopped. */
+  /** With `before`, resumes from the last cursor of that earlier reader. */
   constructor(entities: Entities, key: string, before?: { readonly items: readonly OutputItem<string>[] }) {
     this.items.push(...before?.items ?? []);
     this.#reader = entities.at(Answers, key).output({ after: this.items.at(-1)?.cursor }).getReader();

@@ -1,4 +1,4 @@
-// A kind that publishes.
+// A durable actor for the tests of `ctx.publish`.
 
 import { ask, type MessagesOf, Rejection } from "../../../../mod.ts";
 import {
@@ -19,7 +19,7 @@ class Board extends DurableMethodActor<{ count: number }> {
     if (values.includes("reject")) throw new Rejection("No");
     if (values.includes("fail")) throw new Error("A bug");
   }
-  /** It runs again when the row is not in memory. */
+  /** Publishes before it reads a row, so that a cache miss reruns a handler that has already published. */
   count(_: object, ctx: DurableContextOf<Board>): void {
     ctx.publish(++this.state.count);
     this.#rows.set(this.state.count, this.#rows.get(this.state.count - 1) ?? "");

@@ -64,7 +64,7 @@ export function numbers(from: number, to: number): string[] {
   return Array.from({ length: to - from + 1 }, (_, index) => `${from + index}`);
 }
 
-/** Reads a room in the background. */
+/** Follows the events of a chat room in the background, like a browser tab. */
 export class Tab {
   /** The texts, with "reset", "truncated" and "~deleted" among them. */
   readonly seen: string[] = [];
@@ -75,7 +75,7 @@ export class Tab {
   readonly #reader: ReadableStreamDefaultReader<Followed<EventOf<Log>>>;
   #wake: (() => void) | undefined;
 
-  /** It awaits `pause` before each read. */
+  /** `pause` is awaited before each read, to simulate a slow reader. */
   constructor(
     entities: Entities,
     key: string,
@@ -86,12 +86,12 @@ export class Tab {
     this.ended = this.#read(pause).catch((error) => error).finally(() => (this.isEnded = true, this.#wake?.()));
   }
 
-  /** What a page would show. */
+  /** The texts since the last reset, truncation or deletion. */
   get shown(): string[] {
     return this.seen.slice(this.seen.findLastIndex((text) => /^(reset|truncated|~deleted)$/.test(text)) + 1);
   }
 
-  /** Resolves with what it has seen once that ends with a text. */
+  /** Waits until `text` is the last item or the stream ends, and returns all items seen. */
   async until(text: string): Promise<string[]> {
     while (this.seen.at(-1) !== text && !this.isEnded) await new Promise<void>((resolve) => this.#wake = resolve);
     return this.seen;
@@ -121,7 +121,7 @@ export interface Member extends PresenceSubscription {
   names(): string[];
 }
 
-/** Is present in a room, and keeps the list of those who are. */
+/** Joins a room's presence, and tracks who is present. */
 export function join(entities: Entities, key: string, name: string | undefined): Member {
   const entries = new Map<string, string>();
   const changes: PresenceChange[] = [];

@@ -6,7 +6,7 @@ import { Entities, type Store } from "../../../../src/durable/mod.ts";
 import { Answers, Page } from "./answers.ts";
 import { hostRooms, numbers, Rooms, say, Tab } from "./rooms.ts";
 
-/** A store with the method that both databases have. */
+/** A store that supports compaction: SQLite or PostgreSQL. */
 export interface Database extends Store {
   compact(): Promise<unknown>;
 }
@@ -28,14 +28,14 @@ export async function serve<T>(store: Store, act: (entities: Entities) => Promis
   return await act(entities);
 }
 
-/** Runs the answer "long", whose output has enough events for a snapshot, and returns its texts. */
+/** Runs the workflow "long", whose output has enough events for a snapshot, and returns each step's text. */
 export async function writeLongOutput(entities: Entities): Promise<Record<string, string>> {
   await entities.at(Answers, "long").start("");
   await entities.at(Answers, "long").result();
   return Object.fromEntries(STEPS.map((name) => [name, name.repeat(20)]));
 }
 
-/** By the name of their test. */
+/** The checks, by test name. */
 export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>> = {
   "a long history is read in pages, and a compaction resets only the readers who have missed events": (store) =>
     serve(store, async (entities) => {

@@ -1,5 +1,5 @@
-// Tabs that follow rooms and answers on a simulated cluster, while a seed decides what happens to its hosts. Run this
-// file with a number of seeds, and the first of them, to go beyond those of the gate.
+// Simulates browser tabs that follow actors and workflow output, on a cluster with seeded random faults. To try more
+// seeds than the tests do, run this file with a seed count and the first seed.
 
 import { assert, assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
@@ -16,14 +16,14 @@ const HOSTS = ["a", "b", "c"];
 const KEYS = ["lobby", "kitchen", "attic", "deleted"];
 const TOKENS = 40;
 
-/** A process, as its visitors know it. */
+/** A simulated server process that visitors connect to. */
 interface Server {
   readonly entities: Entities;
   readonly node: ClusterNode;
   readonly clock: Clock;
 }
 
-/** A user in one room, who goes on with a cursor at another host when theirs has gone. */
+/** A user in one chat room, who resumes from a cursor on another host if theirs goes down. */
 class Visitor {
   readonly name: string;
   readonly key: string;
@@ -66,7 +66,7 @@ class Visitor {
   }
 }
 
-/** Plays and judges the story of a seed. With `failsOver`, the store loses some of its commits once. */
+/** Runs and checks the scenario of one seed. With `failsOver`, the store loses some of its commits once. */
 export async function story(seed: number, failsOver: boolean): Promise<{ events: number; resets: number }> {
   const sim = new Simulation({ seed });
   const random = new SeededRandom(seed);

@@ -15,7 +15,7 @@ import {
 export type Fields = { customer: string | null; at: Date | null; cents: number; paid: { isDone: boolean } };
 type Change = { readonly [F in keyof Fields]?: unknown };
 
-/** Its state changes as a whole, or by events. */
+/** A cart's state, which is changed either directly or through events. */
 export class Contents implements Fields {
   customer: string | null = null;
   at: Date | null = null;
@@ -27,7 +27,7 @@ export class Contents implements Fields {
 }
 
 export class Cart extends DurableMethodActor<Contents> {
-  /** Those whose key begins with "e" have events. */
+  /** Sets fields. Carts whose key starts with "e" are event-sourced. */
   set({ to, fails }: { to: Change; fails?: "rejection" | "error" | undefined }, ctx: DurableContextOf<Cart>): void {
     if (ctx.key.startsWith("e")) this.persist({ type: "changed", to });
     else Object.assign(this.state, to);

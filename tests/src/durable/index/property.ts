@@ -9,7 +9,7 @@ import type { Seeded } from "../../../support/seeded.ts";
 import { Network } from "../sharding/network.ts";
 import { type CartOptions, Carts, hostCarts, INDEXES } from "./carts.ts";
 
-/** Where the carts live. With `isShared`, two nodes have them. */
+/** The test environment. With `isShared`, two nodes share the store. */
 export interface World {
   readonly store: Store;
   readonly clock: Clock;
@@ -31,7 +31,7 @@ const DECLARATIONS: readonly NonNullable<CartOptions["indexes"]>[] = [
   {},
 ];
 
-/** Plays one seed. */
+/** Runs the property test for one seed. */
 export async function playIndexes({ store, clock, isShared }: World, random: Seeded): Promise<void> {
   const network = new Network(clock, random);
   let options: CartOptions = {};
@@ -74,7 +74,7 @@ export async function playIndexes({ store, clock, isShared }: World, random: See
       }
       await replace();
       await interrupted;
-      // These meet the build.
+      // These changes run concurrently with the index build.
       await changes();
       await compare(random.pick(nodes).entities, options, random);
     }

@@ -1,4 +1,4 @@
-// What holds for indexes in both databases.
+// Checks of indexes that run on both SQLite and PostgreSQL.
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask } from "../../../../mod.ts";
@@ -30,12 +30,12 @@ export async function checkTransfer(store: SqliteStore | PostgresStore): Promise
   assertEquals([text.includes("cinema.index"), JSON.parse(text.split("\n")[0]!).version], [false, 2]);
 }
 
-/** `dump` gives all that may still have an entry. */
+/** Checks that compaction erases obsolete index entries. `dump` returns all stored data that could contain one. */
 export async function checkErasure(store: SqliteStore | PostgresStore, dump: () => Promise<string>): Promise<void> {
   const left = async (): Promise<string[]> => {
     await store.compact();
     const text = await dump();
-    // An entry has the tag of a string before the name.
+    // In an index entry, a string value is prefixed with the type tag "s".
     return ["Lovelace", "Hopper"].filter((name) => text.includes(`s${name}`));
   };
   await deploy(store, async (entities) => {

@@ -1,4 +1,4 @@
-// A kind that is told who is present.
+// A durable actor that receives presence notices.
 
 import type { MessagesOf } from "../../../../mod.ts";
 import {
@@ -11,7 +11,7 @@ import {
 import { internalsOf, type TabReport } from "../../../../src/durable/spi.ts";
 import type { PresenceNotice } from "../../../../src/web/mod.ts";
 
-/** What the tables of a test have heard, and what else they do then. */
+/** Records the presence notices that `Table` actors receive, and lets the test react through `act`. */
 export class Spy {
   readonly lists: string[] = [];
   calls = 0;
@@ -19,7 +19,7 @@ export class Spy {
 
   readonly host = (entities: Entities): void => entities.host(Tables, () => new Table(this));
 
-  /** The lists since the last call. A new owner may repeat one, which is left out. */
+  /** The presence lists since the last call, without the consecutive duplicates that a new shard owner may send. */
   news(): string[] {
     const news = this.lists.filter((list, at) => at >= this.#seen && list !== this.lists[at - 1]);
     this.#seen = this.lists.length;
@@ -62,7 +62,7 @@ export function reportOf(users: string[], { gateway = "g", since = 0, handler = 
   return { name: "attendance.report", handler, gateway, tabs };
 }
 
-/** Sends such a report. */
+/** Sends a gateway's presence report for these users. */
 export function report(
   entities: Entities,
   users: string[],
@@ -71,7 +71,7 @@ export function report(
   return internalsOf(entities)!.routes.operate(`table/${key}`, reportOf(users, { handler }));
 }
 
-/** Asks whether the actor knows of the reports, of which one had this reply. */
+/** Asks whether the actor knows of the presence reports. `room` is the reply to an earlier report. */
 export function check(entities: Entities, room: unknown): Promise<unknown> {
   return internalsOf(entities)!.routes.operate("table/t", { name: "attendance.check", room });
 }

@@ -1,4 +1,4 @@
-// Stories about a queue in virtual time, in which each trip to the store takes a few ms.
+// Runs queue scenarios in virtual time, with a few milliseconds of latency for each store call.
 
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
@@ -9,7 +9,7 @@ import { at, delay, Jobs } from "../workflow/jobs.ts";
 
 export const TRIP_MS = 3;
 
-/** What a story has of its process. */
+/** The environment that a scenario runs in. */
 export interface Scene {
   readonly entities: Entities;
   readonly clock: ManualClock;
@@ -20,11 +20,11 @@ export interface Scene {
 interface Setting {
   readonly store?: MemoryStore;
   readonly clock?: ManualClock;
-  /** The time of a trip for rows of collections. */
+  /** The latency of reading collection rows. */
   readonly loadMs?: number;
 }
 
-/** Moves the time until the story has ended. */
+/** Runs a scenario, and advances virtual time until it ends. */
 export async function play<T>(
   story: (scene: Scene) => Promise<T>,
   { store = new MemoryStore({ forgets: false }), clock = new ManualClock(), loadMs = TRIP_MS }: Setting = {},

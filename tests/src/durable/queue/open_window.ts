@@ -1,4 +1,4 @@
-// Lets a few slow jobs go ahead, as only many quick ones do.
+// Makes queues pre-admit jobs even in a small, slow test. Normally that needs many short jobs.
 
 import { SlotDispatcher } from "../../../../src/durable/queue/slot_dispatcher.ts";
 

@@ -27,12 +27,12 @@ export function byTask(options: QueueOptions<Task>): Options {
   return { queue: { group: ({ group = "" }) => group, priority: ({ priority = 0 }) => priority, ...options } };
 }
 
-/** What the world outside sees. A step that is repeated after a crash counts once. */
+/** Records which tasks run, and their concurrency. A step that is repeated after a crash counts once. */
 export class Record {
   readonly begun: Set<string> = new Set();
-  /** The groups of those that work now, by key. */
+  /** The group of each running task, by key. */
   readonly working: Map<string, string> = new Map();
-  /** The most that have worked at a time: in all, and in one group. */
+  /** The peak concurrency, overall and within one group. */
   most = 0;
   mostInGroup = 0;
 

@@ -1,4 +1,4 @@
-// An operator's story with actors, which holds on every store, in one process and on the nodes of a cluster.
+// A scenario of operator repairs, which must pass on every store, in one process and in a cluster.
 
 import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects } from "@std/assert";
 import type { Message } from "../../../../mod.ts";

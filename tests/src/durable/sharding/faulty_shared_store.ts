@@ -1,4 +1,4 @@
-// A store that nodes share, as one node sees it: slow, away, or with answers that are lost after the deed.
+// Fault injection between one node and a shared store: latency, outages, and responses lost after the write.
 
 import type { Clock, Random } from "../../../../mod.ts";
 import type { Store } from "../../../../src/durable/mod.ts";
@@ -8,13 +8,13 @@ import { ignore } from "../../../../src/internal/waiting/ignore.ts";
 import { distantStore } from "../../../../src/testing/mod.ts";
 import { onlyShared } from "../engines.ts";
 
-/** What stands between a node and the store. */
+/** The state of the connection between a node and the store. */
 export interface Link {
-  /** Nothing passes, or only one way. */
+  /** Whether calls time out. Some of their requests still reach the store. */
   isCut: boolean;
-  /** The node has ended: whatever it still does reaches nobody. */
+  /** Whether the node has crashed, so that its calls neither reach the store nor return. */
   isDead: boolean;
-  /** Ms that everything takes besides. */
+  /** Additional latency in each direction. */
   slowMs: number;
 }
 
@@ -23,14 +23,14 @@ const LOST = new Error("The store cannot be reached");
 /** How long a call waits for an answer that does not come. */
 const TIMEOUT_MS = 500;
 
-/** One node's way to the store. */
+/** One node's connection to the shared store, with injected faults. */
 export class FaultyLink implements Store {
   readonly link: Link = { isCut: false, isDead: false, slowMs: 0 };
   readonly "~engine": unknown;
   readonly #clock: Clock;
   readonly #random: Random;
 
-  /** Without a fence every owner can write, however old its claim is: then the judge has to find something. */
+  /** With `isFenced` false, stale owners can still write, which a consistency checker must then detect. */
   constructor(store: SharedStore, clock: Clock, random: Random, isFenced = true) {
     this.#clock = clock;
     this.#random = random;
@@ -42,7 +42,7 @@ export class FaultyLink implements Store {
     await this.#pause(this.#random.next() * 3 + this.link.slowMs);
     if (this.link.isDead) return await new Promise(() => {});
     if (this.link.isCut) {
-      // Half of what was on its way arrives, later than its sender waits.
+      // Half of the requests still reach the store, after their caller has timed out.
       if (this.#random.next() < 0.5) {
         this.#pause(TIMEOUT_MS + this.#random.next() * 300).then(act).catch(ignore("Nobody waits for it"));
       }

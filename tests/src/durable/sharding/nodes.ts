@@ -7,26 +7,26 @@ import { FaultyLink, type Link } from "./faulty_shared_store.ts";
 import { Network } from "./network.ts";
 import { sharedStoreOf } from "../engines.ts";
 
-/** See above. They end with it. */
+/** Simulated nodes that share a store and a virtual clock. Disposal shuts them down. */
 export class Nodes implements AsyncDisposable {
   readonly clock: ManualClock;
   readonly network: Network;
   readonly store: Store | undefined;
-  /** What each node has told. */
+  /** The events of each node, by id. */
   readonly events: Map<string, DurableEvent[]> = new Map();
   /** The errors that nobody has observed, of all nodes. */
   readonly failures: unknown[] = [];
   readonly #systems: ActorSystem[] = [];
   readonly #links: Map<string, FaultyLink> = new Map();
 
-  /** `null` is for no store. */
+  /** Pass `null` to run without a store. */
   constructor(store: Store | null | undefined = new MemoryStore(), clock: ManualClock = new ManualClock(1_000)) {
     this.clock = clock;
     this.network = new Network(clock, new SeededRandom(1));
     this.store = store ?? undefined;
   }
 
-  /** Starts a node that hosts what `host` says. */
+  /** Starts a node, and calls `host` to register its kinds. */
   async start(
     id: string,
     host: (entities: Entities, id: string) => void,
@@ -44,12 +44,12 @@ export class Nodes implements AsyncDisposable {
     return entities;
   }
 
-  /** What a node has with the store from now on; undefined where it has none. */
+  /** The fault settings of a node's connection to the store. */
   link(id: string): Link {
     return this.#links.get(id)!.link;
   }
 
-  /** A node that was killed reaches the store no more. */
+  /** Cuts a killed node off from the store permanently. */
   stop(id: string): void {
     this.link(id).isDead = true;
   }

@@ -21,12 +21,12 @@ export class ReplicatedStore {
     this.store = onlyShared(this.#address((store) => store));
   }
 
-  /** The replica gets nothing from now on. */
+  /** Stops replication. */
   fallBehind(): void {
     this.#isReplicating = false;
   }
 
-  /** The address leads to the replica from now on. */
+  /** Promotes the replica to primary. */
   failOver(): void {
     this.fallBehind();
     this.#primary = this.#replica;

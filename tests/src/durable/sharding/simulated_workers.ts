@@ -15,7 +15,7 @@ export interface Job {
   /** If set, the first attempts of the last step fail: one, or as many as `failures` says. */
   readonly backoffMs?: number;
   readonly failures?: number;
-  /** How long each of those takes. */
+  /** How long each failing attempt takes. */
   readonly failureMs?: number;
   /** If set, the job sleeps before each step but the first. */
   readonly sleepMs?: number;
@@ -85,7 +85,7 @@ export class Workers extends Simulation {
     await this.run(Promise.all(keys.map((key) => this.entities.get(on)!.at(Jobs, key).result())), limitMs);
   }
 
-  /** Also writes the summaries of the log, which would otherwise appear during a later test. */
+  /** Shuts all workers down, which flushes log summaries that would otherwise appear during a later test. */
   async shutdown(): Promise<void> {
     await this.run(Promise.all(this.entities.values().map(({ system }) => system.shutdown())));
   }

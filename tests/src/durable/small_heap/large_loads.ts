@@ -12,7 +12,7 @@ import { observer } from "../../../../cluster/observer/mod.ts";
 import { ask } from "../../../../mod.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 
-/** One phase of a load. It throws if a result is wrong. */
+/** One phase of a workload. It throws if a result is wrong. */
 type Phase = (entities: Entities, count: number) => Promise<unknown>;
 
 /** `fill` prepares the store in a large heap, and `run` is what is measured. */
@@ -119,7 +119,7 @@ const Reviews = workflow<void, void, { type: "approve" }>("review");
 const statuses = (width: number) => (entities: Entities, count: number) =>
   each(count, width, async (key) => check((await entities.at(Reviews, key).status()).waits !== undefined));
 
-/** The loads, by name. */
+/** The workloads, by name. */
 export const LOADS: Readonly<Record<string, Load>> = {
   "backlog of 400 KB": backlog(800, () => 400_000, 5),
   "backlog of 400 KB, 100 steps at once": backlog(800, () => 400_000, 100),
@@ -215,7 +215,7 @@ if (import.meta.main) {
   process.exit();
 }
 
-/** Not every runtime knows the peak. */
+/** The peak resident memory, or the current one on runtimes that do not report the peak. */
 function peakResidentMb(): number {
   return Math.round((process.resourceUsage?.().maxRSS * 1_024 || process.memoryUsage().rss) / 2 ** 20);
 }

@@ -1,4 +1,4 @@
-// Programs that go up to a limit that bounds memory. Each gets a size, and returns what has come of it.
+// Workloads that approach the limits that bound memory. Each takes a size, and returns its outcome.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { Actor, type ActorSystem, type Message } from "../../../../mod.ts";
@@ -14,7 +14,7 @@ import {
   type WorkflowRef,
 } from "../../../../src/durable/mod.ts";
 
-/** Where a load runs. `reopen` closes the entities, and opens them again on the same store. */
+/** The environment of a workload. `reopen` closes the entities, and opens them again on the same store. */
 interface Place {
   readonly system: ActorSystem;
   readonly entities: Entities;
@@ -68,14 +68,14 @@ class Thing extends DurableActor<Run | Note, State> {
   }
   note(): void {}
   keep(value: unknown): void {
-    Object.assign(this.state, { value }); // only the things that record nothing do this
+    Object.assign(this.state, { value }); // Only for actors that persist no events.
   }
   record(text: string): void {
     this.persist({ type: "noted", text });
   }
 }
 
-/** Hosts the things, and returns a function that sends "run" to one. */
+/** Hosts the `Thing` actors, and returns a function that sends "run" to one. */
 function hostThings(entities: Entities, act: Act = () => {}) {
   entities.host(Things, () => new Thing(act));
   return (key: string | number, fields: Fields = {}) => entities.at(Things, `${key}`).send({ type: "run", ...fields });

@@ -1,4 +1,4 @@
-// Just below each limit that bounds memory a process with a heap of 256 MB lives, and beyond it comes a refusal.
+// Checks that a process with a 256 MB heap survives just below each memory limit, and gets an error above it.
 //
 //     deno task test:slow small-heap
 
@@ -10,7 +10,7 @@ const TOO_MANY = /^held: its code asks for \d+ steps and waits at once/;
 const TOO_MANY_WAITS = /^held: .*more than 10000 times/;
 const TOO_LONG = /the limit is 16777216/;
 
-/** For each load, its sizes and what must come of them. Where others wait or are dropped, there is no refusal. */
+/** The sizes and expected outcomes of each workload. Limits that apply backpressure or evict have no error case. */
 const EXPECTED: Record<string, [size: number, outcome: RegExp][]> = {
   "steps at once": [[155_000, DONE], [157_000, TOO_MANY], [2_000_000, TOO_MANY]],
   "steps that fail": [[40_000, DONE]],

@@ -1,4 +1,4 @@
-// The replies to a workflow's steps go once no retry can need them, and no earlier, on each database.
+// Checks on each database that stored replies to a workflow's steps are purged only once no retry can need them.
 
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
@@ -20,7 +20,7 @@ const HOUR = 3_600_000;
 
 class User extends DurableMethodActor<{ moves: number }> {
   async move(): Promise<string> {
-    // A tell is then handled after its step has ended.
+    // The delay makes a tell finish after the step that sent it has ended.
     await delay(20);
     return `Secret Lane ${++this.state.moves}`;
   }
@@ -33,7 +33,7 @@ class User extends DurableMethodActor<{ moves: number }> {
 }
 const Users = entity<User>("user");
 
-/** The input says how the step or its undo goes, and names the user. */
+/** The input selects the behaviour of the step or its undo, and is part of the user's key. */
 const Moves = workflow("move", async (how: string, { step }) => {
   const move = async ({ at, attempt }: StepContext) => {
     if (how === "nothing") return;
@@ -76,7 +76,7 @@ async function open(store: Database) {
   };
 }
 
-/** By the name of their test. `stored` returns everything that the database has, as text. */
+/** The checks, by test name. `stored` returns the whole content of the database as text. */
 export const ENDED_STEPS_RULES: Record<string, (store: Database, stored: () => Promise<string>) => Promise<void>> = {
   "a deleted actor leaves no stored replies for steps that called it, however they ended": async (store, stored) => {
     const ways = ["tell", "retried tell", "cancelled", "skipped", "terminated", "undo terminated", "rerun", "forked"];

@@ -1,5 +1,6 @@
 /**
- * Exports as they come back from people and their tools. Every store must treat them alike.
+ * Export files that were re-encoded, edited or damaged. Every store must import or reject them alike.
+ *
  * @module
  */
 
@@ -54,7 +55,7 @@ function gzip(bytes: Bytes): Promise<Bytes> {
   return new Response(new Blob([bytes]).stream().pipeThrough(new CompressionStream("gzip"))).bytes();
 }
 
-/** {@linkcode SAMPLE} in the forms that give the same store. */
+/** Variants of {@linkcode SAMPLE}, such as other encodings, that must all import to the same data. */
 export async function formsOfSample(): Promise<Record<string, Bytes>> {
   return {
     "BOM, CRLF and empty lines": utf8(`\ufeff${TEXT.replaceAll("\n", "\r\n\r\n")}`),

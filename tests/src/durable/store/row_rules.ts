@@ -8,7 +8,7 @@ import type { ExclusiveStore } from "../../../../src/durable/store/store.ts";
 import type { Turn } from "../../../../src/durable/store/turn.ts";
 import { batch, state, turn, Writer } from "../engines.ts";
 
-/** What must be true of a store, as a sentence, and what finds out. */
+/** The contract tests of `RowStore`: each rule and its check. */
 export const ROW_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [];
 
 function rule(...rule: typeof ROW_RULES[number]): void {
@@ -103,7 +103,7 @@ rule("A row range read stops at its bounds, its row limit and its size limit", a
   assertEquals(await read({ low: B, high: D, isReverse: true }), ["33", '"😀"']);
   assertEquals([await read({ limit: 1 }), await read({ limit: 2, isReverse: true })], [["11"], ["44", "33"]]);
   assertEquals([await read({}, 1), await read({}, 2), await read({}, 3)], [["11"], ["11"], ["11", '"😀"']]);
-  // A page may be longer than it need be, but one that is cut short must have reached the length.
+  // A page may exceed the requested length, but must not be truncated before it.
   assertEquals((await read({}, 7)).slice(0, 3), ["11", '"😀"', "33"]);
   assertEquals(await read({ isReverse: true }, 4), ["44", "33"]);
   assertEquals((await engine.rowsAt("k/a", "x", [A, C, D], 3)).map(({ key }) => key), [A, C]);

@@ -8,18 +8,18 @@ import { batch, state, turn } from "../engines.ts";
 /** What each rule gets: a store without any rows, and a way to let its time pass. */
 export interface SharedTrial {
   readonly store: SharedStore;
-  /** Lets the nodes that do not speak meanwhile be silent for longer than their lease. */
+  /** Lets enough time pass for all leases that are not renewed to expire. */
   readonly silence: () => Promise<void>;
 }
 
-/** The rules: what each says, and a check that throws where it does not hold. */
+/** The contract tests of `SharedStore`: each rule and its check. */
 export const SHARED_RULES: [sentence: string, check: (trial: SharedTrial) => Promise<void>][] = [];
 
 function rule(...one: typeof SHARED_RULES[number]): void {
   SHARED_RULES.push(one);
 }
 
-/** Takes a shard that can be taken. */
+/** Claims a shard, and asserts that the claim succeeds. */
 async function taken(shard: SharedShard, node: string, over?: number): Promise<Claim> {
   const { claim } = await shard.take(node, { over });
   assertExists(claim, `${node} does not get the shard`);

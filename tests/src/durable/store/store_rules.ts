@@ -9,7 +9,7 @@ import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../../
 import { batch, event, state, turn, Writer } from "../engines.ts";
 import { ROW_RULES } from "./row_rules.ts";
 
-/** What must be true of a store, as a sentence, and what finds out. */
+/** The contract tests of `ExclusiveStore`: each rule and its check. */
 export const STORE_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [...ROW_RULES];
 
 function rule(...rule: typeof STORE_RULES[number]): void {
@@ -38,7 +38,7 @@ rule("ExclusiveStore.commit stores nothing for another epoch, claim id or positi
   const claims = [old.claim, { ...claim, id: old.claim.id }, { ...claim, epoch: old.claim.epoch }];
   for (const wrong of [...claims, { ...claim, position: 0 }, { ...claim, position: 2 }]) {
     const { kind } = await engine.commit(wrong, batch(wrong, late));
-    // Some stores tell a claim that another one has followed from one that they never gave.
+    // Some stores distinguish a superseded claim from one that they never issued.
     assert(kind === "fenced" || kind === "went-back", kind);
   }
   assertEquals(await engine.load("k/a"), { ...NOBODY, state: state("1") });
@@ -88,7 +88,7 @@ rule(
     assertEquals(await writer.write(other, turn("k/b", { state: state("2"), handled })), "duplicate");
     assertEquals([(await engine.load("k/b")).state, (await engine.load("k/c")).state], [state("1"), undefined]);
     assertEquals(await engine.tells(undefined), []);
-    // The same one twice in a batch.
+    // Handle the same tell twice in one batch.
     await writer.write(turn("k/a", { tells: [{ target: "k/b", text: "t" }] }));
     const [next] = await engine.tells(undefined);
     const again = { handled: { position: next!.position, n: 0 } };
@@ -137,7 +137,7 @@ rule(
     assertEquals([(await engine.tells(undefined)).length, (await engine.answered("k/a", "x"))?.at], [1, 0]);
     assertEquals(await engine.dueTimers(10, undefined), []);
     assertEquals(await engine.keys("k", { prefix: "", after: undefined, limit: 10 }), []);
-    // Deleted and there again in one commit.
+    // Delete and recreate an actor in one commit.
     await writer.write(
       turn("k/c", { state: state("1"), timers }),
       turn("k/c", { isDeleted: true }),
@@ -362,7 +362,7 @@ rule(
     assertEquals([events.at(-1)!.id, isLast], [lastId, true]);
     assertEquals(events.map(({ id }) => id), events.map(({ id }) => id).toSorted((a, b) => a - b));
     assertEquals((await engine.history("k", events[1]!.id)).events.map(({ seq }) => seq), [1, 3]);
-    // Where there is nothing of the kind, the page still says how far it went.
+    // A page without events of the kind still reports how far it scanned.
     assertEquals(await engine.history("j", 0), { events: [], lastId, isLast: true });
     assertEquals(await engine.history("k", lastId), { events: [], lastId, isLast: true });
     assertEquals(await engine.cursor("p"), 0);
@@ -436,7 +436,7 @@ rule("ShardStore counts and lists the unfinished workflows of a kind, by the las
     turn("k/d", { run: run("done", 5) }),
     turn("k/e", { run: run("running", 5) }),
     turn("kk/a", { run: run("held", 1, why) }),
-    // The time of its first event stands in for that of its start.
+    // Without a start time, the time of the workflow's first event is used.
     turn("k/old", { state: state("0"), events: [event(1), event(2)], run: run("held", undefined, why) }),
   );
   await writer.write(turn("k/a", { run: run("held", undefined, why) }), turn("k/e", { isDeleted: true }));

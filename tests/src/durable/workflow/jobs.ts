@@ -52,7 +52,7 @@ interface World {
   readonly failures?: UnobservedFailure[];
 }
 
-/** One life of a process that runs this code; `act` gets the workflow "a". */
+/** Simulates one process lifetime that hosts `code`. `act` receives the workflow with the key "a". */
 export async function live<T>(
   code: Code,
   act: (job: ReturnType<typeof at>, clock: ManualClock, entities: Entities) => Promise<T>,
@@ -71,7 +71,7 @@ export async function liveAndDie(
   act: (job: Job, clock: ManualClock, entities: Entities) => Promise<unknown>,
   { store, clock, options = {} }: World & { clock: ManualClock },
 ): Promise<void> {
-  // A clock of its own, so that none of its timers fires later.
+  // The process gets a separate clock, so that none of its timers fires after the simulated crash.
   const own = new ManualClock(clock.now());
   const entities = await Entities.open(new ActorSystem({ clock: own, onUnobservedFailure: () => {} }), { store });
   entities.host(Counters, () => new Counter({ total: 0 }));
@@ -80,10 +80,7 @@ export async function liveAndDie(
   await clock.advance(own.now() - clock.now());
 }
 
-/**
- * How a workflow of this code stands after an hour, on a store that replays it after each turn and on one that does
- * not.
- */
+/** A workflow's outcome after an hour, both on a store that forces a replay after each turn and on a normal one. */
 export async function outcomeOf(code: Code, before: () => void = () => {}): Promise<string> {
   const outcomes = new Set<string>();
   for (const forgets of [true, false]) {

@@ -1,4 +1,4 @@
-// What the stories for `killEverywhere` share.
+// Utilities for the scenarios of `killEverywhere`.
 
 import "../../../support/check_built_ins.ts";
 import { type Entities, workflow } from "../../../../src/durable/mod.ts";
@@ -6,12 +6,12 @@ import { isLong, shortened } from "../../../support/long.ts";
 
 export const HOUR = 3_600_000;
 
-/** The gate tries a sample of the kill points; `deno task test:slow kills` passes `--long`, and tries all. */
+/** Limits a test to a sample of the kill points. `deno task test:slow kills` passes `--long`, and tries all. */
 export const sample = (points = 3): { maxPoints: number } => ({ maxPoints: isLong ? Infinity : shortened(points) });
 
 const Alarms = workflow<number>("alarm");
 
-/** A function with which a story waits until so many hours after its beginning, in whichever process. */
+/** Returns a function that waits until the given hour of a scenario, across process restarts. */
 export function alarmOf(entities: Entities): (hours: number) => Promise<void> {
   entities.host(Alarms, (time, { sleepUntil }) => sleepUntil(time));
   return async (hours) => {

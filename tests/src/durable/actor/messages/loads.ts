@@ -1,4 +1,4 @@
-// Offers calls at a fixed rate, and judges their outcomes.
+// An open-loop load generator, and assertions about load shedding.
 
 import { assert, assertEquals } from "@std/assert";
 import { ask, MailboxFullError, type MessageError, type MessagesOf, type Methods } from "../../../../../mod.ts";
@@ -13,7 +13,7 @@ export function outcomeOf(call: Promise<unknown>): Promise<string> {
   return call.then(() => "ok", (error: MessageError) => error instanceof MailboxFullError ? "refused" : error.outcome);
 }
 
-/** Makes `rate` calls a second, whatever becomes of them. Returns their outcomes, which fill in as time passes. */
+/** Makes `rate` calls per second without awaiting them. The returned outcomes are filled in as the calls settle. */
 export async function offer(
   clock: ManualClock,
   { rate, seconds }: { rate: number; seconds: number },

@@ -22,7 +22,7 @@ interface Sort {
   change(state: any, name: string, n: number): void;
 }
 
-/** What a field can be. `n` is a small number that the seed has chosen. */
+/** The types of state field, each with its initial value and its mutation. `n` is a small random number. */
 const SORTS: Record<string, Sort> = {
   counter: { initial: (n) => n, change: (state, name, n) => state[name] = (state[name] ?? 0) + n },
   choice: { initial: (n) => n % 2, change: (state, name, n) => state[name] = n % 2 },
@@ -71,7 +71,7 @@ interface Release {
 const initialOf = ({ fields }: Release): any =>
   Object.fromEntries(fields.filter((f) => f.seed !== undefined).map((f) => [f.name, SORTS[f.sort]!.initial(f.seed!)]));
 
-/** The one change that there is. It also counts itself in every counter, including those of later releases. */
+/** Mutates one field. With `isCounted`, also increments every counter, including those that later releases add. */
 function change({ fields }: Release, state: any, { id, n, isCounted }: any): void {
   const field = fields.find((one) => one.id === id);
   if (field !== undefined) SORTS[field.sort]!.change(state, field.name, n);
@@ -94,7 +94,7 @@ function actorOf(release: Release): () => any {
   }
   class Subject extends DurableActor<any, any> {
     change({ changes, end }: any): unknown {
-      // It consumes its message, and so must get a new one when it runs again.
+      // The handler mutates its message, to check that a rerun gets a fresh copy.
       while (changes.length > 0) {
         if (release.hasEvents) this.persist({ type: "changed", ...changes.shift() } as never);
         else change(release, this.state, changes.shift());
@@ -137,7 +137,7 @@ function nextRelease(release: Release, random: Seeded, id: number): Release {
   }
 }
 
-/** An actor that is never stored. */
+/** The reference model: an actor that stays in memory and is never stored. */
 class Model {
   /** Undefined until something has made the actor exist. */
   state: any;
@@ -158,7 +158,7 @@ class Model {
     const state = this.state ?? initialOf(release);
     const before = JSON.stringify(state);
     for (const one of changes) change(release, state, one);
-    // A choice counts even if it equals the default.
+    // Assigning a field stores the actor, even if the value equals the default.
     const { sort } = release.fields.find(({ id }) => id === changes[0].id)!;
     const isChoice = sort === "choice" || sort === "erasable";
     if (release.hasEvents || isChoice || JSON.stringify(state) !== before) this.state = state;
@@ -181,7 +181,7 @@ class Model {
 
 const Subjects = entity<any>("subject" as never);
 
-/** Plays one story, and throws where the actors differ from their models. */
+/** Runs one random sequence of deployments, and throws if the actors differ from their models. */
 export async function playDeployments(storage: Storage, random: Seeded, lives = 12): Promise<void> {
   const models = new Map(["a", "b", "c"].map((key) => [key, new Model()]));
   const allTokens = new Set<string>();
@@ -229,7 +229,7 @@ export async function playDeployments(storage: Storage, random: Seeded, lives = 
       else assertEquals(answer, model.change(release, changes));
       if (idempotencyKey !== undefined) retries.push({ key, idempotencyKey, message, answer });
     };
-    // Most releases pass some actors by.
+    // An actor often gets no message during a release, so its state must later skip several releases.
     for (const key of models.keys()) {
       for (let left = random.below(2) * random.below(6); left > 0; left--) await act(key, models.get(key)!);
     }

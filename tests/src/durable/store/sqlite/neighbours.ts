@@ -70,7 +70,7 @@ export function shell(path: string, ...commands: string[]): Promise<string> {
   return new Neighbour("sqlite3", path, ...commands).end();
 }
 
-/** Whether another process finds a lock on the file. Without one it would take itself for the only user. */
+/** Whether another process sees a lock on the file. Without one, it would assume that it is the only user. */
 export async function isLocked(path: string): Promise<boolean> {
   const output = await shell(path, "pragma locking_mode = exclusive; select count(*) from shard");
   return output.includes("database is locked");

@@ -24,7 +24,7 @@ const MOMENT_MS = 1_000;
 /** Later than any state is reached, and earlier than any step times out. */
 const TIMEOUT_MS = 20_000;
 
-/** What is wrong with a step, an undo or a part of the code, until the scene is repaired. */
+/** A fault that is injected into a step, an undo or the workflow's code, until `Scene.repair` is called. */
 type Trouble = "hangs" | "fails" | "holds" | "rejects" | "throws";
 type Place = "group" | "book" | "unbook" | "pay" | "refund" | "mail" | "after pay" | "tidy" | "next";
 
@@ -49,7 +49,7 @@ const terminate = ({ order }: Scene) => order.terminate("earlier terminate");
 const remove = ({ order }: Scene) => order.delete();
 const startNext = ({ order }: Scene) => order.start("next");
 const pauseQueue = ({ entities }: Scene) => entities.pauseQueue(Orders);
-/** Waits for the rate, or for the end of a back-off. */
+/** Waits until the rate limit allows the next job, or a back-off ends. */
 const awaitNext = ({ clock }: Scene) => clock.advance(5 * MOMENT_MS);
 
 export const STATES: Record<string, State> = {
@@ -99,7 +99,7 @@ interface Request {
   readonly hasParent?: true;
   /** The kind that has a timeout. */
   readonly timed?: "order" | "parent";
-  /** That option of the kind. */
+  /** The `rerun` option with which the kind is hosted. */
   readonly rerun?: "skip" | "wait" | "replace";
 }
 
@@ -128,7 +128,7 @@ export const REQUESTS: Record<string, Request> = {
   "replacing start": { rerun: "replace", make: startNext },
 };
 
-/** One order, with all that surrounds it. */
+/** A fixture with one order workflow, and its parent, child and queue. */
 export class Scene {
   /** The steps and undos of the order that have succeeded. */
   readonly effects: string[] = [];
@@ -247,7 +247,7 @@ function rethrowUnlessRejection(error: unknown): "refused" {
   throw error;
 }
 
-/** What follows from one request in one state. */
+/** The outcome of one request in one state: a cell of the transition table. */
 export interface Cell {
   readonly reply: string;
   /** The status a moment after the request. */
