@@ -1,7 +1,6 @@
 /**
- * Finds the registration that a watch of a name refers to. That is the registration that was current when the watch
- * began, as far as this node had heard. If the node has heard of changes that it has not fetched, the answer waits for
- * them.
+ * Finds the registration that a watch of a name refers to: the one that was current when the watch started, as far as
+ * this node knew. If announced directory changes have not been fetched yet, the search waits for them.
  * @module
  */
 
@@ -18,7 +17,6 @@ export interface WatchTarget {
   readonly reason?: string;
 }
 
-/** What finding a target needs of its node. */
 export interface WatchTargetsOptions {
   readonly lookups: NameLookups;
   readonly handovers: Handovers;
@@ -90,7 +88,7 @@ export class WatchTargets {
     this.#searches.get(name)?.forEach(({ removed }) => removed.push({ location, reason }));
   }
 
-  /** Whether a living member has a registration of the name that this node has heard of, but not fetched. */
+  /** Whether a live member has announced a registration of the name that this node has not fetched yet. */
   isAnnounced(name: string): boolean {
     const { handovers, isKnown, isAlive } = this.#options;
     return handovers.of(name).some((one) => one.reason === "" && !isKnown(wantedFor(one)) && isAlive(one));

@@ -82,7 +82,7 @@ export function listedFiles(report: string, root: string): string[] {
   return [...report.matchAll(/^\s+(file:\S+) \(\S+\)$/gm)].map(([, url = ""]) => url.slice(root.length));
 }
 
-/** Puts the full specifiers into a module, as publishing does, since nobody else has this import map. */
+/** Rewrites bare imports to full specifiers, as publishing does, because consumers lack this import map. */
 export function withFullSpecifiers(text: string, imports: Readonly<Record<string, string>>): string {
   return text.replaceAll(
     /^(?! \*)(.*(?:\bfrom |\bimport |\bimport\())"((?:@[^"/]+\/)?[^"/]+)(\/[^"]*)?"/gm,

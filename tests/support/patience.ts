@@ -1,5 +1,5 @@
 /**
- * What tests use in place of a bound on real time, which a busy machine would exceed.
+ * Alternatives to tight wall-clock limits, which a busy machine would exceed.
  * @module
  */
 

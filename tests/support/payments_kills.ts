@@ -25,7 +25,7 @@ export interface KillOptions {
   readonly isOver: (kills: number) => boolean;
 }
 
-/** Runs one process, and gives its lines to `heard` with a way to kill it. */
+/** Runs one payment process, and calls `heard` with each output line and a function that kills the process. */
 async function run(folder: string, shift: Shift, heard: (line: string, kill: () => void) => void): Promise<void> {
   const program = new URL("payments_process.ts", import.meta.url);
   const rights = [`--allow-read=${folder}`, `--allow-write=${folder}`];

@@ -1,6 +1,5 @@
 /**
  * Hexadecimal encoding of bytes.
- *
  * @module
  */
 

@@ -7,7 +7,7 @@
 export interface AsyncVariable<T> {
   run<R>(value: T, act: () => R): R;
   getStore(): T | undefined;
-  /** Marks the stand-in for runtimes that have none. */
+  /** Set on the stub that is used where the runtime has no `AsyncLocalStorage`. */
   readonly isMissing?: true;
 }
 

@@ -62,8 +62,8 @@ export function classesStoodInFor(value: object): readonly string[] | undefined 
 }
 
 /**
- * A stand-in gets the methods of a class when `instanceof` matches it with that class, because code may call them from
- * then on.
+ * Matches a deserialized object with a class by name. On a match the object gets the class's prototype, because code
+ * may call its methods after `instanceof` succeeds.
  */
 function adopt(type: { readonly name: string; readonly prototype: object }, value: unknown): boolean {
   if (typeof value !== "object" || value === null || !namedOnly.has(value)) return false;

@@ -27,7 +27,6 @@ export class LagMeter {
     this.#options = options;
   }
 
-  /** Whether it was started, and not stopped since. */
   get isRunning(): boolean {
     return this.#timer !== undefined;
   }

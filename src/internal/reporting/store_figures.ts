@@ -1,6 +1,5 @@
 /**
  * Aggregates the metrics of a process's stores, so that Prometheus and OpenTelemetry report the same values.
- *
  * @module
  */
 

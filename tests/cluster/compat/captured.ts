@@ -1,7 +1,6 @@
 /**
  * Traffic captured between two Cinema-rs 0.1 nodes that ran its key-value store. node-1 hosts the actor "kv-store", and
  * node-2 joins and calls it. Requests and responses alternate.
- *
  * @module
  */
 

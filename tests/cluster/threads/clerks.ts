@@ -1,6 +1,5 @@
 /**
  * The tests' thread module. Each thread registers a `Clerk` actor under its own id, and in the group "clerks".
- *
  * @module
  */
 

@@ -1,7 +1,6 @@
 /**
  * The thread scenarios that need a separate process: permissions, an uncaught error, a full heap, an endless loop and
  * logs. The program prints its observations, and must exit by itself.
- *
  * @module
  */
 

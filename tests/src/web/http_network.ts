@@ -1,4 +1,4 @@
-// What lies between a client over HTTP and its gateways, in virtual time: a browser, proxies and a balancer.
+// Simulates the browser, proxies and load balancer between an HTTP client and its gateways, in virtual time.
 
 import { connectOn } from "../../../src/web/browser/connect.ts";
 import { type Fetch, HttpSocket } from "../../../src/web/browser/http_socket.ts";

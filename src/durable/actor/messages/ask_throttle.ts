@@ -4,7 +4,6 @@
  * The throttle is enabled only after an ask has timed out between its handler and its commit. Until then, an overload
  * cannot be distinguished from a burst that will finish in time. An actor takes only one place in each queue, however
  * many messages it has, so a hot key cannot starve other keys.
- *
  * @module
  */
 

@@ -28,7 +28,7 @@ export class EventAudit {
 
   /** Adds the events of a turn. */
   add(events: readonly PersistedEvent[], initial: InitialState): void {
-    // Many actors get no further events, and `push` would reserve room for 17.
+    // Copying saves memory: many actors get no further events, and a first `push` allocates 17 elements.
     if (this.#events.length === 0) this.#events = [...events];
     else for (const event of events) this.#events.push(event);
     for (const { text } of events) this.#length += text.length;

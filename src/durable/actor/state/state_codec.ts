@@ -1,6 +1,5 @@
 /**
  * Encodes an actor's state for storage, and decodes it.
- *
  * @module
  */
 

@@ -1,6 +1,5 @@
 /**
  * Metadata stored with a state. It records what JSON cannot express, so that a loaded state behaves like the original.
- *
  * @module
  */
 

@@ -1,7 +1,7 @@
 /**
- * Migrations that only add to a state with events. The events that older code stored after the last whole state are
- * replayed after the migration, so it would miss what they did. One that only adds is therefore applied again after
- * them, and sees the state as that code left it.
+ * Additive migrations of an event-sourced state. Events that older code stored after the last snapshot are replayed
+ * after the migration, which would therefore miss their effects. So a migration that only adds fields is applied again
+ * after those events, and sees the state as the older code left it.
  * @module
  */
 

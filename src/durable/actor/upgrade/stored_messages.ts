@@ -8,7 +8,7 @@ import { timerName, type TimerRow, UNKNOWN_VERSION } from "../../store/turn.ts";
 import { decode, hasTags, uncheckedText } from "../../value/storable.ts";
 import { checkVersion, migrateMessage, type Migration } from "./migration.ts";
 
-/** The `messages` of a kind's migrations. */
+/** Applies a kind's message migrations to its stored timers and tells. */
 export class StoredMessages {
   /**
    * The version of a message that is stored now. Later migrations without `messages` are not counted, so that nodes

@@ -1,6 +1,6 @@
 /**
  * What a run knows of its slot under a `concurrency`, and what each occurrence does to that. `queue/work.ts` explains
- * the states of work, and `queue/slot_dispatcher.ts` the pass, which lets a job work while its journal has it as `idle`.
+ * the states of work, and `queue/slot_dispatcher.ts` the pass, which lets a job work while its journal says `idle`.
  *
  * ```text
  * none ─ gets a pass ─▶ given ─ reads that it is on a pass ─▶ in use ─ returns it, or keeps the slot ─▶ gone

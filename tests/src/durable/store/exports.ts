@@ -1,6 +1,5 @@
 /**
  * Export files that were re-encoded, edited or damaged. Every store must import or reject them alike.
- *
  * @module
  */
 
