@@ -7,17 +7,17 @@ import { CinemaError, MessageError, type MessageErrorOptions } from "../mod.ts";
 import { brand } from "../src/spi.ts";
 
 /**
- * Connecting or the handshake failed. No message was sent. `cause` is the platform's error or a
- * {@linkcode HandshakeError}.
+ * Thrown when a client cannot connect to a server, or their handshake fails. No message was sent. `cause` is the
+ * platform's error or a {@linkcode HandshakeError}.
  *
  * @example
  * ```ts
  * import { ConnectError, RemoteClient } from "@cinema/cinema/remote";
  * import { assertRejects } from "@std/assert";
  *
- * const nobody = Deno.listen({ hostname: "127.0.0.1", port: 0 });
- * const { port } = nobody.addr;
- * nobody.close();
+ * const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+ * const { port } = listener.addr;
+ * listener.close();
  * await assertRejects(() => RemoteClient.connect({ hostname: "127.0.0.1", port }), ConnectError);
  * ```
  */
@@ -31,16 +31,16 @@ export class ConnectError extends CinemaError {
 }
 
 /**
- * A server cannot listen: the address is invalid or in use, or other machines could reach it without authentication.
- * Nothing was bound. `cause` is the platform's error, if any.
+ * Thrown when a server cannot listen: the address is invalid or in use, or other machines could reach it without
+ * authentication. Nothing was bound. `cause` is the platform's error, if any.
  *
  * @example
  * ```ts
- * import { BindError, MessageRouter, RemoteServer } from "@cinema/cinema/remote";
+ * import { BindError, RemoteServer } from "@cinema/cinema/remote";
  * import { assertRejects } from "@std/assert";
  *
  * // Others could reach every actor without a key.
- * await assertRejects(() => RemoteServer.bind({ hostname: "0.0.0.0", port: 0 }, new MessageRouter()), BindError);
+ * await assertRejects(() => RemoteServer.bind("0.0.0.0:0"), BindError);
  * ```
  */
 export class BindError extends CinemaError {
@@ -52,39 +52,33 @@ export class BindError extends CinemaError {
   override name = "BindError";
 }
 
-/** Options of a {@linkcode ConnectionLostError}. */
+/** Options for a {@linkcode ConnectionLostError}. */
 export interface ConnectionLostErrorOptions extends MessageErrorOptions {
   /** Whether the message may have reached the other side. */
   readonly outcome: "not-delivered" | "unknown";
 }
 
 /**
- * The connection was lost or closed while a message was pending. With the outcome `"not-delivered"` the message never
- * left this process; with `"unknown"` it may have been handled. Messages are never resent automatically.
+ * Thrown when the connection is lost or closed while a message is pending. With the outcome `"not-delivered"` the
+ * message never left this process; with `"unknown"` it may have been handled. Messages are never resent automatically.
  *
  * @example
  * ```ts
- * import { type Message } from "@cinema/cinema";
- * import {
- *   ConnectionLostError,
- *   json,
- *   MessageRouter,
- *   protocol,
- *   RemoteClient,
- *   RemoteServer,
- * } from "@cinema/cinema/remote";
+ * import { ask, MethodActor } from "@cinema/cinema";
+ * import { ConnectionLostError, protocol, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
+ * class Greeter extends MethodActor {
+ *   greet(): string {
+ *     return "Hello!";
+ *   }
  * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, new MessageRouter());
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
+ * await using server = await RemoteServer.bind("127.0.0.1:0");
  * const client = await RemoteClient.connect(server.address);
  * const greeter = client.remoteAddr("greeter", GreeterProtocol);
  * await client.close();
- * const send = () => greeter.send({ type: "greet", name: "World" });
+ * const send = () => ask(greeter).greet();
  * const { outcome } = await assertRejects(send, ConnectionLostError);
  * assertEquals(outcome, "not-delivered");
  * ```
@@ -107,23 +101,25 @@ export class ConnectionLostError extends MessageError {
 }
 
 /**
- * The server has no route for this actor name and message type. No handler has seen the message.
+ * Thrown when the server has no actor of this name, or the actor's protocol lacks the message type. No handler has seen
+ * the message.
  *
  * @example
  * ```ts
- * import { type Message } from "@cinema/cinema";
- * import { json, MessageRouter, NoRouteError, protocol, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
+ * import { ask, MethodActor } from "@cinema/cinema";
+ * import { NoRouteError, protocol, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
  * import { assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
+ * class Greeter extends MethodActor {
+ *   greet(): string {
+ *     return "Hello!";
+ *   }
  * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, new MessageRouter());
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
+ * await using server = await RemoteServer.bind("127.0.0.1:0");
  * const client = await RemoteClient.connect(server.address);
  * const greeter = client.remoteAddr("greeter", GreeterProtocol);
- * await assertRejects(() => greeter.send({ type: "greet", name: "World" }), NoRouteError);
+ * await assertRejects(() => ask(greeter).greet(), NoRouteError);
  * await client.close();
  * ```
  */
@@ -139,25 +135,26 @@ export class NoRouteError extends MessageError {
 }
 
 /**
- * The message was handled, but the reply was too large, or the server could not encode it, or the client could not
- * decode it.
+ * Thrown when a message was handled, but the reply was too large, or the server could not encode it, or the client
+ * could not decode it.
  *
  * @example
  * ```ts
- * import { type Message } from "@cinema/cinema";
- * import { json, MessageRouter, protocol, RemoteClient, RemoteServer, ReplyLostError } from "@cinema/cinema/remote";
+ * import { ask, MethodActor } from "@cinema/cinema";
+ * import { MessageRouter, protocol, RemoteClient, RemoteServer, ReplyLostError } from "@cinema/cinema/remote";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
+ * class Greeter extends MethodActor {
+ *   greet(): string {
+ *     return "Hello!";
+ *   }
  * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
  * const router = new MessageRouter().defaultRoute(() => new TextEncoder().encode("no JSON"));
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, router);
+ * await using server = await RemoteServer.bind("127.0.0.1:0", router);
  * await using client = await RemoteClient.connect(server.address);
  * const greeter = client.remoteAddr("greeter", GreeterProtocol);
- * const error = await assertRejects(() => greeter.send({ type: "greet", name: "World" }), ReplyLostError);
+ * const error = await assertRejects(() => ask(greeter).greet(), ReplyLostError);
  * assertEquals(error.outcome, "handled");
  * ```
  */
@@ -180,22 +177,23 @@ export class ReplyLostError extends MessageError {
  *
  * @example
  * ```ts
- * import { ActorFailedError, type Message } from "@cinema/cinema";
- * import { json, MessageRouter, protocol, RemoteClient, RemoteFailure, RemoteServer } from "@cinema/cinema/remote";
+ * import { ActorFailedError, ask, MethodActor } from "@cinema/cinema";
+ * import { MessageRouter, protocol, RemoteClient, RemoteFailure, RemoteServer } from "@cinema/cinema/remote";
  * import { assert, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
+ * class Greeter extends MethodActor {
+ *   greet(): string {
+ *     return "Hello!";
+ *   }
  * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
  * const router = new MessageRouter().defaultRoute(() => {
  *   throw new TypeError("Nobody is at home");
  * });
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, router);
+ * await using server = await RemoteServer.bind("127.0.0.1:0", router);
  * await using client = await RemoteClient.connect(server.address);
  * const greeter = client.remoteAddr("greeter", GreeterProtocol);
- * const { cause } = await assertRejects(() => greeter.send({ type: "greet", name: "World" }), ActorFailedError);
+ * const { cause } = await assertRejects(() => ask(greeter).greet(), ActorFailedError);
  * assert(cause instanceof RemoteFailure && cause.remoteName === "TypeError");
  * ```
  */
@@ -230,16 +228,16 @@ export class RemoteFailure extends CinemaError {
 export type HandshakeErrorCode = "version" | "key" | "epoch" | "connections" | "closing" | "closed" | "malformed";
 
 /**
- * The handshake between two processes failed. This is the `cause` of a {@linkcode ConnectError}, and the `error` of a
- * server's `refused` event. No message was sent or received.
+ * The error of a failed handshake between two processes. This is the `cause` of a {@linkcode ConnectError}, and the
+ * `error` of a server's `refused` event. No message was sent or received.
  *
  * @example
  * ```ts
- * import { ConnectError, HandshakeError, MessageRouter, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
+ * import { ConnectError, HandshakeError, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
  * import { assert, assertRejects } from "@std/assert";
  *
  * const key = crypto.getRandomValues(new Uint8Array(32));
- * await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0, key }, new MessageRouter());
+ * await using server = await RemoteServer.bind("127.0.0.1:0", { key });
  * const { cause } = await assertRejects(() => RemoteClient.connect(server.address), ConnectError);
  * assert(cause instanceof HandshakeError && cause.code === "key");
  * ```
@@ -251,7 +249,7 @@ export class HandshakeError extends CinemaError {
 
   /** The name of the class. */
   override name = "HandshakeError";
-  /** Why it failed. */
+  /** The reason why the handshake failed. */
   readonly code: HandshakeErrorCode;
 
   /** Creates the error from a code and a human-readable message. */

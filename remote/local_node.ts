@@ -48,13 +48,16 @@ const NAME_MAX = 255;
 /**
  * The identity that this process presents to other processes.
  *
+ * Use it with a {@linkcode MessageRouter}, or to name a client. To serve an actor, {@linkcode RemoteServer.register} is
+ * simpler.
+ *
  * @example
  * ```ts
- * import { Actor, ActorSystem } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor } from "@cinema/cinema";
  * import { LocalNode } from "@cinema/cinema/remote";
  * import { assertEquals } from "@std/assert";
  *
- * class Idle extends Actor {}
+ * class Idle extends MethodActor {}
  *
  * await using system = new ActorSystem();
  * const handler = new LocalNode("node-1").handler(system.spawn(() => new Idle()), { name: "idle" });
@@ -66,9 +69,10 @@ export class LocalNode {
   readonly id: string;
 
   /**
-   * Creates a node. Its id should be unique among the nodes that know each other.
+   * Creates a node identity.
    *
-   * @throws {TypeError} When the id is not a well-formed string of 1 to 255 characters.
+   * @param id A name that should be unique among the nodes that communicate with each other.
+   * @throws {TypeError} If the id is not a well-formed string of 1 to 255 characters.
    */
   constructor(id: string) {
     this.id = checkName("a node", id);
@@ -76,9 +80,12 @@ export class LocalNode {
 
   /**
    * Creates a handler that exposes an actor under `name`. Other nodes can reach the actor only after the handler is
-   * added to a router. The actor may be local or remote.
+   * added to a router.
    *
-   * @throws {TypeError} When the name is not a well-formed string of 1 to 255 characters.
+   * @param addr The address of a local or remote actor.
+   * @param options `name` is the name that clients pass to `remoteAddr`.
+   * @returns A handler to pass to {@linkcode MessageRouter.route}.
+   * @throws {TypeError} If the name is not a well-formed string of 1 to 255 characters.
    */
   handler<M extends AnyMessage>(addr: ActorRef<M>, options: { readonly name: string }): RemoteHandler<M> {
     const name = checkName("an actor", options.name);

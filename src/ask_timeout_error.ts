@@ -6,15 +6,15 @@
 import { brand } from "./internal/platform/brand.ts";
 import { MessageError, type MessageErrorOptions } from "./message_errors.ts";
 
-/** The details of an {@linkcode AskTimeoutError}: the message, and what the actor was doing. */
+/** The constructor options of an {@linkcode AskTimeoutError}: the message, and what the actor was doing. */
 export interface AskTimeoutErrorOptions extends MessageErrorOptions {
-  /** The timeout in ms. */
+  /** The timeout in milliseconds. */
   readonly timeoutMs: number;
   /** Whether the handler had started; `undefined` if that cannot be known. */
   readonly started: boolean | undefined;
   /** How many messages were queued for the actor; `undefined` if that cannot be known. */
   readonly queued: number | undefined;
-  /** How long in ms the actor's current handler has been running; `undefined` when none runs. */
+  /** How long in milliseconds the actor's current handler has been running; `undefined` when none runs. */
   readonly busyMs: number | undefined;
   /**
    * What happened to the message.
@@ -33,19 +33,16 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
 }
 
 /**
- * The reply did not come in time. When `started` is false, the message will never be handled. When it is true, the
- * handler continues and its reply is dropped. Use `busyMs` and `queued` to distinguish a hung handler from a long
- * queue.
+ * Thrown when the reply to an ask does not arrive within its timeout. When `started` is false, the message will never
+ * be handled. When it is true, the handler continues and its reply is dropped. Use `busyMs` and `queued` to distinguish
+ * a hung handler from a long queue.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, AskTimeoutError, type Message } from "@cinema/cinema";
+ * import { ActorSystem, ask, AskTimeoutError, MethodActor } from "@cinema/cinema";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Shy extends Actor<Greet> {
+ * class Shy extends MethodActor {
  *   greet(): Promise<string> {
  *     return new Promise(() => {}); // never answers
  *   }
@@ -53,7 +50,7 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
  *
  * await using system = new ActorSystem();
  * const shy = system.spawn(() => new Shy(), { stopTimeout: 0 });
- * const error = await assertRejects(() => shy.send({ type: "greet" }, { timeout: 10 }), AskTimeoutError);
+ * const error = await assertRejects(() => ask(shy).greet({}, { timeout: 10 }), AskTimeoutError);
  * assertEquals([error.started, error.queued, error.timeoutMs], [true, 0, 10]);
  * ```
  */
@@ -66,7 +63,7 @@ export class AskTimeoutError extends MessageError {
   override name = "AskTimeoutError";
   /** What happened to the message: `"unknown"` when its handler had started or may have. */
   readonly outcome: "not-delivered" | "unknown";
-  /** The timeout in ms. */
+  /** The timeout in milliseconds. */
   readonly timeoutMs: number;
   /** Whether the handler had started; `undefined` if the actor is in another process. */
   readonly started: boolean | undefined;
@@ -75,7 +72,7 @@ export class AskTimeoutError extends MessageError {
    * to it, or `undefined` if the remote process detected the timeout.
    */
   readonly queued: number | undefined;
-  /** How long in ms the actor's current handler has been running; `undefined` when none runs. */
+  /** How long in milliseconds the actor's current handler has been running; `undefined` when none runs. */
   readonly busyMs: number | undefined;
 
   /** Creates the error. Normally only the runtime calls this. */

@@ -10,10 +10,10 @@ import { brand } from "./internal/platform/brand.ts";
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, CinemaError } from "@cinema/cinema";
+ * import { ActorSystem, CinemaError, MethodActor } from "@cinema/cinema";
  * import { assertThrows } from "@std/assert";
  *
- * class Idle extends Actor {}
+ * class Idle extends MethodActor {}
  *
  * await using system = new ActorSystem();
  * system.spawn(() => new Idle(), { name: "idle" });
@@ -30,15 +30,15 @@ export class CinemaError extends Error {
 }
 
 /**
- * The name is already in use, so nothing was spawned or registered. An actor holds its spawn name until it has ended,
- * and a registered name until it begins to stop.
+ * Thrown when an actor's name is already in use. Nothing was spawned or registered. An actor holds its spawn name until
+ * it has ended, and a registered name until it begins to stop.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, NameTakenError } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor, NameTakenError } from "@cinema/cinema";
  * import { assertThrows } from "@std/assert";
  *
- * class Idle extends Actor {}
+ * class Idle extends MethodActor {}
  *
  * await using system = new ActorSystem();
  * system.register("idle", system.spawn(() => new Idle()));
@@ -56,14 +56,14 @@ export class NameTakenError extends CinemaError {
 }
 
 /**
- * The system is shut down or shutting down. Nothing was spawned.
+ * Thrown by `spawn` when the system has shut down or is shutting down. Nothing was spawned.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, SystemClosedError } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor, SystemClosedError } from "@cinema/cinema";
  * import { assertThrows } from "@std/assert";
  *
- * class Idle extends Actor {}
+ * class Idle extends MethodActor {}
  *
  * await using system = new ActorSystem();
  * await system.shutdown();
@@ -80,17 +80,18 @@ export class SystemClosedError extends CinemaError {
 }
 
 /**
- * A context was used after its incarnation ended: in a `stopped` hook, or by a handler that was abandoned or left a
- * promise behind. Nothing was started. It is also the reason with which {@linkcode Context.signal} aborts.
+ * Thrown when a context is used after its actor has stopped or restarted: in a `stopped` hook, or by a handler that was
+ * abandoned or left a promise behind. Nothing was started. It is also the reason with which {@linkcode Context.signal}
+ * aborts.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Context, ContextClosedError } from "@cinema/cinema";
+ * import { ActorSystem, ContextClosedError, type ContextOf, MethodActor } from "@cinema/cinema";
  * import { assertThrows } from "@std/assert";
  *
- * const kept = Promise.withResolvers<Context<never>>();
- * class Idle extends Actor {
- *   override started(ctx: Context<never>): void {
+ * const kept = Promise.withResolvers<ContextOf<Idle>>();
+ * class Idle extends MethodActor {
+ *   override started(ctx: ContextOf<Idle>): void {
  *     kept.resolve(ctx);
  *   }
  * }
@@ -112,24 +113,21 @@ export class ContextClosedError extends CinemaError {
 }
 
 /**
- * An error reply that does not fail the actor. When a handler throws it, the asker's promise rejects with this same
- * object, and the actor keeps running with its state. If the message was a tell, it becomes a dead letter. Thrown from
- * a hook or a stream callback, a rejection is a failure like any other error.
+ * An expected error, such as a failed validation, that a handler returns to its caller without failing the actor. When
+ * a handler throws it, the caller's promise rejects with this same object, and the actor keeps running with its state.
+ * If the message was a tell, it becomes a dead letter. Thrown from a hook or a stream callback, a rejection is a
+ * failure like any other error.
  *
  * @typeParam T The type of `detail`.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message, Rejection } from "@cinema/cinema";
+ * import { ActorSystem, ask, MethodActor, Rejection } from "@cinema/cinema";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
- * interface Withdraw extends Message<number> {
- *   type: "withdraw";
- *   amount: number;
- * }
- * class Account extends Actor<Withdraw> {
+ * class Account extends MethodActor {
  *   #balance = 100;
- *   withdraw({ amount }: Withdraw): number {
+ *   withdraw({ amount }: { amount: number }): number {
  *     if (amount > this.#balance) throw new Rejection("Not enough money", { balance: this.#balance });
  *     return this.#balance -= amount;
  *   }
@@ -137,9 +135,9 @@ export class ContextClosedError extends CinemaError {
  *
  * await using system = new ActorSystem();
  * const account = system.spawn(() => new Account());
- * const { detail } = await assertRejects(() => account.send({ type: "withdraw", amount: 500 }), Rejection<unknown>);
+ * const { detail } = await assertRejects(() => ask(account).withdraw({ amount: 500 }), Rejection<unknown>);
  * assertEquals(detail, { balance: 100 });
- * assertEquals(await account.send({ type: "withdraw", amount: 30 }), 70);
+ * assertEquals(await ask(account).withdraw({ amount: 30 }), 70);
  * ```
  */
 export class Rejection<out T = undefined> extends CinemaError {
@@ -149,10 +147,15 @@ export class Rejection<out T = undefined> extends CinemaError {
 
   /** The name of the class. */
   override name = "Rejection";
-  /** Data for the asker, in addition to the message. */
+  /** Data for the caller, in addition to the message. */
   readonly detail: T;
 
-  /** Creates a rejection to throw; `detail` is required where `T` is not `undefined`. */
+  /**
+   * Creates a rejection for a handler to throw.
+   *
+   * @param message The error message.
+   * @param detail Structured data for the caller. It is required unless `T` allows `undefined`.
+   */
   constructor(message: string, ...detail: undefined extends T ? [detail?: T] : [detail: T]) {
     super(message);
     this.detail = detail[0] as T;

@@ -7,18 +7,15 @@ import { CinemaError } from "./errors.ts";
 import { brand } from "./internal/platform/brand.ts";
 
 /**
- * A handler, or a hook, did not settle within the `handlerTimeout` of its actor, which counts as a failure of the
- * actor: its strategy applies, and an asker gets an {@linkcode ActorFailedError} with this as its `cause`.
+ * The error with which an actor fails when a handler or a hook exceeds its `handlerTimeout`. The actor's strategy
+ * applies, and the caller gets an {@linkcode ActorFailedError} with this error as its `cause`.
  *
  * @example
  * ```ts
- * import { Actor, ActorFailedError, ActorSystem, HandlerTimeoutError, type Message } from "@cinema/cinema";
+ * import { ActorFailedError, ActorSystem, ask, HandlerTimeoutError, MethodActor } from "@cinema/cinema";
  * import { assertInstanceOf, assertRejects } from "@std/assert";
  *
- * interface Load extends Message<string> {
- *   type: "load";
- * }
- * class Loader extends Actor<Load> {
+ * class Loader extends MethodActor {
  *   load(): Promise<string> {
  *     return new Promise(() => {}); // never settles
  *   }
@@ -26,7 +23,7 @@ import { brand } from "./internal/platform/brand.ts";
  *
  * await using system = new ActorSystem();
  * const loader = system.spawn(() => new Loader(), { handlerTimeout: 10, stopTimeout: 10 });
- * const error = await assertRejects(() => loader.send({ type: "load" }), ActorFailedError);
+ * const error = await assertRejects(() => ask(loader).load(), ActorFailedError);
  * assertInstanceOf(error.cause, HandlerTimeoutError);
  * ```
  */
@@ -39,9 +36,9 @@ export class HandlerTimeoutError extends CinemaError {
   override name = "HandlerTimeoutError";
   /** The `id` of the actor. */
   readonly target: string;
-  /** The `type` of the message that it handled. */
+  /** The `type` of the message that was being handled. */
   readonly messageType: string;
-  /** The timeout in ms. */
+  /** The timeout in milliseconds. */
   readonly timeoutMs: number;
 
   /** Creates the error. Normally only the runtime calls this. */

@@ -8,24 +8,20 @@ import { MAILBOX_CAPACITY } from "./limits.ts";
 import type { AnyMessage } from "./message.ts";
 
 /**
- * How large a mailbox is. A message counts from the moment it is accepted until its handler starts. Stop requests,
- * notices and timers are never refused and never counted.
+ * Options that bound an actor's mailbox. A message counts from the moment it is accepted until its handler starts. Stop
+ * requests, notices and timers are never refused and never counted.
  *
  * @typeParam M The messages of the actor.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type MailboxOptions, type Message } from "@cinema/cinema";
+ * import { ActorSystem, type MailboxOptions, type MessagesOf, MethodActor } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
- * interface Chunk extends Message {
- *   type: "chunk";
- *   bytes: Uint8Array;
+ * class Sink extends MethodActor {
+ *   chunk(_: { bytes: Uint8Array }): void {}
  * }
- * class Sink extends Actor<Chunk> {
- *   chunk(): void {}
- * }
- * const options: MailboxOptions<Chunk> = {
+ * const options: MailboxOptions<MessagesOf<Sink>> = {
  *   mailbox: { highWaterMark: 1_024, size: ({ bytes }) => bytes.byteLength },
  * };
  *
@@ -37,23 +33,24 @@ import type { AnyMessage } from "./message.ts";
  */
 export interface MailboxOptions<in M extends AnyMessage> {
   /**
-   * How many messages the mailbox holds. This is short for `mailbox: new CountQueuingStrategy({ highWaterMark: capacity
-   * })`, so it cannot be given together with `mailbox`. It must be > 0; `Infinity` means no bound.
+   * The maximum number of queued messages. This is short for
+   * `mailbox: new CountQueuingStrategy({ highWaterMark: capacity })`, so it cannot be given together with `mailbox`. It
+   * must be > 0; `Infinity` means no bound.
    *
    * @default {256}
    */
   readonly capacity?: number;
   /**
-   * Any queuing strategy, so that a mailbox can be bounded in bytes. Its `size` is called once for each message and
-   * must return a finite number >= 0, or the message is `"refused"`; without `size`, messages are counted. Its
-   * `highWaterMark` is the bound; the default is 256. A message is accepted while there is any room, so the bound is
-   * exceeded by at most one message.
+   * A queuing strategy, as in web streams, for example to bound the mailbox in bytes. Its `size` is called once for
+   * each message and must return a finite number >= 0, or the message is `"refused"`; without `size`, messages are
+   * counted. Its `highWaterMark` is the bound; the default is 256. A message is accepted while there is any space, so
+   * the bound is exceeded by at most one message.
    */
   readonly mailbox?: QueuingStrategy<M>;
   /**
-   * How many senders may wait for room; further senders get `"full"`. It must be >= 0; with `0` nobody waits. It also
-   * limits how many messages are accepted above the bound to break a deadlock. If it is not set, an actor whose handler
-   * waits for nothing else may always wait, even beyond the limit.
+   * The maximum number of senders that may wait for space; further senders get `"full"`. It must be >= 0; with `0` no
+   * sender waits. It also limits how many messages are accepted above the bound to break a deadlock. If it is not set,
+   * an actor whose handler waits for nothing else may always wait, even beyond the limit.
    *
    * @default {10_000}
    */

@@ -4,8 +4,10 @@
  */
 
 /**
- * What every message has: a `type` to dispatch on and, for the compiler alone, the type of its reply. Usable as an
- * interface and as a base class; a message without a reply is a `Message<void>`, which is the default.
+ * The base type of a declared message: a `type` that names the handler and, at compile time, the type of the reply. A
+ * {@linkcode MethodActor} needs no declared messages.
+ *
+ * Extend it with an interface or with a class. A message without a reply is a `Message<void>`, which is the default.
  *
  * The handler gets the same object that was sent, not a copy, so do not change a message after sending it.
  *
@@ -40,12 +42,12 @@
  * ```
  */
 export abstract class Message<in R = void> {
-  /** Names the handler method; never one of the names in {@linkcode ReservedType}. */
+  /** The name of the handler method. It must not be a {@linkcode ReservedType}. */
   abstract readonly type: string;
   // A string key, not a unique symbol: `isolatedDeclarations` refuses a computed name in a class and `deno doc --lint`
   // a private symbol. `~` sorts last in completions.
   /**
-   * A marker for the compiler, never present at run time. The reply is a parameter because the asker consumes it: a
+   * A marker for the compiler, never present at run time. The reply is a parameter because the caller consumes it: a
    * caller that accepts a wider reply type may ask an actor that returns a narrower one, but not the reverse.
    *
    * @ignore
@@ -54,7 +56,8 @@ export abstract class Message<in R = void> {
 }
 
 /**
- * Any message. `Message` is contravariant in its reply, so every message fits `Message<never>`, and no `any` is needed.
+ * The supertype of all messages, for use as a generic constraint. `Message` is contravariant in its reply, so every
+ * message fits `Message<never>`, and no `any` is needed.
  *
  * @example
  * ```ts

@@ -7,7 +7,7 @@ import { CinemaError } from "./errors.ts";
 import { brand } from "./internal/platform/brand.ts";
 import type { Outcome } from "./outcome.ts";
 
-/** The details of a {@linkcode MessageError}: the target and the type of the message. */
+/** The constructor options of a {@linkcode MessageError}: the target and the type of the message. */
 export interface MessageErrorOptions extends ErrorOptions {
   /** The `id` of the actor that the message was for. */
   readonly target: string;
@@ -16,18 +16,15 @@ export interface MessageErrorOptions extends ErrorOptions {
 }
 
 /**
- * An error about one message. `send` always rejects with one, except for a {@linkcode Rejection}, the reason of a
- * `signal`, and the `RangeError` for an invalid timeout.
+ * The base class of the errors of a failed call. Its `outcome` tells you whether a retry is safe. An ask always rejects
+ * with one, except for a {@linkcode Rejection}, the reason of a `signal`, and the `RangeError` for an invalid timeout.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message, MessageError } from "@cinema/cinema";
+ * import { ActorSystem, ask, MessageError, MethodActor } from "@cinema/cinema";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): string {
  *     throw new Error("boom");
  *   }
@@ -35,7 +32,7 @@ export interface MessageErrorOptions extends ErrorOptions {
  *
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter(), { name: "greeter" });
- * const error = await assertRejects(() => greeter.send({ type: "greet" }), MessageError);
+ * const error = await assertRejects(() => ask(greeter).greet(), MessageError);
  * assertEquals([error.target, error.messageType], ["/greeter", "greet"]);
  * ```
  */
@@ -60,23 +57,20 @@ export abstract class MessageError extends CinemaError {
 }
 
 /**
- * The actor failed while it handled the message; `cause` is what was thrown. The handler ran in part: its effects
- * before the error remain, unless the actor's strategy restarts it with fresh state. The strategy also decides whether
- * the actor continues. By default, it ends.
+ * Thrown to the caller when the actor fails while it handles the message. `cause` is the handler's error. The handler
+ * ran in part: its effects before the error remain, unless the actor's strategy restarts it with fresh state. The
+ * strategy also decides whether the actor continues. By default, it ends.
  *
- * An asker also gets this error when a {@linkcode LateReply} is rejected, with the reason as `cause`. In that case the
+ * A caller also gets this error when a {@linkcode LateReply} is rejected, with the reason as `cause`. In that case the
  * actor has not failed.
  *
  * @example
  * ```ts
- * import { Actor, ActorFailedError, ActorSystem, type Message } from "@cinema/cinema";
+ * import { ActorFailedError, ActorSystem, ask, MethodActor } from "@cinema/cinema";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
  * const boom = new Error("boom");
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): string {
  *     throw boom;
  *   }
@@ -84,7 +78,7 @@ export abstract class MessageError extends CinemaError {
  *
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter());
- * const error = await assertRejects(() => greeter.send({ type: "greet" }), ActorFailedError);
+ * const error = await assertRejects(() => ask(greeter).greet(), ActorFailedError);
  * assertEquals(error.cause, boom);
  * ```
  */
@@ -100,17 +94,14 @@ export class ActorFailedError extends MessageError {
 }
 
 /**
- * The actor has ended or is stopping. The message was not handled.
+ * Thrown when the target of an ask has ended or is stopping. The message was not handled.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, MailboxClosedError, type Message } from "@cinema/cinema";
+ * import { ActorSystem, ask, MailboxClosedError, MethodActor } from "@cinema/cinema";
  * import { assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): string {
  *     return "Hello!";
  *   }
@@ -119,7 +110,7 @@ export class ActorFailedError extends MessageError {
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter());
  * await system.stop(greeter);
- * await assertRejects(() => greeter.send({ type: "greet" }), MailboxClosedError);
+ * await assertRejects(() => ask(greeter).greet(), MailboxClosedError);
  * ```
  */
 export class MailboxClosedError extends MessageError {
@@ -134,18 +125,15 @@ export class MailboxClosedError extends MessageError {
 }
 
 /**
- * The mailbox is full, and `maxWaiting` senders are already waiting. The message was not accepted and will not be
- * handled.
+ * Thrown when the mailbox is full and `maxWaiting` senders are already waiting. The message was not accepted and will
+ * not be handled.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, MailboxFullError, type Message } from "@cinema/cinema";
+ * import { ActorSystem, ask, MailboxFullError, MethodActor } from "@cinema/cinema";
  * import { assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): string {
  *     return "Hello!";
  *   }
@@ -154,7 +142,7 @@ export class MailboxClosedError extends MessageError {
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter(), { capacity: 1, maxWaiting: 0 });
  * greeter.trySend({ type: "greet" });
- * await assertRejects(() => greeter.send({ type: "greet" }), MailboxFullError);
+ * await assertRejects(() => ask(greeter).greet(), MailboxFullError);
  * ```
  */
 export class MailboxFullError extends MessageError {
@@ -169,18 +157,16 @@ export class MailboxFullError extends MessageError {
 }
 
 /**
- * The message is invalid: it is not an object with a string `type`, or the `size()` of the mailbox's strategy threw or
- * did not return a finite number >= 0 (`cause` says which). The message was not handled, and the actor keeps running.
+ * Thrown when a message is invalid: it is not an object with a string `type`, or the `size()` of the mailbox's strategy
+ * threw or did not return a finite number >= 0 (`cause` says which). The message was not handled, and the actor keeps
+ * running.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message, MessageRefusedError } from "@cinema/cinema";
+ * import { ActorSystem, ask, MessageRefusedError, MethodActor } from "@cinema/cinema";
  * import { assertInstanceOf, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): string {
  *     return "Hello!";
  *   }
@@ -188,7 +174,7 @@ export class MailboxFullError extends MessageError {
  *
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter(), { mailbox: { highWaterMark: 1_024, size: () => NaN } });
- * const error = await assertRejects(() => greeter.send({ type: "greet" }), MessageRefusedError);
+ * const error = await assertRejects(() => ask(greeter).greet(), MessageRefusedError);
  * assertInstanceOf(error.cause, RangeError);
  * ```
  */
@@ -204,8 +190,8 @@ export class MessageRefusedError extends MessageError {
 }
 
 /**
- * The actor has no handler for the `type` of the message. It was not handled, and the actor keeps running. The compiler
- * catches this mistake, unless the message bypasses type checking.
+ * Thrown when the actor has no handler for the `type` of the message. The message was not handled, and the actor keeps
+ * running. The compiler catches this mistake, unless the message bypasses type checking.
  *
  * @example
  * ```ts
@@ -240,24 +226,21 @@ export class UnhandledMessageError extends MessageError {
 }
 
 /**
- * There is no reply because the actor was stopping or restarting. The handler's effects until then remain. One of three
- * things has happened, and the error's message says which:
+ * Thrown when an actor stops or restarts after a handler has started, but before it has replied. The handler's effects
+ * until then remain. One of three things has happened, and the error's message says which:
  *
- * - its handler gave up, by throwing the reason of {@linkcode Context.signal};
+ * - its handler aborted, by throwing the reason of {@linkcode Context.signal};
  * - its handler did not settle within the stop timeout, so the actor stopped waiting for it. Whatever the handler still
  *   does happens outside of the actor: its `ctx` is closed, and its reply is dropped;
  * - its handler had returned a {@linkcode LateReply}, which was not settled.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Context, HandlerAbandonedError, type Message } from "@cinema/cinema";
+ * import { ActorSystem, ask, type ContextOf, HandlerAbandonedError, MethodActor } from "@cinema/cinema";
  * import { assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Stuck extends Actor<Greet> {
- *   greet(_: Greet, ctx: Context<Greet>): Promise<string> {
+ * class Stuck extends MethodActor {
+ *   greet(_: object, ctx: ContextOf<Stuck>): Promise<string> {
  *     ctx.stop();
  *     return new Promise(() => {}); // never settles
  *   }
@@ -265,7 +248,7 @@ export class UnhandledMessageError extends MessageError {
  *
  * await using system = new ActorSystem();
  * const stuck = system.spawn(() => new Stuck(), { stopTimeout: 10 });
- * await assertRejects(() => stuck.send({ type: "greet" }), HandlerAbandonedError);
+ * await assertRejects(() => ask(stuck).greet(), HandlerAbandonedError);
  * ```
  */
 export class HandlerAbandonedError extends MessageError {

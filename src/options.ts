@@ -13,21 +13,21 @@ import type { Terminated } from "./watch.ts";
 /**
  * The order in which an actor's children, or a system's top-level actors, are stopped:
  *
- * - `"last-first"`: one at a time, in reverse order of spawning, so that each may still use those spawned before it;
+ * - `"last-first"`: one at a time, in reverse spawn order, so that each may still use those spawned before it;
  * - `"together"`: all at the same time, which takes as long as the slowest of them.
  *
  * Either way an actor ends after its children.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type StopOrder } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor, type StopOrder } from "@cinema/cinema";
  * import { ManualClock } from "@cinema/cinema/testing";
  * import { assertEquals } from "@std/assert";
  *
  * const clock = new ManualClock();
- * class Session extends Actor {
+ * class Session extends MethodActor {
  *   override stopped(): Promise<void> {
- *     return new Promise((resolve) => void clock.schedule(100, resolve)); // says goodbye
+ *     return new Promise((resolve) => void clock.schedule(100, resolve)); // a slow cleanup
  *   }
  * }
  * const stopOrder: StopOrder = "together";
@@ -44,16 +44,16 @@ import type { Terminated } from "./watch.ts";
 export type StopOrder = "last-first" | "together";
 
 /**
- * Options of `spawn` and `spawnChild`, which throw if an option is invalid.
+ * Options for `spawn` and `spawnChild`, which throw if an option is invalid.
  *
  * @typeParam M The messages of the actor.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type SpawnOptions, SupervisorStrategy } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor, type SpawnOptions, SupervisorStrategy } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
- * class Idle extends Actor {}
+ * class Idle extends MethodActor {}
  * const options: SpawnOptions<never> = {
  *   name: "idle",
  *   capacity: 1_000,
@@ -68,15 +68,15 @@ export type StopOrder = "last-first" | "together";
  */
 export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M> {
   /**
-   * A label, unique among the siblings that have not ended; it is part of the `id`. It must not be empty or contain
-   * `/`. Avoid names such as `Worker-3`: another actor may get the same name by default, and both would have the same
-   * `id`.
+   * The last segment of the actor's `id`, unique among its live siblings. To find an actor by name, use
+   * {@linkcode ActorSystem.register}. It must not be empty or contain `/`. Avoid names such as `Worker-3`: another
+   * actor may get the same name by default, and both would have the same `id`.
    *
    * @default {the name of the class and a number}
    */
   readonly name?: string;
   /**
-   * What happens when this actor fails.
+   * The supervision strategy that applies when this actor fails. Its children do not inherit it.
    *
    * @default {SupervisorStrategy.stop}
    */
@@ -88,9 +88,9 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    */
   readonly children?: ChildrenPolicy;
   /**
-   * Milliseconds that a handler or the `stopped` hook may keep running once the actor is asked to stop, or to restart
-   * with its siblings. After that it is abandoned: the actor no longer waits for it. It must be >= 0; `Infinity` waits
-   * forever.
+   * The time in milliseconds that a handler or the `stopped` hook may keep running once the actor is asked to stop, or
+   * to restart with its siblings. After that it is abandoned: the actor no longer waits for it. It must be >= 0;
+   * `Infinity` waits forever.
    *
    * In a drain, the default applies to each handler in turn. A value that you set limits the actor's whole drain.
    *
@@ -98,20 +98,21 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    */
   readonly stopTimeout?: number;
   /**
-   * Milliseconds that the promise of a handler, a stream callback or a hook other than `stopped` may take. After that
-   * the actor fails with a {@linkcode HandlerTimeoutError}, the ask is rejected at once, and `ctx.signal` aborts. The
-   * actor's strategy is applied when the handler has settled or `stopTimeout` has passed. With `resume`, each turn has
-   * a signal of its own, so work that other turns have started continues. The actor then takes its next message, unless
-   * the handler had to be abandoned. It must be > 0.
+   * The time in milliseconds that the promise of a handler, a stream callback or a hook other than `stopped` may take.
+   * After that the actor fails with a {@linkcode HandlerTimeoutError}, the ask is rejected immediately, and
+   * `ctx.signal` aborts. The actor's strategy is applied when the handler has settled or `stopTimeout` has passed. With
+   * `resume`, each handler call has a signal of its own, so work that other calls have started continues. The actor
+   * then takes its next message, unless the handler had to be abandoned. It must be > 0.
    *
    * @default {Infinity}
    */
   readonly handlerTimeout?: number;
   /**
-   * Milliseconds without a message after which the actor and its children stop, as if it had called `ctx.stop()`.
-   * Useful for actors that are created on demand. Stream items and termination notices count as messages; the actor's
-   * own timer ticks do not. An actor with a running handler, a piped promise or an unsettled {@linkcode LateReply} is
-   * not idle. A later message is not lost silently: its sender gets `"closed"`. It must be > 0.
+   * The time in milliseconds without a message after which the actor and its children stop, as if it had called
+   * `ctx.stop()`. Use it for actors that are created on demand. Stream items and termination notices count as messages;
+   * the actor's own timer ticks do not. An actor with a running handler, a piped promise or an unsettled
+   * {@linkcode LateReply} is not idle. A later message is not lost silently: its sender gets `"closed"`. It must be >
+   * 0.
    *
    * @default {Infinity}
    */
@@ -130,23 +131,20 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message, SupervisorStrategy, type UnobservedFailure } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor, SupervisorStrategy, tell, type UnobservedFailure } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
- * interface Save extends Message {
- *   type: "save";
- * }
- * class Store extends Actor<Save> {
+ * class Store extends MethodActor {
  *   save(): void {
  *     throw new Error("The disk is full");
  *   }
  * }
  *
- * const heard = Promise.withResolvers<UnobservedFailure>();
- * await using system = new ActorSystem({ onUnobservedFailure: heard.resolve });
+ * const reported = Promise.withResolvers<UnobservedFailure>();
+ * await using system = new ActorSystem({ onUnobservedFailure: reported.resolve });
  * const store = system.spawn(() => new Store(), { strategy: SupervisorStrategy.resume });
- * await store.doSend({ type: "save" });
- * const { isFatal, error } = await heard.promise;
+ * await tell(store).save();
+ * const { isFatal, error } = await reported.promise;
  * assertEquals([isFatal, `${error}`, store.isAlive], [false, "Error: The disk is full", true]);
  * ```
  */
@@ -164,29 +162,29 @@ export interface UnobservedFailure extends Terminated {
 }
 
 /**
- * Options of an {@linkcode ActorSystem}.
+ * Options for an {@linkcode ActorSystem}.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Terminated } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor, type Terminated } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
- * class Broken extends Actor {
+ * class Broken extends MethodActor {
  *   override started(): void {
  *     throw new Error("boom");
  *   }
  * }
  *
- * const heard = Promise.withResolvers<Terminated>();
- * await using system = new ActorSystem({ askTimeout: 1_000, onUnobservedFailure: heard.resolve });
+ * const reported = Promise.withResolvers<Terminated>();
+ * await using system = new ActorSystem({ askTimeout: 1_000, onUnobservedFailure: reported.resolve });
  * system.spawn(() => new Broken(), { name: "broken" });
- * const { addr, reason } = await heard.promise;
+ * const { addr, reason } = await reported.promise;
  * assertEquals([addr.id, reason], ["/broken", "failed"]);
  * ```
  */
 export interface ActorSystemOptions {
   /**
-   * The default timeout of an ask, in ms. It must be >= 0; `Infinity` means no limit.
+   * The default timeout of an ask, in milliseconds. It must be >= 0; `Infinity` means no limit.
    *
    * @default {5_000}
    */
@@ -198,14 +196,14 @@ export interface ActorSystemOptions {
    */
   readonly clock?: Clock;
   /**
-   * Called for each failure that nobody observed. A failure is observed if an asker gets it, the events have a
-   * subscriber, it is escalated to a parent, or it ends the actor and reaches the `terminated` hook of a parent or
-   * watcher. Awaiting the actor's `closed` does not count, because callers often ignore its result. Failures of
-   * durable actors that have no caller come here unless `entities.events` has a reader.
+   * A callback for each failure that would otherwise go unnoticed. A failure is observed if a caller gets it, the
+   * events have a subscriber, it is escalated to a parent, or it ends the actor and reaches the `terminated` hook of a
+   * parent or watcher. Awaiting the actor's `closed` does not count, because callers often ignore its result. Failures
+   * of durable actors that have no caller come here unless `entities.events` has a reader.
    *
    * Unless the events have a subscriber, it is also called with `isFatal: false` for what no caller can see: dropped
-   * tells, counted in `dropped`; the error of a {@linkcode LateReply} for which nobody waits; hooks that a drain has
-   * skipped; and a rejected promise that a handler has started and nobody awaits.
+   * tells, counted in `dropped`; the error of a {@linkcode LateReply} that has no waiting caller; hooks that a drain
+   * has skipped; and a rejected promise that a handler has started and never awaits.
    *
    * @default {the log: the first failure with its causes and stack, and then only counts of its repeats}
    */
@@ -231,18 +229,15 @@ export interface ActorSystemOptions {
 }
 
 /**
- * Options of {@linkcode ActorSystem.stop}.
+ * Options for {@linkcode ActorSystem.stop}.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
  * let greeted = 0;
- * interface Greet extends Message {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): void {
  *     greeted++;
  *   }
@@ -258,11 +253,11 @@ export interface ActorSystemOptions {
 export interface SystemStopOptions {
   /**
    * Whether queued messages are handled first. Otherwise queued asks reject with `MailboxClosedError`, and other queued
-   * messages become dead letters. Senders that wait for room are refused in both cases. A later stop without `drain`
+   * messages become dead letters. Senders that wait for space are refused in both cases. A later stop without `drain`
    * cancels the drain. A failure ends the drain unless the strategy is `resume`: a stopping actor does not restart.
    *
-   * After the actor's queue, its children drain in reverse order of spawning, and finally `stopped` runs. By then the
-   * actor accepts nothing, so messages from its children become dead letters (`"closed"`); send results that matter to
+   * After the actor's queue, its children drain in reverse spawn order, and finally `stopped` runs. By then the actor
+   * accepts nothing, so messages from its children become dead letters (`"closed"`); send results that matter to
    * another actor. A drain does not wait for pending timers (which leave no dead letter), for an unsettled
    * {@linkcode LateReply}, or for the rest of a stream, which is cancelled.
    *
@@ -270,9 +265,10 @@ export interface SystemStopOptions {
    */
   readonly drain?: boolean;
   /**
-   * Milliseconds after which a running handler is abandoned and, with `drain`, the rest of the queue is dropped. It
-   * must be >= 0; `Infinity` waits forever. Children do not begin to drain after that; one that has begun gets at least
-   * its `stopTimeout`. The `stopped` hook may also take `stopTimeout` ms. Dropped tells go to `onUnobservedFailure`.
+   * The time in milliseconds after which a running handler is abandoned and, with `drain`, the rest of the queue is
+   * dropped. It must be >= 0; `Infinity` waits forever. Children do not begin to drain after that; one that has begun
+   * gets at least its `stopTimeout`. The `stopped` hook may also take `stopTimeout` milliseconds. Dropped tells go to
+   * `onUnobservedFailure`.
    *
    * @default {the `stopTimeout` of the actor; if that is not set, a drain has 5,000 for each handler}
    */
@@ -280,15 +276,15 @@ export interface SystemStopOptions {
 }
 
 /**
- * Options of {@linkcode ActorSystem.shutdown}.
+ * Options for {@linkcode ActorSystem.shutdown}.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem } from "@cinema/cinema";
+ * import { ActorSystem, MethodActor } from "@cinema/cinema";
  * import { assertEquals } from "@std/assert";
  *
  * const isStuck = Promise.withResolvers<void>();
- * class Stuck extends Actor {
+ * class Stuck extends MethodActor {
  *   override started(): Promise<void> {
  *     isStuck.resolve();
  *     return new Promise(() => {}); // never settles
@@ -314,8 +310,8 @@ export interface ShutdownOptions {
    */
   readonly drain?: boolean;
   /**
-   * Milliseconds for the whole shutdown. After that, handlers that are still running are abandoned. It must be >= 0;
-   * `Infinity` leaves only each actor's own `stopTimeout` as a limit.
+   * The time in milliseconds for the whole shutdown. After that, handlers that are still running are abandoned. It must
+   * be >= 0; `Infinity` leaves only each actor's own `stopTimeout` as a limit.
    *
    * @default {10_000}
    */

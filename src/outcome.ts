@@ -4,7 +4,7 @@
  */
 
 /**
- * What happened to a message whose `send` failed:
+ * The delivery outcome of a failed call, which determines whether a retry is safe:
  *
  * - `"not-delivered"`: no handler has seen it, and none will;
  * - `"handled"`: a handler has run, at least in part;
@@ -13,13 +13,10 @@
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message, MessageError, type Outcome } from "@cinema/cinema";
+ * import { ActorSystem, ask, MessageError, MethodActor, type Outcome } from "@cinema/cinema";
  * import { assertEquals, assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- * }
- * class Greeter extends Actor<Greet> {
+ * class Greeter extends MethodActor {
  *   greet(): string {
  *     return "Hello!";
  *   }
@@ -28,7 +25,7 @@
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter());
  * await system.stop(greeter);
- * const { outcome } = await assertRejects(() => greeter.send({ type: "greet" }), MessageError);
+ * const { outcome } = await assertRejects(() => ask(greeter).greet(), MessageError);
  * const expected: Outcome = "not-delivered";
  * assertEquals(outcome, expected);
  * ```

@@ -10,22 +10,19 @@ import { LocalEnvelope, type Turn } from "./internal/sending/envelope.ts";
 import type { AnyMessage } from "./message.ts";
 
 /**
- * A timer of an incarnation, from `ctx.runLater` or `ctx.runInterval`: it ends with the incarnation, or earlier by
- * `cancel()` or `using`.
+ * A handle to a timer from {@linkcode Context.runLater} or {@linkcode Context.runInterval}. The timer is cancelled by
+ * `cancel()`, by `using`, or when the actor stops or restarts.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Context, type Message, type TimerHandle } from "@cinema/cinema";
+ * import { ActorSystem, type ContextOf, MethodActor, type TimerHandle } from "@cinema/cinema";
  * import { ManualClock } from "@cinema/cinema/testing";
  * import { assertEquals } from "@std/assert";
  *
- * interface Tick extends Message {
- *   type: "tick";
- * }
  * let ticks = 0;
- * class Countdown extends Actor<Tick> {
+ * class Countdown extends MethodActor {
  *   #timer!: TimerHandle;
- *   override started(ctx: Context<Tick>): void {
+ *   override started(ctx: ContextOf<Countdown>): void {
  *     this.#timer = ctx.runInterval(1_000, { type: "tick" });
  *   }
  *   tick(): void {

@@ -7,25 +7,27 @@ import { CinemaError, MessageError } from "../../mod.ts";
 import { brand } from "../../src/spi.ts";
 
 /**
- * This node knows no actor of that name in the cluster, so no handler has seen the message. A new name takes up to
+ * Thrown when this node knows no actor of the target's name. No handler has seen the message. A new name takes up to
  * about a second to spread, unless it came in a message from another node. `ClusterNode.waitForActor` waits for it.
  *
  * @example
  * ```ts
- * import { type Message } from "@cinema/cinema";
+ * import { ask, MethodActor } from "@cinema/cinema";
  * import { ClusterClient, ClusterNode, NoActorError } from "@cinema/cinema/cluster";
- * import { json, MemoryNetwork, protocol } from "@cinema/cinema/remote";
+ * import { MemoryNetwork, protocol } from "@cinema/cinema/remote";
  * import { assertRejects } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
+ * class Greeter extends MethodActor {
+ *   greet(): string {
+ *     return "Hello!";
+ *   }
  * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
  *
  * await using node = new ClusterNode("node-1", "node-1:7001", { transport: new MemoryNetwork() });
  * await node.join([]);
  * const greeter = new ClusterClient(node).remoteAddr("greeter", GreeterProtocol);
- * await assertRejects(() => greeter.send({ type: "greet" }), NoActorError);
+ * await assertRejects(() => ask(greeter).greet(), NoActorError);
  * ```
  */
 export class NoActorError extends MessageError {
@@ -40,9 +42,9 @@ export class NoActorError extends MessageError {
 }
 
 /**
- * The connection to a node was closed because that node is down, has left or has restarted, or because this node has
- * left. An ask in flight fails with a `ConnectionLostError` that has this error as its `cause`. To learn what became of
- * the message, read the `outcome` of the `ConnectionLostError`.
+ * The error with which the connection to a node is closed because that node is down, has left or has restarted, or
+ * because this node has left. An ask in flight fails with a `ConnectionLostError` that has this error as its `cause`.
+ * To learn what became of the message, read the `outcome` of the `ConnectionLostError`.
  *
  * @example
  * ```ts
@@ -82,7 +84,7 @@ export class NodeDownError extends CinemaError {
 export type JoinErrorCode = "cluster" | "id-taken" | "unreachable" | "key" | "closed";
 
 /**
- * A join failed. The node has not become a member, and does not retry automatically.
+ * Thrown when {@linkcode ClusterNode.join} fails. The node has not become a member, and does not retry automatically.
  *
  * For `"key"` and `"cluster"`, use the same `key` and `clusterName` on all nodes. For `"id-taken"`, use another id, or
  * wait until the old node has left or is down. For `"unreachable"`, check `advertise` and the firewall.

@@ -16,10 +16,10 @@ import { text } from "./responses.ts";
 
 const HOST = "127.0.0.1";
 
-/** Options of {@linkcode serveObserver}. */
+/** Options for {@linkcode serveObserver}. */
 export interface ServeObserverOptions extends ObserverOptions {
   /**
-   * The port on 127.0.0.1. Set it and `token` for a URL that outlasts a restart.
+   * The port on 127.0.0.1. Set it and `token` for a URL that stays the same across restarts.
    *
    * @default {a free port}
    */
@@ -33,13 +33,16 @@ export interface ServedObserver extends AsyncDisposable {
 }
 
 /**
- * Serves the {@linkcode observer} to this machine, and prints its URL to the standard error, not to the logger. It
+ * Serves the {@linkcode observer} dashboard on 127.0.0.1, and prints its URL to standard error, not to the logger. It
  * closes with the entities or the system, and keeps the process alive until then.
  *
- * It has other defaults than `observer`: `token` is random, `data` and `control` are on, and `cluster` is
+ * Its defaults differ from those of `observer`: `token` is random, `data` and `control` are on, and `cluster` is
  * `entities.node`. A token that you pass is not printed.
  *
- * @throws {Error} If the port is taken, and for the options that `observer` refuses.
+ * @param observed The `Entities` or the `ActorSystem` to show.
+ * @param options The port, and the options of {@linkcode observer}.
+ * @returns A handle with the page's URL, once the server is listening.
+ * @throws {Error} If the port is in use, or an option is invalid.
  *
  * @example
  * ```ts

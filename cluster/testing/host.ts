@@ -13,7 +13,7 @@ import type { SimulatedEvent } from "./options.ts";
  */
 export type HostState = "running" | "paused" | "closed" | "dark";
 
-/** What a host has sent. */
+/** The network traffic that a simulated host has sent. */
 export interface Traffic {
   /** The number of packets. */
   readonly packets: number;
@@ -77,7 +77,7 @@ export class SimulatedHost {
     return this.state === "running" || this.state === "paused";
   }
 
-  /** How many ms its clock is ahead of the virtual time. */
+  /** How many milliseconds its clock is ahead of the virtual time. */
   get clockMs(): number {
     return this.#clockMs;
   }

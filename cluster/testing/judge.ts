@@ -26,7 +26,7 @@ export interface JudgeOptions {
 
 /** A false positive: a healthy member that was declared down. */
 export interface FalseDown {
-  /** When, in virtual ms. */
+  /** When, in virtual milliseconds. */
   readonly at: number;
   /** The host that declared the member down. */
   readonly observer: string;

@@ -7,9 +7,9 @@ import type { MembershipConfig, Preset } from "../membership/config.ts";
 import type { NodeStatus } from "../membership/member.ts";
 import type { SimulatedNetworkOptions } from "./network.ts";
 
-/** Options of a {@linkcode ClusterSimulator}. */
+/** Options for a {@linkcode ClusterSimulator}. */
 export interface ClusterSimulatorOptions {
-  /** How many nodes there are at first: `node-1` and so on. */
+  /** The initial number of nodes, which are named `node-1`, `node-2` and so on. */
   readonly nodes: number;
   /** The seed of all random choices. */
   readonly seed: number;
@@ -22,9 +22,9 @@ export interface ClusterSimulatorOptions {
   /** Overrides individual settings of the preset. */
   readonly tuning?: Partial<MembershipConfig>;
   /**
-   * How the network treats packets.
+   * The delay, loss, duplication and reordering of packets.
    *
-   * @default {0.2 to 1 ms on the way, and no packet lost, doubled or out of order}
+   * @default {a delay of 0.2 to 1 ms, and no faults}
    */
   readonly network?: Partial<SimulatedNetworkOptions>;
   /**
@@ -34,7 +34,7 @@ export interface ClusterSimulatorOptions {
    */
   readonly isFormed?: boolean;
   /**
-   * Lines of the trace that are kept.
+   * The maximum number of trace lines to keep.
    *
    * @default {1000}
    */
@@ -46,23 +46,25 @@ export interface ClusterSimulatorOptions {
    */
   readonly countsFalseDowns?: boolean;
   /**
-   * How long after a fault the affected nodes may still be declared down, in ms.
+   * How long after a fault the affected nodes may still be declared down, in milliseconds.
    *
    * @default {60_000}
    */
   readonly graceMs?: number;
 }
 
-/** How a process ends. */
+/** Options for a simulated crash. */
 export interface CrashOptions {
   /**
    * If true, only the process dies: its connections break and its port refuses new ones. If false, the host disappears
    * too, and peers get no response.
+   *
+   * @default {true}
    */
   readonly isFast: boolean;
 }
 
-/** How a node starts. */
+/** Options for {@linkcode ClusterSimulator.start}. */
 export interface StartOptions {
   /**
    * The name of the node.
@@ -70,11 +72,15 @@ export interface StartOptions {
    * @default {the name of the host}
    */
   readonly id?: string;
-  /** The hosts that it joins through. */
+  /**
+   * The hosts through which the node joins.
+   *
+   * @default {["node-1"]}
+   */
   readonly seeds: readonly string[];
 }
 
-/** Options of a partition. */
+/** Options for a partition. */
 export interface PartitionOptions {
   /**
    * Affects only the packets from the first group to the second.
@@ -84,16 +90,16 @@ export interface PartitionOptions {
   readonly isOneWay?: boolean;
 }
 
-/** Options of a simulated registration. */
+/** Options for a simulated registration. */
 export interface RegisterActorOptions {
   /**
-   * What kind of actor it is.
+   * A descriptive label for the type of the actor.
    *
    * @default {"actor"}
    */
   readonly actorType?: string;
   /**
-   * Whether others may have the name too.
+   * Whether other actors may share the name.
    *
    * @default {false}
    */
@@ -112,11 +118,11 @@ export interface SimulatedMember {
   readonly incarnation: number;
   /** The member's status. */
   readonly status: NodeStatus;
-  /** How often its actors have changed. */
+  /** The number of changes to the member's registered actors. */
   readonly version: number;
 }
 
-/** An actor that a node can find. */
+/** An entry in a simulated node's directory of actors. */
 export interface SimulatedEntry {
   /** The name of the actor. */
   readonly name: string;
@@ -124,7 +130,7 @@ export interface SimulatedEntry {
   readonly node: string;
   /** Identifies the run of the node. */
   readonly uid: number;
-  /** What kind of actor it is. */
+  /** A descriptive label for the type of the actor. */
   readonly actorType: string;
   /** The highest value wins a name conflict. 0 for an actor of a group. */
   readonly entryUid: number;
@@ -142,7 +148,7 @@ export interface SimulatedNode {
   readonly newsSize: number;
   /** The node's record of one member. */
   member(id: string): SimulatedMember | undefined;
-  /** Where it would send messages for a name and a key. */
+  /** Returns the entry to which this node would route a name and a key. */
   lookup(name: string, key: string): SimulatedEntry | undefined;
   /** All entries for a name. */
   hosts(name: string): SimulatedEntry[];

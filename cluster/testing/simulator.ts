@@ -27,7 +27,10 @@ import { hasOneDirectory, hasOneView, updatesMax } from "./views.ts";
 const FIRST = "node-1";
 
 /**
- * Runs the real membership, directory and codec of many nodes with a deterministic clock, network and randomness. An
+ * A simulator for tuning gossip and failure detection. To test your own actors on several hosts, use
+ * {@linkcode Simulation} instead.
+ *
+ * It runs the real membership, directory and codec of many nodes with a deterministic clock, network and randomness. An
  * hour of a small cluster takes a fraction of a second. A violated invariant, such as a healthy member declared down or
  * a dead member revived, throws a {@linkcode SimulationError} that names the seed.
  *
@@ -82,12 +85,12 @@ export class ClusterSimulator {
     }
   }
 
-  /** The virtual time, in ms. */
+  /** The virtual time, in milliseconds. */
   get now(): number {
     return this.#engine.now;
   }
 
-  /** How many events there have been. */
+  /** The number of simulation events processed so far. */
   get events(): number {
     return this.#engine.processed;
   }
@@ -122,7 +125,7 @@ export class ClusterSimulator {
     return hasOneDirectory(this.#population.running());
   }
 
-  /** Advances virtual time by `ms`, and then checks the invariants. */
+  /** Advances virtual time by `ms` milliseconds, and then checks the invariants. */
   run(ms: number): void {
     refuseText("ms", ms);
     this.#engine.runTo(this.now + ms);
@@ -130,9 +133,13 @@ export class ClusterSimulator {
   }
 
   /**
-   * Advances time until `condition` returns true, checking every `everyMs`. Returns the elapsed virtual ms.
+   * Advances virtual time until a condition is true.
    *
-   * @throws {SimulationError} When the condition is not met within `limitMs`.
+   * @param condition The condition to poll.
+   * @param limitMs The limit in virtual milliseconds.
+   * @param everyMs The polling interval in virtual milliseconds, which is 10 by default.
+   * @returns The elapsed virtual time in milliseconds.
+   * @throws {SimulationError} If the condition is not met within `limitMs`.
    */
   runUntil(condition: () => boolean, limitMs: number, everyMs = 10): number {
     refuseText("everyMs", everyMs);
@@ -174,7 +181,7 @@ export class ClusterSimulator {
     this.#judge.looked();
   }
 
-  /** Pauses a process for `ms` virtual ms. Its input is queued, and delivered all at once when it resumes. */
+  /** Pauses a process for `ms` virtual milliseconds. Its input is queued, and delivered all at once when it resumes. */
   pause(host: string, ms: number): void {
     refuseText("ms", ms);
     const paused = this.#host(host);
@@ -189,14 +196,14 @@ export class ClusterSimulator {
     });
   }
 
-  /** Puts the clock of one host forward by `ms`, or back where that is negative. */
+  /** Moves one host's clock forward by `ms` milliseconds, or back if `ms` is negative. */
   jumpClock(host: string, ms: number): void {
     refuseText("ms", ms);
     this.#trace.add(this.now, () => `the clock of ${host} jumps by ${ms} ms`);
     this.#host(host).jump(ms);
   }
 
-  /** Calls `act` after `ms` virtual ms, as a part of the simulation. */
+  /** Calls `act` after `ms` virtual milliseconds, as a part of the simulation. */
   after(ms: number, act: () => void): void {
     refuseText("ms", ms);
     this.#engine.at(this.now + ms, act);
@@ -207,7 +214,11 @@ export class ClusterSimulator {
     this.#network.set(options, from, to);
   }
 
-  /** Drops all packets between two groups of hosts; with `isOneWay`, only from the first to the second. */
+  /**
+   * Drops all packets between two groups of hosts; with `isOneWay`, only from the first to the second.
+   *
+   * @returns A handle whose `heal()` ends the partition.
+   */
   partition(from: readonly string[], to: readonly string[], options?: PartitionOptions): NetworkFault {
     return this.#cut(from, to, options?.isOneWay ?? false, false);
   }
@@ -226,7 +237,11 @@ export class ClusterSimulator {
     this.#network.forget(from, to);
   }
 
-  /** A firewall drops attempts to connect from some hosts to others. Open connections keep working. */
+  /**
+   * Simulates a firewall that drops new connections from some hosts to others. Open connections keep working.
+   *
+   * @returns A handle whose `heal()` removes the block.
+   */
   blockConnections(from: readonly string[], to: readonly string[]): NetworkFault {
     this.#trace.add(this.now, () => `${from} cannot connect to ${to}`);
     const fault = this.#network.close(from, to);
@@ -245,7 +260,7 @@ export class ClusterSimulator {
     this.#engine.do(this.#host(host), (core, now) => core.register(name, type, options?.group ?? false, now));
   }
 
-  /** Takes an actor of a host out of the directory. */
+  /** Removes a host's actor from the directory. */
   unregister(host: string, name: string, reason = "stopped"): void {
     this.#engine.do(this.#host(host), (core, now) => core.unregister(name, reason, now));
   }
@@ -260,7 +275,7 @@ export class ClusterSimulator {
     return this.#host(host).events;
   }
 
-  /** What a host has sent since it was made. */
+  /** Returns the total traffic that a host has sent. */
   trafficOf(host: string): Traffic {
     return this.#host(host).traffic;
   }
@@ -277,8 +292,8 @@ export class ClusterSimulator {
   }
 
   /**
-   * For each host that has reported `status` for the node `id`: the ms from that node's last fault, such as a crash, to
-   * the first report.
+   * Returns detection times: for each host that has reported `status` for the node `id`, the milliseconds from that
+   * node's last fault, such as a crash, to the first report.
    */
   saidAfter(id: string, status: NodeStatus): Map<string, number> {
     const faultedAt = this.#faultedAt.get(id) ?? 0;
@@ -293,7 +308,7 @@ export class ClusterSimulator {
   /**
    * Checks the invariants that are not checked after each event.
    *
-   * @throws {SimulationError} When an invariant is violated.
+   * @throws {SimulationError} If an invariant is violated.
    */
   check(): void {
     for (const { name, core, isThere } of this.#population.hosts.values()) {

@@ -40,8 +40,8 @@ export class Trace {
 }
 
 /**
- * A simulation has violated an invariant or timed out. The message ends with the seed and the last lines of the trace.
- * The same seed and the same calls reproduce the run exactly.
+ * Thrown when a simulation violates an invariant or times out. The message ends with the seed and the last lines of the
+ * trace. The same seed and the same calls reproduce the run exactly.
  *
  * @example
  * ```ts

@@ -12,13 +12,14 @@ import { brand, CinemaError } from "../../src/spi.ts";
  * - `"out-of-memory"`: its heap has reached `heapMbMax`;
  * - `"exited"`: it has ended itself, as with `Deno.exit()`;
  * - `"terminated"`: `threads.terminate()` was called;
- * - `"blocked"`: its event loop did not run for `blockedTimeout` ms;
+ * - `"blocked"`: its event loop did not run for `blockedTimeout` milliseconds;
  * - `"timeout"`: it did not start, or shut down, in time.
  */
 export type ThreadErrorCode = "error" | "out-of-memory" | "exited" | "terminated" | "blocked" | "timeout";
 
 /**
- * A thread has failed. During startup `Threads.start` rejects with this error; later it arrives in a `failed` event.
+ * The error of a failed worker thread. During startup `Threads.start` rejects with this error; later it arrives in a
+ * `failed` event.
  *
  * @example
  * ```ts

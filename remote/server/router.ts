@@ -11,24 +11,21 @@ import { CodecTable, type MessageCodecs, type Protocol } from "../protocol.ts";
 export let routesOf: (router: MessageRouter) => Routes;
 
 /**
- * Routes messages from other processes to actors, by actor name and message name.
+ * A routing table that maps incoming messages to actors, by actor name and message name. Prefer
+ * {@linkcode RemoteServer.register}, unless you need a default route or several protocols for one name.
  *
  * @example
  * ```ts
- * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
- * import { json, LocalNode, MessageRouter, protocol } from "@cinema/cinema/remote";
+ * import { ActorSystem, MethodActor } from "@cinema/cinema";
+ * import { LocalNode, MessageRouter, protocol } from "@cinema/cinema/remote";
  * import { assertThrows } from "@std/assert";
  *
- * interface Greet extends Message<string> {
- *   type: "greet";
- *   name: string;
- * }
- * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
- * class Greeter extends Actor<Greet> {
- *   greet({ name }: Greet): string {
+ * class Greeter extends MethodActor {
+ *   greet({ name }: { name: string }): string {
  *     return `Hello, ${name}!`;
  *   }
  * }
+ * const GreeterProtocol = protocol(Greeter, ["greet"]);
  *
  * await using system = new ActorSystem();
  * const handler = new LocalNode("greeter-node").handler(system.spawn(() => new Greeter()), { name: "greeter" });
@@ -48,8 +45,11 @@ export class MessageRouter {
    * Routes every message of a protocol to an actor. An actor may have several protocols, and there may be any number of
    * actors. Routes can be added while a server runs.
    *
-   * @throws {TypeError} When one of the messages is already routed to this actor name, the handler belongs to a
-   * different node than earlier handlers, or an argument is invalid. No route is added in that case.
+   * @param protocol The messages to route, from {@linkcode protocol}.
+   * @param handler The actor and its public name, from {@linkcode LocalNode.handler}.
+   * @returns This router, for chaining.
+   * @throws {TypeError} If one of the messages is already routed to this actor name, the handler belongs to a different
+   * node than earlier handlers, or an argument is invalid. No route is added in that case.
    */
   route<M extends AnyMessage>(protocol: Protocol<M>, handler: RemoteHandler<NoInfer<M>>): this {
     const table = CodecTable.of(protocol);
@@ -66,7 +66,12 @@ export class MessageRouter {
     return this;
   }
 
-  /** Sets the handler for messages that match no route, replacing any previous one. */
+  /**
+   * Sets the handler for messages that match no route, replacing any previous one.
+   *
+   * @param handle Receives the encoded message, and returns the encoded reply.
+   * @returns This router, for chaining.
+   */
   defaultRoute(handle: DefaultRoute): this {
     this.#routes.fallback = handle;
     return this;
@@ -90,7 +95,7 @@ export interface UnroutedMessage {
 }
 
 /**
- * Handles messages that have no route. The return value is the encoded reply, and a thrown error is sent to the asker.
+ * Handles messages that have no route. The return value is the encoded reply, and a thrown error is sent to the caller.
  * If the handler returns nothing, an ask gets an empty reply, but a Cinema-rs peer gets no reply at all. Return an
  * empty `Uint8Array` to answer such a peer.
  */

@@ -15,7 +15,7 @@ export interface Faults {
    */
   readonly split?: boolean;
   /**
-   * The minimum and maximum delay of a write, in ms. Bytes stay in order.
+   * The minimum and maximum delay of a write, in milliseconds. Bytes stay in order.
    *
    * @default {[0, 0]}
    */

@@ -9,8 +9,8 @@ import { brand, CinemaError } from "../../src/spi.ts";
 export type WireErrorCode = "frame-too-large" | "malformed";
 
 /**
- * A peer sent an invalid frame, and its connection is closed. No part of that frame was delivered; earlier frames were
- * handled.
+ * The error with which a connection is closed when the peer sends an invalid frame. No part of that frame was
+ * delivered; earlier frames were handled.
  *
  * @example
  * ```ts
@@ -28,7 +28,7 @@ export class WireError extends CinemaError {
 
   /** The name of the class. */
   override name = "WireError";
-  /** What was wrong. */
+  /** The reason why the frame was rejected. */
   readonly code: WireErrorCode;
 
   /** Creates the error from a code and a human-readable message. */

@@ -6,10 +6,11 @@
 import { checkNumber } from "../internal/options/check_number.ts";
 import { play, type Story } from "./story.ts";
 
-/** Options of {@linkcode killEverywhere}. */
+/** Options for {@linkcode killEverywhere}. */
 export interface KillOptions {
   /**
-   * Kills per run. With `2`, each kill point is also combined with every later kill point of the next process.
+   * The number of kills in each run. With `2`, each kill point is also combined with every later kill point of the next
+   * process.
    *
    * @default {1}
    */
@@ -36,12 +37,17 @@ export interface KillOptions {
 const FORGETTING_POINTS_MAX = 100;
 
 /**
- * Runs a scenario in virtual time, then reruns it twice for each commit with a simulated kill: once before the commit,
- * and once after it is stored but before the process learns that. If several steps of a workflow end in one instant,
- * another run is killed before the last of their outcomes is stored. Returns the number of kills.
+ * Tests that a scenario survives a crash at every commit.
  *
- * @throws {Error} When `run` or `after` throws (see `cause`), or the scenario never finishes. The message names the
- * kill points, or what keeps repeating.
+ * It runs the scenario in virtual time, then reruns it twice for each commit with a simulated kill: once before the
+ * commit, and once after it is stored but before the process learns that. If several steps of a workflow end in one
+ * instant, another run is killed before the last of their outcomes is stored.
+ *
+ * @param story The scenario, with its setup and its final assertions.
+ * @param options The number of kills in each run, a limit on the kill points, and the downtime.
+ * @returns The total number of simulated kills.
+ * @throws {Error} If `run` or `after` throws (see `cause`), or the scenario never finishes. The message names the kill
+ * points, or what keeps repeating.
  *
  * @example
  * ```ts
@@ -50,20 +56,20 @@ const FORGETTING_POINTS_MAX = 100;
  * import { killEverywhere } from "@cinema/cinema/testing";
  * import { assertEquals } from "@std/assert";
  *
- * const Orders = workflow<number, string>("order");
- * let paid = new Map<string, number>(); // a bank that does nothing twice for one key
+ * let paid = new Map<string, number>(); // a fake bank, which deduplicates by idempotency key
+ * const Orders = workflow("order", async (cents: number, { step }) => {
+ *   await step("charge", ({ idempotencyKey }) => void paid.set(idempotencyKey, cents), {
+ *     undo: (_, { idempotencyKey }) => paid.set(idempotencyKey, -cents),
+ *   });
+ *   await step("ship", () => {
+ *     throw new Rejection("No parcels today");
+ *   });
+ * });
  *
  * const kills = await killEverywhere({
  *   before: () => paid = new Map(),
  *   run: async (entities) => {
- *     entities.host(Orders, async (cents, { step }) => {
- *       await step("charge", ({ idempotencyKey }) => void paid.set(idempotencyKey, cents), {
- *         undo: (_, { idempotencyKey }) => paid.set(idempotencyKey, -cents),
- *       });
- *       return await step("ship", () => {
- *         throw new Rejection("No parcels today");
- *       });
- *     }, { strict: true });
+ *     entities.host(Orders);
  *     const order = entities.at(Orders, "order-17");
  *     await order.start(900);
  *     await order.result().catch((error) => assertEquals(error.message, "No parcels today"));

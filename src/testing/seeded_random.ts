@@ -6,8 +6,8 @@
 import type { Random } from "../random.ts";
 
 /**
- * A generator that gives the same numbers for the same seed, so that a test that has failed can be run again. It is
- * mulberry32: fast and well distributed, but predictable, so use it only for tests and simulations.
+ * A seeded pseudorandom number generator, which makes tests reproducible. It is mulberry32: fast and well distributed,
+ * but predictable, so use it only for tests and simulations.
  *
  * @example
  * ```ts
@@ -23,17 +23,21 @@ import type { Random } from "../random.ts";
 export class SeededRandom implements Random {
   #state: number;
 
-  /** Starts at `seed`, of which the lower 32 bits count. */
+  /**
+   * Creates a generator.
+   *
+   * @param seed An integer, of which the lower 32 bits are used.
+   */
   constructor(seed: number) {
     this.#state = seed >>> 0;
   }
 
-  /** The next number, >= 0 and < 1. */
+  /** Returns the next number, which is >= 0 and < 1. */
   next(): number {
     return this.#word() / 0x1_0000_0000;
   }
 
-  /** The next `length` bytes. */
+  /** Returns the next `length` bytes. */
   bytes(length: number): Uint8Array<ArrayBuffer> {
     return new Uint8Array(length).map(() => this.#word() >>> 24);
   }
