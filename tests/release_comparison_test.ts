@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { type Attempt, outcomeOf } from "./releases/outcome.ts";
-import { lossesOf } from "./releases/verdict.ts";
+import { lossesOf, RELEASES } from "./releases/verdict.ts";
 
 const PURE = { permissions: "none" } as const;
 
@@ -29,9 +29,11 @@ Deno.test("the outcome of a scenario counts waits without sleeps, repeats and mo
   assertEquals(OUTCOME, { newWait: 2, begunWait: 2, finish: 9, ...counts });
 });
 
-Deno.test("a figure fails if it is clearly worse than on either release, unless a trade-off covers it", PURE, () => {
+Deno.test("a figure fails if it is clearly worse than on any release, unless a trade-off covers it", PURE, () => {
+  const waiting = (newWait: number) => ({ ...OUTCOME, idleReads: 0, newWait });
+  const earlier = RELEASES.map((commit) => waiting(commit === "112a8697" ? 2 : 100));
   const verdicts = (scenario: string, newWait: number) =>
-    lossesOf(scenario, { ...OUTCOME, newWait }, [{ ...OUTCOME, newWait: 100 }, OUTCOME])
+    lossesOf(scenario, waiting(newWait), earlier)
       .map(({ against, accepted }) => `${against} ${accepted ? "accepted" : "failed"}`);
   assertEquals(verdicts("quick/plain/none", 5), []);
   assertEquals(verdicts("quick/plain/none", 20), ["112a8697 failed"]);

@@ -20,7 +20,7 @@ import { lossesOf, RELEASES, TOLERANCES, type TradeOff } from "./verdict.ts";
 const PROGRAM = "tests/releases/simulate.ts";
 const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/outcome.ts"];
 const FIGURES = Object.keys(TOLERANCES) as (keyof Outcome)[];
-const COLUMN_WIDTH = 16;
+const COLUMN_WIDTH = 5 * (RELEASES.length + 1) + 1;
 
 const option = (name: string) => Deno.args.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
 const [seed, cache] = [option("seed") ?? "1", option("cache")];

@@ -41,10 +41,16 @@ export interface Outcome {
   /** Jobs that have gone on elsewhere after a step, and those that have gone from the next release to the previous. */
   readonly movedJobs: number;
   readonly downgradedJobs: number;
+  /** The calls to the store in one idle minute, without heartbeats. It is 0 unless the workload has `endsIdle`. */
+  readonly idleReads: number;
 }
 
 /** The figures of the jobs of a scenario that was ended at `endedAt`. */
-export function outcomeOf(jobs: readonly JobRecord[], failedCalls: number, endedAt: number): Outcome {
+export function outcomeOf(
+  jobs: readonly JobRecord[],
+  failedCalls: number,
+  endedAt: number,
+): Omit<Outcome, "idleReads"> {
   const arrived = jobs.filter(({ isBackground }) => !isBackground);
   const ends = arrived.map(({ attempts }) => attempts.at(-1)?.endedAt ?? endedAt);
   const laterWaits = jobs.flatMap(({ attempts }) => laterWaitsOf(attempts));

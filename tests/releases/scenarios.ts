@@ -9,6 +9,8 @@ export interface Part {
   readonly ms: number;
   /** The sleep before it. */
   readonly sleepMs?: number;
+  /** The options of a `receive` that replaces the sleep. The message is sent after `sleepMs`. One per job at most. */
+  readonly receive?: { readonly timeout?: number };
   /** How many such steps run at once. */
   readonly width?: number;
   /** How many of its attempts fail, and after how long. */
@@ -27,7 +29,12 @@ export interface Workload {
   readonly job: (n: number) => readonly Part[];
   /** Whether all jobs arrive at once. */
   readonly isBurst?: boolean;
-  readonly background?: { readonly count: number; readonly parts: readonly Part[] };
+  /** The background jobs start `leadMs` before the others. */
+  readonly background?: { readonly count: number; readonly parts: readonly Part[]; readonly leadMs?: number };
+  /** Replaces {@linkcode WORKERS}. */
+  readonly workers?: readonly number[];
+  /** Whether the fleet stays up after the last job, so that its idle reads are counted. */
+  readonly endsIdle?: boolean;
 }
 
 /** The `maxSteps` of the workers at the beginning. The last one is large, so that shards are lent. */
@@ -41,22 +48,39 @@ export const DAYS_MS: number = 3 * 86_400_000;
 
 const SHORT: readonly Part[] = [{ ms: 500 }];
 
+/** A burst of jobs that wait for a message before their heavy step, on workers of very different sizes. */
+function approvals(receive: { readonly timeout?: number }): Workload {
+  return { job: () => [{ ms: 50 }, { sleepMs: 1_000, receive, ms: 2_500 }], isBurst: true, workers: [1, 1, 1, 8] };
+}
+
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   "quick": { job: () => [{ ms: 20 }, { ms: 20 }] },
   "long": { job: (n) => [{ ms: n % 16 === 0 ? 20_000 : 1_000 }, { ms: 500 }] },
   "sleeps-briefly": { job: () => [{ ms: 2_000 }, { sleepMs: 5_000, ms: 200 }] },
   "sleeps-before-heavy-step": { job: () => [{ ms: 50 }, { sleepMs: 1_000, ms: 2_500 }], isBurst: true },
-  "sleeps-for-days": { job: () => [{ ms: 3_000 }, { sleepMs: DAYS_MS, ms: 10 }] },
+  "sleeps-for-days": { job: () => [{ ms: 3_000 }, { sleepMs: DAYS_MS, ms: 10 }], endsIdle: true },
+  "receives": approvals({}),
+  // The manual advises a long timeout, which lets a waiting job move to another worker.
+  "receives-with-timeout": approvals({ timeout: DAYS_MS }),
   "polling": { job: () => SHORT, background: { count: 12, parts: [{ ms: 1_000 }, { sleepMs: 1_000, ms: 1_000 }] } },
   "endless": { job: () => SHORT, background: { count: 24, parts: [{ ms: 100 }, { sleepMs: 12_000, ms: 2_000 }] } },
   "failing": { job: () => SHORT, background: { count: 18, parts: [{ ms: 0, fails: { times: 999, ms: 4_000 } }] } },
   "flaky": { job: (n) => [{ ms: 100 }, { ms: 2_500, fails: { times: n % 4 === 0 ? 4 : 0, ms: 50 } }], isBurst: true },
+  // Two jobs hang for two minutes in each attempt. Their first retries fail just after a burst of flaky jobs arrives.
+  "long-timeout": {
+    job: (n) => [{ ms: 6_000 + n % 7 * 300, fails: { times: n % 3 === 0 ? 1 : 0, ms: 50 } }],
+    isBurst: true,
+    background: { count: 2, parts: [{ ms: 100 }, { ms: 0, fails: { times: 999, ms: 120_000 } }], leadMs: 240_000 },
+    workers: [4, 4],
+  },
   "rejected": { job: (n) => [{ ms: 3_000, rejects: n % 10 !== 0 }] },
   "fan-out": { job: () => [{ ms: 800, width: 3 }] },
 };
 
 /** What an event can do. Workers have the names "w0", "w1" and so on. The next release appends a step to each job. */
 export interface Operator {
+  /** The `maxSteps` of the initial workers. */
+  readonly workers: readonly number[];
   wait(ms: number): Promise<void>;
   add(host: string, maxSteps: number, release?: "next"): Promise<void>;
   close(host: string): void;
@@ -71,7 +95,7 @@ export interface Operator {
 export const EVENTS: Readonly<Record<string, (operator: Operator) => Promise<void> | void>> = {
   "none": () => {},
   "deployment": async (operator) => {
-    for (const [n, maxSteps] of WORKERS.entries()) {
+    for (const [n, maxSteps] of operator.workers.entries()) {
       await operator.add(`next${n}`, maxSteps, "next");
       await operator.wait(7_000);
       operator.close(`w${n}`);
@@ -80,7 +104,7 @@ export const EVENTS: Readonly<Record<string, (operator: Operator) => Promise<voi
   "canary": (operator) => operator.add("canary", 4, "next"),
   "scaling-up": (operator) => operator.wait(8_000).then(() => operator.add("added", 3)),
   "scaling-down": (operator) => operator.wait(8_000).then(() => operator.close("w0")),
-  "broken-worker": (operator) => operator.break("w3"),
+  "broken-worker": (operator) => operator.break(`w${operator.workers.length - 1}`),
   "kill": (operator) => operator.wait(8_000).then(() => operator.kill("w0")),
   "outage": async (operator) => {
     await operator.wait(8_000);

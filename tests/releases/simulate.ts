@@ -7,19 +7,35 @@
 
 import { ClusterNode } from "../../cluster/mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
-import { ActorSystem, type Clock, Rejection, setLogger } from "../../mod.ts";
-import { Entities, MemoryStore, type StrictContext, workflow } from "../../src/durable/mod.ts";
+import { ActorSystem, type Clock, type Message, Rejection, setLogger } from "../../mod.ts";
+import { Entities, MemoryStore, type Store, type StrictContext, workflow } from "../../src/durable/mod.ts";
+import { interceptedStore } from "../../src/testing/intercepted_store.ts";
 import { type Attempt, type JobRecord, type Outcome, outcomeOf } from "./outcome.ts";
-import { ARRIVALS, DAYS_MS, EVENTS, type Job, type Operator, type Part, WORKERS, WORKLOADS } from "./scenarios.ts";
+import {
+  ARRIVALS,
+  DAYS_MS,
+  EVENTS,
+  type Job,
+  type Operator,
+  type Part,
+  WORKERS,
+  type Workload,
+  WORKLOADS,
+} from "./scenarios.ts";
 
-const Jobs = workflow<Job, void>("job");
+type Approval = Message & { type: "approve" };
+const Jobs = workflow<Job, void, Approval>("job");
 const BACKOFF_MS = 1_000;
 /** How many attempts of a step may fail besides those that its workload asks for. */
 const SPARE_TRIES = 2;
 /** Ms after the last start at which a job that has not ended counts as lost. */
 const PATIENCE_MS = 180_000;
-/** As the manual advises. */
-const CONCURRENCY = 1.5 * WORKERS.reduce((sum, maxSteps) => sum + maxSteps);
+/** The `concurrency` of the queue for each of the fleet's `maxSteps`, as the manual advises. */
+const SLOTS_PER_PERMIT = 1.5;
+/** The time in which an idle fleet unloads its workflows, and its shards become dormant. */
+const SETTLING_MS = 185_000;
+/** The methods of the store that every heartbeat calls. Their number would hide the reads of the shards. */
+const HEARTBEAT_CALLS: readonly string[] = ["renewLease", "owned"];
 const APPENDED: Part = { ms: 10 };
 
 interface Worker {
@@ -32,30 +48,45 @@ const delay = (clock: Clock, ms: number): Promise<void> => new Promise((resolve)
 
 /** One scenario: a process that starts jobs, the workers, and what they record. */
 class Fleet implements Operator {
+  readonly workers: readonly number[];
+  readonly #workload: Workload;
   readonly #sim: Simulation;
   readonly #hasQueue: boolean;
-  readonly #store: MemoryStore = new MemoryStore({ shards: 64, forgets: false });
+  readonly #store: Store = interceptedStore(new MemoryStore({ shards: 64, forgets: false }), {
+    call: (call, method) => {
+      if (!HEARTBEAT_CALLS.includes(method)) this.#reads++;
+      return call();
+    },
+  });
   readonly #processes: Map<string, { entities: Entities; node: ClusterNode; clock: Clock }> = new Map();
   readonly #broken: Set<string> = new Set();
   readonly #jobs: Map<string, JobRecord> = new Map();
   /** The jobs in the foreground that have work left. */
   readonly #unfinished: Set<string> = new Set();
+  /** For each job, the function that reports that it has reached its `receive`. */
+  readonly #onReceive: Map<string, (delayMs: number) => void> = new Map();
+  /** Aborts the waits for results, because a shard with a waiting caller is not idle. */
+  readonly #waits: AbortController = new AbortController();
   #failedCalls = 0;
+  #reads = 0;
   /** What the event waits for. Only one caller may move the time, so `run` does it for both. */
   #pause: { readonly until: number; readonly end: () => void } | undefined;
   #starting: Promise<unknown> | undefined;
 
-  constructor(seed: number, hasQueue: boolean) {
+  constructor(seed: number, workload: Workload, hasQueue: boolean) {
+    this.workers = workload.workers ?? WORKERS;
+    this.#workload = workload;
     this.#sim = new Simulation({ seed });
     this.#hasQueue = hasQueue;
   }
 
-  async run(workload: string, event: string): Promise<Outcome> {
-    const { job, isBurst, background } = WORKLOADS[workload]!;
+  async run(event: string): Promise<Outcome> {
+    const { job, isBurst, background, endsIdle } = this.#workload;
     await this.#open("web");
-    for (const [n, maxSteps] of WORKERS.entries()) await this.add(`w${n}`, maxSteps);
+    for (const [n, maxSteps] of this.workers.entries()) await this.add(`w${n}`, maxSteps);
     await this.#advance(7_000);
     for (let n = 0; n < (background?.count ?? 0); n++) this.#start({ parts: background!.parts, isBackground: true });
+    if (background?.leadMs !== undefined) await this.#advance(background.leadMs);
     let isEventOver = false;
     Promise.resolve(EVENTS[event]!(this)).then(() => isEventOver = true);
     for (let n = 0; n < ARRIVALS.atOnce + ARRIVALS.later; n++) {
@@ -66,8 +97,9 @@ class Fleet implements Operator {
     while (!isEventOver || (this.#unfinished.size > 0 && this.#sim.now < giveUpAt)) await this.#advance(1_000);
     for (const key of this.#unfinished) this.#jobs.get(key)!.isLost = true;
     const outcome = outcomeOf([...this.#jobs.values()], this.#failedCalls, this.#sim.now);
+    const idleReads = endsIdle ? await this.#countIdleReads() : 0;
     for (const host of this.#sim.running) this.#sim.crash(host);
-    return outcome;
+    return { ...outcome, idleReads };
   }
 
   wait(ms: number): Promise<void> {
@@ -77,7 +109,8 @@ class Fleet implements Operator {
   async add(host: string, maxSteps: number, release?: "next"): Promise<void> {
     await (this.#starting = this.#open(host, (entities, clock) => {
       const worker = { host, clock, isNextRelease: release === "next" };
-      const queue = this.#hasQueue ? { queue: { concurrency: CONCURRENCY } } : {};
+      const concurrency = Math.ceil(SLOTS_PER_PERMIT * this.workers.reduce((sum, permits) => sum + permits));
+      const queue = this.#hasQueue ? { queue: { concurrency } } : {};
       entities.host(Jobs, (job, ctx) => this.#work(worker, job, ctx), { strict: true, maxSteps, ...queue });
     }));
   }
@@ -120,7 +153,31 @@ class Fleet implements Operator {
     await this.#sim.advance(ms);
   }
 
-  /** Starts a job as a web server would: it repeats a call that has failed. */
+  async #countIdleReads(): Promise<number> {
+    this.#waits.abort();
+    await this.#advance(SETTLING_MS);
+    this.#reads = 0;
+    await this.#advance(60_000);
+    return this.#reads;
+  }
+
+  /** Repeats a call until it succeeds, as a web server would. */
+  async #retry(call: () => Promise<unknown>): Promise<void> {
+    while (!await call().then(() => true, () => false)) {
+      this.#failedCalls++;
+      await delay(this.#processes.get("web")!.clock, 1_000);
+    }
+  }
+
+  /** Sends a job its message, some time after the job has first reached its `receive`. */
+  async #approve(key: string): Promise<void> {
+    const { entities, clock } = this.#processes.get("web")!;
+    await delay(clock, await new Promise<number>((resolve) => this.#onReceive.set(key, resolve)));
+    const ref = entities.at(Jobs, key);
+    await this.#retry(async () => this.#unfinished.has(key) && await ref.send({ type: "approve" }));
+  }
+
+  /** Starts a job, and waits for its result. */
   async #start(job: Job): Promise<void> {
     const { isBackground = false, parts } = job;
     const key = `job-${this.#jobs.size}`;
@@ -129,12 +186,11 @@ class Fleet implements Operator {
     if (!isBackground) this.#unfinished.add(key);
     const { entities, clock } = this.#processes.get("web")!;
     const ref = entities.at(Jobs, key);
-    while (!await ref.start(job).then(() => true, () => false)) {
-      this.#failedCalls++;
-      await delay(clock, 1_000);
-    }
-    for (;;) {
-      const failure = await ref.result({ timeout: Infinity }).then(() => undefined, (error) => error);
+    if (parts.some(({ receive }) => receive !== undefined)) this.#approve(key);
+    await this.#retry(() => ref.start(job));
+    const { signal } = this.#waits;
+    while (!signal.aborted) {
+      const failure = await ref.result({ timeout: Infinity, signal }).then(() => undefined, (error) => error);
       if (failure === undefined || failure instanceof Rejection) {
         record.isLost = failure !== undefined && !(parts.at(-1)!.rejects && failure.message.includes("spam"));
         return void this.#unfinished.delete(key);
@@ -145,12 +201,16 @@ class Fleet implements Operator {
   }
 
   /** The code of the workflow. */
-  async #work(worker: Worker, { parts, isBackground }: Job, ctx: StrictContext<Job>): Promise<void> {
+  async #work(worker: Worker, { parts, isBackground }: Job, ctx: StrictContext<Job, Approval>): Promise<void> {
     const all = worker.isNextRelease && !isBackground ? [...parts, APPENDED] : parts;
     for (let n = 0; n < all.length || isBackground; n++) {
       const part = all[n] ?? all.at(-1)!;
       if (part.sleepMs === DAYS_MS) this.#unfinished.delete(ctx.key);
-      if (part.sleepMs !== undefined) await ctx.sleep(part.sleepMs);
+      if (part.receive !== undefined) {
+        this.#onReceive.get(ctx.key)!(part.sleepMs ?? 0);
+        const { timeout } = part.receive;
+        await (timeout === undefined ? ctx.receive("approve") : ctx.receive("approve", { timeout }));
+      } else if (part.sleepMs !== undefined) await ctx.sleep(part.sleepMs);
       const options = { tries: (part.fails?.times ?? 0) + 1 + SPARE_TRIES, backoff: () => BACKOFF_MS };
       await Promise.all(Array.from({ length: part.width ?? 1 }, (_, branch) => {
         const step = `part ${n}.${branch}`;
@@ -181,5 +241,5 @@ setLogger(() => {});
 const [seed, ...scenarios] = Deno.args;
 for (const scenario of scenarios) {
   const [workload, queue, event] = scenario.split("/") as [string, string, string];
-  console.log(JSON.stringify(await new Fleet(Number(seed), queue === "queue").run(workload, event)));
+  console.log(JSON.stringify(await new Fleet(Number(seed), WORKLOADS[workload]!, queue === "queue").run(event)));
 }
