@@ -1,0 +1,48 @@
+# The slow suites that are too long for every push, or need root. A release does not wait for them.
+name: weekly
+
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  slow:
+    strategy:
+      fail-fast: false
+      matrix:
+        task:
+          - test:slow kills
+          - test:slow large-rows
+          - test:slow large-values
+          - test:slow small-heap
+          - test:slow stores 5ee81c74 # The latest release.
+          - test:slow upgrade
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # Some tests check out earlier releases.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npx -y deno@2.9.6 task ${{ matrix.task }}
+
+  replicas:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: denoland/setup-deno@v2
+        with:
+          deno-version: 2.9.6
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends iproute2 nftables pgbouncer
+      - name: Run the suite as root, and fail if it skips itself
+        run: |
+          set -o pipefail
+          sudo env "PATH=$PATH" deno task test:slow replicas | tee "$RUNNER_TEMP/output"
+          ! grep '^skipped:' "$RUNNER_TEMP/output"

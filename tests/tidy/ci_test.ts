@@ -1,0 +1,18 @@
+import { assertEquals } from "@std/assert";
+import { SLOW_TESTS } from "../../.tools/tasks/slow_tests.ts";
+import { RELEASES } from "../releases/verdict.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("read");
+
+const read = (name: string) => Deno.readTextFile(new URL(`../../.github/workflows/${name}`, import.meta.url));
+
+Deno.test("every slow suite has a job in ci.yml or weekly.yml", async () => {
+  const jobs = await read("ci.yml") + await read("weekly.yml");
+  const suites = new Set(jobs.match(/(?<=test:slow )[\w-]+/g));
+  assertEquals([...suites].sort(), Object.keys(SLOW_TESTS).sort());
+});
+
+Deno.test("weekly.yml compares the stores with those of the latest release", async () => {
+  assertEquals(/test:slow stores (\w+)/.exec(await read("weekly.yml"))?.[1], RELEASES[0]);
+});
