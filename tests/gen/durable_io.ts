@@ -18,6 +18,7 @@ await import("../src/durable/releases/stored_test.ts");
 await import("../src/durable/reload/two_loads_test.ts");
 await import("../src/durable/repair/repair_test.ts");
 await import("../src/durable/schedule/dialects_test.ts");
+await import("../src/durable/small_heap/reloads_test.ts");
 await import("../src/durable/store/compaction_test.ts");
 await import("../src/durable/store/sqlite/bytes_test.ts");
 await import("../src/durable/store/sqlite/copies_test.ts");

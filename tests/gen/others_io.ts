@@ -24,5 +24,6 @@ await import("../security/downgrade_test.ts");
 await import("../security/small_heap_test.ts");
 await import("../security/tls_options_test.ts");
 await import("../tasks_test.ts");
+await import("../tidy/ci_test.ts");
 await import("../tidy/tidy_test.ts");
 await import("../values/client_errors_test.ts");

@@ -6,6 +6,7 @@ await import("../src/durable/workflow/api/step_defaults_test.ts");
 await import("../src/durable/workflow/api/warning_test.ts");
 await import("../src/durable/workflow/client/call_queues_test.ts");
 await import("../src/durable/workflow/client/control_test.ts");
+await import("../src/durable/workflow/client/large_starts_test.ts");
 await import("../src/durable/workflow/client/repair_test.ts");
 await import("../src/durable/workflow/code/bare_races_test.ts");
 await import("../src/durable/workflow/code/branches_test.ts");
