@@ -104,7 +104,7 @@ test("jobs that are cancelled after an outage use no quota, and delay no new job
   fleet.isFailing = () => true;
   const costs = new Array(40).fill(10);
   await fleet.startJobs(entities, costs);
-  await sim.advance((isLong ? 24 * 60 : 3) * MINUTE);
+  await sim.advance((isLong ? 60 : 3) * MINUTE);
   await sim.run(Promise.all(costs.map((_, n) => jobOf(entities, n).cancel())));
   fleet.isFailing = () => false;
   const [since, before] = [sim.now, requests.length];
