@@ -9,8 +9,10 @@ import { MAILBOX } from "./mailbox.ts";
 import { MEMBERSHIP } from "./membership.ts";
 import { PLACEMENT } from "./placement.ts";
 import type { Property } from "./property.ts";
+import { withLowMemory, withRarePaths } from "./rare_paths/force.ts";
 import { ROOMS } from "./rooms.ts";
 import { SESSIONS } from "./sessions.ts";
+import { SHARED_STORE } from "./shared_store.ts";
 import { SUPERVISION } from "./supervision.ts";
 import { PARKED_WORKFLOWS, WORKFLOWS } from "./workflows.ts";
 
@@ -30,4 +32,6 @@ export const ALL_PROPERTIES: Readonly<Record<string, readonly Property[]>> = {
   placement: PLACEMENT,
   workflows: WORKFLOWS,
   parked: PARKED_WORKFLOWS,
+  "shared store": [SHARED_STORE],
+  "rare paths": [...WORKFLOWS.map(withRarePaths), withLowMemory(SHARED_STORE)],
 };

@@ -31,6 +31,8 @@ const WEIGHTS: Readonly<Record<string, number>> = {
   convergence: 8,
   directory: 8,
   workflows: 8,
+  "shared store": 8,
+  "rare paths": 3,
   sessions: 3,
   membership: 3,
 };

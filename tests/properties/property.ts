@@ -7,6 +7,8 @@ export interface Extent {
   readonly limitMs?: number;
   /** Where to begin within the seed: what a failure has printed. */
   readonly path?: string;
+  /** Prepares each case of an asynchronous law. `seed` depends only on the case, so a failure can be repeated. */
+  readonly setUp?: (seed: number) => Disposable;
 }
 
 /** What came of a run that found nothing. */
@@ -45,8 +47,19 @@ export function asyncProperty<T>(
   cases: fc.Arbitrary<T>,
   holds: (one: T) => Promise<void>,
 ): Property {
-  const law = fc.asyncProperty(cases, holds);
-  return { name, shortRuns, check: (extent) => tryOut(name, (parameters) => fc.check(law, parameters), extent) };
+  const check = async (extent: Extent): Promise<Found> => {
+    let running: Promise<void> | undefined;
+    const run = async (one: T): Promise<void> => {
+      using _ = extent.setUp?.(fc.hash(fc.stringify(one)));
+      await holds(one);
+    };
+    const law = fc.asyncProperty(cases, (one) => running = run(one));
+    const found = await tryOut(name, (parameters) => fc.check(law, parameters), extent);
+    // At its time limit, fast-check abandons a case, whose setup would then overlap with that of the next law.
+    await running;
+    return found;
+  };
+  return { name, shortRuns, check };
 }
 
 type Details<T> = fc.RunDetails<[T]> | Promise<fc.RunDetails<[T]>>;

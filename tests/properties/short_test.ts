@@ -1,9 +1,12 @@
 // Some hundred cases of each law, always the same: what fails here was broken by a change. `long.ts` looks for more.
 
-import { assert, assertGreater, assertLess } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertLess } from "@std/assert";
+import { LARGE_LENGTH } from "../../src/durable/common/limits.ts";
+import { largeActors } from "../../src/durable/host/memory_pressure.ts";
 import { sampleOf } from "../support/long.ts";
 import { ALL_PROPERTIES } from "./all_properties.ts";
 import { FrameStorm } from "./frame_storm.ts";
+import { forceLowMemory } from "./rare_paths/force.ts";
 
 const SEED = 20_261_126;
 
@@ -18,6 +21,17 @@ for (const [area, properties] of Object.entries(ALL_PROPERTIES)) {
     });
   }
 }
+
+Deno.test({
+  name: "rare paths: the import map gives the forced values to the library",
+  permissions: "none",
+  fn() {
+    const before = largeActors;
+    using _ = forceLowMemory();
+    assertEquals(LARGE_LENGTH, 1);
+    assert(largeActors !== before);
+  },
+});
 
 Deno.test({
   name: "frames: thousands of damaged frames are read or refused, and both happen in every place where bytes come in",
