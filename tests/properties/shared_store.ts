@@ -59,8 +59,8 @@ const kind = fc.nat(KINDS.length - 1);
 /** Each round starts some work, meets a fault while that work is in flight, and then waits. */
 const ROUNDS = fc.record({
   order: fc.record({ kind, payer: kind, ms: fc.constantFrom(2_000, 2_000, 100_000) }),
-  reports: fc.array(fc.constantFrom(0, 3_000, 100_000), { maxLength: 4 }),
-  fault: fc.constantFrom("none", "full disk", "outage", "restart", "restart", "two restarts"),
+  reports: fc.array(fc.constantFrom(0, 3_000, 100_000), { maxLength: 6 }),
+  fault: fc.constantFrom("none", "full disk", "full disk", "outage", "restart", "restart", "two restarts"),
   faultMs: fc.constantFrom(100, 3_000, 7_000, 25_000),
   gapMs: fc.constantFrom(0, 5_000, IDLE_GAP_MS),
 });
@@ -109,11 +109,11 @@ function succeeds(call: Promise<unknown>): Promise<boolean> {
 
 function host(entities: Entities, clock: ManualClock): void {
   for (const kind of KINDS) entities.host(kind, () => new Party({ events: [] }), { idleTimeout: 1_000 });
-  // The steps of all reports end together, so that their results queue for the store.
-  const work = () => delay(clock, 2 * STEP_MS - clock.now() % STEP_MS);
+  // The steps of all reports end together, so that their results queue while their failures are being committed.
+  const work = (extraMs = 0) => delay(clock, 2 * STEP_MS - clock.now() % STEP_MS + extraMs);
   entities.host(Reports, async (sleepMs, { key, step, sleep, tell }: WorkflowContext<number>) => {
     await Promise.all([
-      step("render", () => work().then(() => "page ".repeat(20))),
+      step("render", () => work(2).then(() => "page ".repeat(20))),
       step("notify", async ({ attempt }) => {
         await work();
         if (attempt === 1) throw new Error("The mail server is busy");

@@ -32,7 +32,7 @@ class Payment extends DurableMethodActor<object> {
 const Orders = entity<Order>("order");
 const Payments = entity<Payment>("payment");
 
-/** For five seconds after the restart, calls of `method` to the shard of `kind` hang or fail. */
+/** For five seconds after the restart, calls of `method` to the shard of `kind` are slow or fail. */
 interface ShardFault {
   readonly kind: string;
   readonly method: "take" | "tells";
@@ -47,11 +47,11 @@ async function eventsAfterRestart({ kind, method, fails, restartsAgain }: ShardF
   const server = new RestartingStore(clock, 1);
   const shared = sharedStoreOf(server.store, clock);
   let [isRefusing, isFaulty] = [false, false];
-  const recovered = Promise.withResolvers<void>();
+  const hang = () => new Promise<void>((resolve) => clock.schedule(6_000, resolve));
   const faulty = sharedStoreOf(
     interceptedStore(server.store, {
       async call(call, name) {
-        if (isFaulty && name === method) await (fails ? Promise.reject(new Error("No connection")) : recovered.promise);
+        if (isFaulty && name === method) await (fails ? Promise.reject(new Error("No connection")) : hang());
         return await call();
       },
     }),
@@ -83,7 +83,6 @@ async function eventsAfterRestart({ kind, method, fails, restartsAgain }: ShardF
   await clock.advance(2_500);
   const { timers } = await shared.shard("order", 0).load("order/a");
   isFaulty = false;
-  recovered.resolve();
   await clock.advance(60_000);
   return { hasWaited: timers.length > 0, events: await ask(entities.at(Orders, "a")).events() };
 }
