@@ -31,6 +31,7 @@ class Payment extends DurableMethodActor<object> {
 }
 const Orders = entity<Order>("order");
 const Payments = entity<Payment>("payment");
+const Unrelated = entity<Payment>("unrelated");
 
 /** For five seconds after the restart, calls of `method` to the shard of `kind` are slow or fail. */
 interface ShardFault {
@@ -38,10 +39,12 @@ interface ShardFault {
   readonly method: "take" | "tells";
   readonly fails?: boolean;
   readonly restartsAgain?: boolean;
+  /** Whether the payment is stored, but the process cannot find that out before the restart. */
+  readonly isInDoubt?: boolean;
 }
 
 /** Pays an order in time, but lets it store nothing until the store restarts after its deadline. */
-async function eventsAfterRestart({ kind, method, fails, restartsAgain }: ShardFault) {
+async function eventsAfterRestart({ kind, method, fails, restartsAgain, isInDoubt }: ShardFault) {
   using _ = recordLog();
   const clock = new ManualClock(1_000);
   const server = new RestartingStore(clock, 1);
@@ -50,7 +53,9 @@ async function eventsAfterRestart({ kind, method, fails, restartsAgain }: ShardF
   const hang = () => new Promise<void>((resolve) => clock.schedule(6_000, resolve));
   const faulty = sharedStoreOf(
     interceptedStore(server.store, {
+      commit: (commit) => commit().then((it) => isInDoubt && isRefusing ? { kind: "unknown", error: "No reply" } : it),
       async call(call, name) {
+        if (isInDoubt && isRefusing && name !== "load") throw new Error("No connection");
         if (isFaulty && name === method) await (fails ? Promise.reject(new Error("No connection")) : hang());
         return await call();
       },
@@ -68,28 +73,30 @@ async function eventsAfterRestart({ kind, method, fails, restartsAgain }: ShardF
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store });
   entities.host(Orders, () => new Order({ events: [] }));
-  for (const kind of [Payments, entity<Payment>("idle")]) entities.host(kind, () => new Payment({}));
+  for (const kind of [Payments, Unrelated, entity<Payment>("idle")]) entities.host(kind, () => new Payment({}));
+  for (const kind of [Payments, Unrelated]) await ask(entities.at(kind, "earlier")).pay();
   await ask(entities.at(Orders, "earlier")).place({ ms: 1 });
   await clock.advance(2_000);
   await ask(entities.at(Orders, "a")).place({ ms: 1_000 });
   isRefusing = true;
-  await ask(entities.at(Payments, "a")).pay();
-  await clock.advance(2_000);
+  await Promise.allSettled([ask(entities.at(Payments, "a")).pay(), clock.advance(2_000)]);
 
   server.restart();
   [isRefusing, isFaulty] = [false, true];
   await clock.advance(2_500);
+  const deferred = ask(entities.at(Orders, "a")).events({}, { timeout: 60_000 });
   if (restartsAgain) server.restart();
   await clock.advance(2_500);
   const { timers } = await shared.shard("order", 0).load("order/a");
   isFaulty = false;
   await clock.advance(60_000);
-  return { hasWaited: timers.length > 0, events: await ask(entities.at(Orders, "a")).events() };
+  return { hasWaited: timers.length > 0, events: await deferred };
 }
 
 const FAULTS: Record<string, ShardFault> = {
   "is claimed late": { kind: "payment", method: "take" },
   "cannot be claimed at first": { kind: "payment", method: "take", fails: true },
+  "has got no reply to its commit": { kind: "payment", method: "take", isInDoubt: true },
   "is read late": { kind: "payment", method: "tells" },
   "is lost again while it is read": { kind: "payment", method: "tells", restartsAgain: true },
 };
@@ -100,10 +107,11 @@ for (const [condition, fault] of Object.entries(FAULTS)) {
   });
 }
 
-Deno.test("after a restart of the store, a timer does not wait for a shard that was dormant", async () => {
-  const outcome = await eventsAfterRestart({ kind: "idle", method: "take" });
-  assertEquals(outcome, { hasWaited: false, events: ["paid", "expired"] });
-});
+for (const [kind, condition] of [["idle", "was dormant"], ["unrelated", "had no tells"]] as const) {
+  Deno.test(`after a restart of the store, a timer does not wait for a shard that ${condition}`, async () => {
+    assertEquals(await eventsAfterRestart({ kind, method: "take" }), { hasWaited: false, events: ["paid", "expired"] });
+  });
+}
 
 Deno.test("handled() opens a shard again that is lost while it is being opened", async () => {
   const tells = new EarlierTells();
