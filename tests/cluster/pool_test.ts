@@ -85,6 +85,11 @@ Deno.test("a new cluster pool continues the node's rotation, and then rotates in
   const { a, round } = await group(cluster);
   const newPool = () => new ClusterClient(a).pool("desks", DeskProtocol);
   assertEquals(await round(6, newPool), [[0, 3], [1, 4], [2, 5]]);
+  await round(1, newPool);
+  const extra = cluster.desk();
+  a.register("desks", extra, DeskProtocol, { group: true });
+  a.unregisterActor("desks", extra);
+  assertEquals(await round(2, newPool), [[], [0], [1]], "a change of the group keeps the rotation");
   const pools = [newPool(), newPool(), newPool()];
   assertEquals(await round(9, (n) => pools[n % 3]!), [[0, 5, 7], [1, 3, 8], [2, 4, 6]]);
 });

@@ -3,6 +3,7 @@ import { ActorSystem, MailboxClosedError, MessageRefusedError, pool, Rejection }
 import { hash, rendezvous } from "../../src/internal/data/rendezvous.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Desk, type DeskMessage, Gates, type Note } from "../support/desk.ts";
+import { act, Stage } from "../support/scripted.ts";
 
 /** Three desks, and what each has noted. */
 function office() {
@@ -114,4 +115,16 @@ Deno.test("rendezvous() maps a key to the name with the highest hash of both, as
     const scores = names.map((name) => hash(`${name}\0${key}`));
     assertEquals(rendezvous(key, names, String), names[scores.indexOf(Math.max(...scores))]);
   }
+});
+
+Deno.test("a pool skips a stopping worker even when called from that worker's abort listener", async () => {
+  await using stage = new Stage();
+  const workers = [await stage.spawn("a"), await stage.spawn("b")];
+  const all = pool(workers);
+  const results: string[] = [];
+  await all.send(
+    act(({ signal }) => signal.onabort = () => results.push(all.trySend(act(String)), all.trySend(act(String)))),
+  );
+  await stage.system.stop(workers[0]!);
+  assertEquals(results, ["sent", "sent"]);
 });

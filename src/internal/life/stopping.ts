@@ -22,9 +22,13 @@ export function onStopping(addr: ActorRef<never>, callback: () => void): () => v
   return () => void callbacks.delete(callback);
 }
 
-/** Counts a stop request, and calls the listeners of its actor, once. */
-export function tellStopping(addr: ActorRef<never>): void {
+/** Counts a stop request. Call it before user code, such as an abort listener, can run. */
+export function countStopRequest(): void {
   stopRequests++;
+}
+
+/** Calls the listeners of an actor, once. */
+export function tellStopping(addr: ActorRef<never>): void {
   const callbacks = listeners.get(addr);
   if (callbacks === undefined) return;
   listeners.delete(addr);
