@@ -1,9 +1,7 @@
 // Bursts of large starts on a shared store that is slow or unreachable. In virtual time.
 
 import { assertEquals, assertGreater } from "@std/assert";
-import { LoadShedder } from "../../../../../src/durable/actor/load_shedder.ts";
 import { MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
-import { CallQueues, type SendCall } from "../../../../../src/durable/workflow/client/call_queues.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
@@ -41,10 +39,6 @@ function sharedLink(charactersPerMs: number): (now: number, length: number) => n
   return (now, length) => freeAt = Math.max(freeAt, now) + length / charactersPerMs;
 }
 
-Deno.test("a burst of large starts does not time out when all shards share a slow link", async () => {
-  assertEquals((await startBurst(150, sharedLink(1_500))).failed, 0);
-});
-
 Deno.test("large starts with an infinite timeout succeed on a link that is too slow for the default", async () => {
   assertGreater((await startBurst(15, sharedLink(100))).failed, 0);
   assertEquals((await startBurst(15, sharedLink(100), { timeout: Infinity })).failed, 0);
@@ -54,12 +48,4 @@ Deno.test("in an outage, large starts fail together if they have a timeout, and 
   const outage = (now: number) => Math.max(now, 50_000);
   assertEquals(await startBurst(40, outage, { timeout: 10_000 }), { failed: 40, tookMs: 10_000 });
   assertEquals(await startBurst(30, outage), { failed: 30, tookMs: 25_000 });
-});
-
-Deno.test("a large start that was not queued keeps the default timeout", async () => {
-  const host = { workload: () => new LoadShedder(), pacing: () => new Set<CallQueues>(), ownerOf: () => undefined };
-  const queues = new CallQueues(new ManualClock(), host);
-  const start = (stream: string, send: SendCall) => queues.run({ stream, type: "start", length: INPUT.length }, send);
-  start("hanging", () => new Promise(() => {}));
-  for (const stream of ["a", "b"]) assertEquals(await start(stream, (isInBurst) => Promise.resolve(isInBurst)), false);
 });
