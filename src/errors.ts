@@ -118,6 +118,9 @@ export class ContextClosedError extends CinemaError {
  * If the message was a tell, it becomes a dead letter. Thrown from a hook or a stream callback, a rejection is a
  * failure like any other error.
  *
+ * The caller of a remote or cluster actor gets a copy with the same `detail`. That copy keeps its subclass only if both
+ * processes have called {@linkcode registerClass} for it.
+ *
  * @typeParam T The type of `detail`.
  *
  * @example
