@@ -120,11 +120,11 @@ Deno.test("rendezvous() maps a key to the name with the highest hash of both, as
 Deno.test("a pool skips a stopping worker even when called from that worker's abort listener", async () => {
   await using stage = new Stage();
   const workers = [await stage.spawn("a"), await stage.spawn("b")];
-  const all = pool(workers);
+  const all = pool(workers, { routing: { key: () => "job" } });
   const results: string[] = [];
   await all.send(
     act(({ signal }) => signal.onabort = () => results.push(all.trySend(act(String)), all.trySend(act(String)))),
   );
-  await stage.system.stop(workers[0]!);
+  await all.send(act((ctx) => ctx.stop()));
   assertEquals(results, ["sent", "sent"]);
 });
