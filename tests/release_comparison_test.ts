@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { type Attempt, outcomeOf } from "./releases/outcome.ts";
-import { lossesOf } from "./releases/verdict.ts";
+import { lossesOf, RELEASES } from "./releases/verdict.ts";
 
 const PURE = { permissions: "none" } as const;
 
@@ -30,8 +30,10 @@ Deno.test("a release scenario measures waits, repeated steps and moved jobs", PU
 });
 
 Deno.test("the release comparison fails on a clear regression, unless it is an accepted trade-off", PURE, () => {
+  const waiting = (newWait: number) => ({ ...OUTCOME, idleReads: 0, newWait });
+  const earlier = RELEASES.map((commit) => waiting(commit === "112a8697" ? 2 : 100));
   const verdicts = (scenario: string, newWait: number) =>
-    lossesOf(scenario, { ...OUTCOME, newWait }, [{ ...OUTCOME, newWait: 100 }, OUTCOME])
+    lossesOf(scenario, waiting(newWait), earlier)
       .map(({ against, accepted }) => `${against} ${accepted ? "accepted" : "failed"}`);
   assertEquals(verdicts("quick/plain/none", 5), []);
   assertEquals(verdicts("quick/plain/none", 20), ["112a8697 failed"]);
