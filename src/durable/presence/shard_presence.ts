@@ -9,7 +9,7 @@ import { textOf } from "../../internal/data/error_text.ts";
 import type { Runtime } from "../../internal/life/runtime.ts";
 import { ignore } from "../../internal/waiting/ignore.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
-import type { Attendance } from "../host/features.ts";
+import type { PresenceTracker } from "../host/features.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
@@ -18,7 +18,7 @@ import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
 import type { NoticeCheck, TabReport } from "./tabs.ts";
 
 /** Tells the actors of one shard which tabs are present, with a {@linkcode PresenceNotifier} for each that has any. */
-export class ShardPresence implements Attendance {
+export class ShardPresence implements PresenceTracker {
   readonly #store: IndexStore;
   readonly #runtime: Runtime;
   /** The notifiers, by actor name (`kind/key`). */

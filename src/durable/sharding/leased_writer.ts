@@ -17,7 +17,7 @@ import type { OutageGrace } from "./outage_grace.ts";
 export interface LeasedWriterOptions {
   readonly store: SharedShard;
   readonly heartbeat: Heartbeat;
-  readonly truce: OutageGrace;
+  readonly grace: OutageGrace;
   readonly clock: Clock;
   /** Whether the lease has been held continuously since the shard was claimed. By default, since construction. */
   readonly hasLeaseHeld?: () => boolean;
@@ -44,14 +44,14 @@ export class LeasedWriter implements CommitWriter {
 
   /** Resolves an in-doubt commit. A failure closes the shard, so retry through an outage if that would abort work. */
   async settle(claim: Claim): ReturnType<CommitWriter["settle"]> {
-    const { store, heartbeat, truce, clock, shard } = this.#options;
+    const { store, heartbeat, grace, clock, shard } = this.#options;
     while (true) {
       try {
         return await store.settle(claim);
       } catch (error) {
         const { isOpen, workflows, asyncTurns } = shard();
         const hasWork = isOpen && (workflows.size > 0 || asyncTurns.size > 0);
-        if (!hasWork || !heartbeat.isFailing || truce.isExposed) throw error;
+        if (!hasWork || !heartbeat.isFailing || grace.isExposed) throw error;
         await new Delay(clock, BEAT_MS).over;
       }
     }
@@ -74,12 +74,12 @@ export class LeasedWriter implements CommitWriter {
   }
 
   async #renewAndCommit(claim: Claim, batch: Batch): Promise<Commit> {
-    const { store, heartbeat, truce, shard } = this.#options;
+    const { store, heartbeat, grace, shard } = this.#options;
     try {
       await heartbeat.checkLease();
     } catch (cause) {
       // Other nodes may now claim the shard, so close it and let its messages go to the next owner.
-      if (truce.isExposed) shard().gate.lose(new ShardLostError("The lease of this node has run out", { cause }));
+      if (grace.isExposed) shard().gate.lose(new ShardLostError("The lease of this node has run out", { cause }));
       return { kind: "failed", error: cause };
     }
     return await store.commit(claim, batch);
