@@ -8,28 +8,29 @@ import { type AsyncVariable, newAsyncVariable } from "../../internal/platform/as
 
 /** What an address needs to know about the step attempt that calls it. */
 export interface AttemptScope {
-  /** The name of its step, until the attempt is over. */
+  /** The step's name, or undefined once the attempt is over. */
   readonly runningStep: string | undefined;
   /** Keeps an error from ending the process if the step awaits it late, or never. */
   mayGoUnhandled(error: unknown): void;
 }
 
-/** Created by the first attempt, so that programs without workflows do not load the module. */
+/** The async context of step attempts. It is created lazily, so programs without workflows do not pay for it. */
 let running: AsyncVariable<AttemptScope> | undefined;
 
-/** Calls the code of an attempt. */
+/** Calls `code` with `attempt` as its async context. */
 export function runInAttempt<R>(attempt: AttemptScope, code: () => R): R {
   return (running ??= newAsyncVariable()).run(attempt, code);
 }
 
 /**
- * The attempt whose code is running. If the runtime cannot tell, a step keeps its permit while it awaits a workflow.
+ * Returns the attempt whose code is running. On a runtime without async context it is unknown, so a step keeps its
+ * permit while it awaits a workflow.
  */
 export function enclosingAttempt(): AttemptScope | undefined {
   return running?.getStore();
 }
 
-/** Throws the error of a call. If a step has made the call, no promise that rejects with it ends the process. */
+/** Throws a call's error. Inside a step, the error is marked so that an unhandled rejection is not fatal. */
 export function failCall(error: unknown): never {
   enclosingAttempt()?.mayGoUnhandled(error);
   throw error;

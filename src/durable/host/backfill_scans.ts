@@ -6,13 +6,13 @@
 import { BACKFILLS_MAX } from "./limits.ts";
 import type { Shard } from "./shard.ts";
 
-/** Reads the keys of all shards that come after a given one. Without `next`, they are the last. */
+/** Reads the page of keys that follows `after`, across all shards. `next` is undefined on the last page. */
 type ReadKeys = (
   shard: Shard,
   after: string | undefined,
 ) => Promise<{ readonly keys: readonly string[]; readonly next: string | undefined }>;
 
-/** A shard that takes part in a pass. */
+/** A shard that takes part in a shared scan of its kind's keys. */
 interface ScanningShard extends PromiseWithResolvers<void> {
   readonly shard: Shard;
   readonly visit: (key: string) => Promise<void>;
@@ -49,7 +49,7 @@ export class BackfillScans {
     ).then(() => this.#next());
   }
 
-  /** A shard whose visit fails leaves the set. */
+  /** Scans all keys once for the given shards. A shard whose `visit` fails is removed from the set. */
   async #pass(shards: Set<ScanningShard>): Promise<void> {
     let after: string | undefined;
     do {

@@ -10,9 +10,9 @@ import { DELIVERIES_PER_ACTOR, QUEUED_DELIVERIES_MAX } from "./limits.ts";
 
 /** A tell that this process is delivering. */
 export interface PendingTell extends Pending<TellRow> {
-  /** Whether an earlier attempt may have been stored. */
+  /** Whether an earlier delivery may have been committed by the receiver. */
   isInDoubt: boolean;
-  /** Its neighbours in its queue. */
+  /** The previous and next tells in the queue's linked list. */
   before: PendingTell | undefined;
   behind: PendingTell | undefined;
 }
@@ -23,31 +23,30 @@ export interface PendingTell extends Pending<TellRow> {
  */
 export class TellQueue {
   readonly target: string;
-  /** How many tells it has. */
   size = 0;
   first: PendingTell | undefined;
   /** The first tell that was not sent. */
   unsent: PendingTell | undefined;
-  /** How many are on their way, and the id of the last one. */
+  /** The number of tells in flight. `lastSent` is the id of the latest one. */
   sent = 0;
   lastSent = "";
-  /** Whether nothing more is sent until all that were sent have been answered. */
+  /** Whether sending is suspended until all in-flight tells have their replies. */
   isHalted = false;
-  /** The first failure since it was halted. */
+  /** The first delivery failure since sending was suspended. */
   failure: { readonly tell: PendingTell; readonly error: unknown } | undefined;
-  /** While it backs off: ends the pause. */
+  /** Ends the queue's backoff early. It is set only during a backoff. */
   hurry: (() => void) | undefined;
-  /** Settles when the next tell leaves it, or it has to back off. */
+  /** Resolves when a tell is removed from the queue, and rejects when the queue backs off. */
   moved: PromiseWithResolvers<void> | undefined;
   #last: PendingTell | undefined;
-  /** The characters of its tells. */
+  /** The total size of the queued tells, in characters. */
   #length = 0;
 
   constructor(target: string) {
     this.target = target;
   }
 
-  /** Whether it has enough to keep its actor busy. */
+  /** Whether the queue has enough tells to keep its receiver busy. */
   get isFull(): boolean {
     return this.size >= (this.#length < PAGE_LENGTH ? QUEUED_DELIVERIES_MAX : DELIVERIES_PER_ACTOR);
   }
@@ -63,7 +62,7 @@ export class TellQueue {
     this.unsent ??= tell;
   }
 
-  /** Removes a tell from any place. */
+  /** Removes a tell from any position in the queue. */
   remove(tell: PendingTell): void {
     const { before, behind } = tell;
     this.size--;
@@ -78,7 +77,7 @@ export class TellQueue {
     this.moved = undefined;
   }
 
-  /** Whether it has a tell that was sent before `time`, and whose handler has not failed. */
+  /** Whether the queue has a tell that was sent before `time`, and whose handler has not failed. */
   hasEarlier(time: number): boolean {
     let tell = this.first;
     while (tell !== undefined && tell.handlerFailures > 0) tell = tell.behind;

@@ -9,13 +9,13 @@ import { warn } from "../../log.ts";
 import { kindOf } from "../store/turn.ts";
 import { TIMERS_MAX } from "./limits.ts";
 
-/** Ms for which the permits are watched once a timer has to wait. A burst of quick handlers is not worth a warning. */
+/** How long throughput is measured once a timer has to wait. A burst of quick handlers is not worth a warning. */
 const WATCH_MS = 5_000;
 
 /** Handlers are slow if they hold their permits for longer than this many ms on average. */
 const SLOW_MS = 1_000;
 
-/** Ms between two warnings. */
+/** The minimum interval between two warnings. */
 const WARNING_GAP_MS = 600_000;
 
 /** The timers of one actor that share a permit. */
@@ -30,7 +30,7 @@ interface Party {
  */
 export class TimerPermits {
   readonly #permits: Semaphore = new Semaphore(TIMERS_MAX);
-  /** A party can be joined until its first timer is handled. Otherwise an actor could keep its permit for ever. */
+  /** Each actor's group of timers that new ones can join. It closes once one is handled, so the permit is returned. */
   readonly #open: Map<string, Party> = new Map();
   /** The actors that hold a permit now. Workflows are left out, because a backlog delays their timers on purpose. */
   readonly #holders: Set<string> = new Set();
@@ -70,7 +70,7 @@ export class TimerPermits {
     this.#watch = undefined;
   }
 
-  /** Warns if timers still wait after a while, in which few permits have come back. */
+  /** Warns if timers are still waiting after `WATCH_MS`, and few permits were released in that time. */
   #watchPace(): void {
     if (this.#watch !== undefined || this.#clock.now() - this.#warnedAt < WARNING_GAP_MS) return;
     this.#released = 0;

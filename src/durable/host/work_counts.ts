@@ -1,12 +1,13 @@
 /**
- * Counts of what has happened to the work of a process, for its metrics.
+ * Counters for a process's metrics.
+ *
  * @module
  */
 
 /** Totals since the entities were opened. */
 export class WorkCounts {
-  /** Attempts of steps that were running, or whose end was not stored, when their shard was lost or closed. */
+  /** The number of step attempts that were running or uncommitted when their shard was lost or closed. */
   abortedSteps = 0;
-  /** Shards that went to a node with a free permit. */
+  /** The number of shards lent to nodes with spare capacity. */
   lentShards = 0;
 }

@@ -1,5 +1,6 @@
 /**
- * What operators see of the workflows of one kind in one shard: which are held, and a sample of those under way.
+ * Gives operators a view of one kind's workflows in one shard: those on hold, and a sample of the unfinished ones.
+ *
  * @module
  */
 
@@ -18,15 +19,14 @@ import { RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../limits.ts";
 import type { Parking } from "./parking.ts";
 import type { Run } from "./run.ts";
 
-/** A workflow that is under way. */
+/** An unfinished workflow, as shown to operators. */
 export interface WorkflowView extends Omit<WorkflowStatus, "kind"> {
   readonly workflow: string;
   readonly key: string;
-  /** `"waiting"`: it has nothing to do until a time, a message or a slot of its queue comes, which `step` names. */
+  /** `"waiting"` means that the workflow is idle until a timer, a message or a queue slot, which `step` names. */
   readonly status: "running" | "waiting" | "undoing" | "held";
 }
 
-/** What an overview reads. */
 export interface OverviewSources {
   /** The name of the kind. */
   readonly name: string;
@@ -71,12 +71,12 @@ export class Overview {
     if (this.#suspended.size > WAITING_SHOWN_MAX) this.#suspended.delete(this.#suspended.keys().next().value!);
   }
 
-  /** A workflow has a run again. */
+  /** Removes a workflow from the sample of waiting ones, because it is running again. */
   woken(key: string): void {
     this.#suspended.delete(key);
   }
 
-  /** The keys of held workflows, with the reasons. A run knows that it is held a commit before the store does. */
+  /** Yields the held workflows with their errors, including those whose hold is not committed yet. */
   *heldOnes(): IterableIterator<{ readonly key: string; readonly error: string }> {
     const stored = this.#sources.index.held;
     for (const [key, error] of stored) yield { key, error: this.#runs.get(key)?.held?.error ?? error };
@@ -85,7 +85,6 @@ export class Overview {
     }
   }
 
-  /** The number of held workflows. */
   get heldCount(): number {
     const stored = this.#sources.index.held;
     let count = stored.size;
@@ -105,10 +104,7 @@ export class Overview {
     return this.#sources.parking.counts.parked;
   }
 
-  /**
-   * Begins to read up to `count` waiting workflows that only the store knows, the oldest first, so that later samples
-   * have them. Returns how many it looks for.
-   */
+  /** Starts loading up to `count` of the oldest waiting workflows for later samples. Returns how many it requested. */
   recall(count: number): number {
     const unknown = this.#sources.index.unfinished - this.#runs.size - this.#suspended.size;
     const wanted = Math.min(count, unknown, WAITING_SHOWN_MAX - this.#suspended.size);
@@ -163,7 +159,7 @@ export class Overview {
       : { ...view, status: "running" };
   }
 
-  /** Whether a workflow waits for its queue. A run that has asked for a slot knows that before its summary does. */
+  /** Whether a workflow is waiting for a queue slot. The run is checked too, because the summary lags behind it. */
   #lacksSlot(key: string, summary: Summary): boolean {
     return summary.waits === "queue" || this.#runs.get(key)?.work === "ready";
   }

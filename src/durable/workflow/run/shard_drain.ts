@@ -1,16 +1,17 @@
 /**
- * What becomes of the jobs in a shard that begins no steps, because its process is closing or it waits to move. One
- * long step can make that last, and the shard would then collect all slots of a queue that serves the whole cluster.
+ * Frees the queue slots of a _draining_ shard: one that starts no steps, because its process is closing or it is about
+ * to move. One long step can prolong the drain, and the shard would then collect all slots of a cluster-wide queue.
  *
- * | job                              | in a short standstill        | in a long one, if another node can take over |
+ * | job                              | in a short drain             | in a long one, if another node can take over |
  * | -------------------------------- | ---------------------------- | -------------------------------------------- |
  * | is admitted to a closing process | is postponed, with its slots | stands aside                                 |
- * | has begun no step                | keeps its slots              | is postponed, and stands aside               |
+ * | has started no step              | keeps its slots              | is postponed, and stands aside               |
  * | is between two steps             | keeps its slots              | is interrupted                               |
  *
- * A _postponed_ job has no timeout, and asks its queue again when the standstill is over, here or on the next owner.
- * One that _stands aside_ has given up its slots until then. An _interrupted_ job gives up only its slot of a
- * `concurrency`, and gets the next one when it can go on, because its timeout is running.
+ * A _postponed_ job has no timeout, and requests admission again after the drain, here or on the next owner. A job that
+ * _stands aside_ releases its slots until then. An _interrupted_ job releases only its `concurrency` slot, and gets the
+ * next free one when it can continue, because its timeout is running.
+ *
  * @module
  */
 
@@ -21,26 +22,26 @@ import type { StepsHost } from "../steps/steps_host.ts";
 
 /** What a {@linkcode ShardDrain} does to the workflows of its shard. */
 export interface ShardDrainActions {
-  /** Makes the runs in memory decide again. */
+  /** Wakes the runs in memory, so that they recheck whether the shard is draining. */
   wakeRuns(): void;
-  /** Starts runs for the parked workflows that may have a slot. */
+  /** Reloads the evicted workflows that may hold a queue slot. */
   wakeParked(): void;
   postpone(key: string): void;
   standAside(key: string): void;
-  /** Lets a postponed job ask its queue again. */
+  /** Lets a postponed job request admission from its queue again. */
   resume(key: string): void;
 }
 
-/** Measures for how long a shard has begun no steps, and keeps the jobs that are postponed meanwhile. */
+/** Measures how long a shard has been draining (starting no steps), and tracks the jobs postponed meanwhile. */
 export class ShardDrain {
   readonly #host: StepsHost;
   readonly #actions: ShardDrainActions;
-  /** The postponed jobs, and those of them that have not stood aside. */
+  /** The jobs postponed until the drain ends. `#withSlots` is the subset that still holds queue slots. */
   readonly #postponed: Set<string> = new Set();
   readonly #withSlots: Set<string> = new Set();
   /** The jobs whose journals were asked to postpone them. A journal may refuse, so each is asked only once. */
   readonly #asked: Set<string> = new Set();
-  /** How many checks in a row have found the shard standing still. */
+  /** The number of consecutive checks that found the shard draining. */
   #checks = 0;
   #timer: ClockTimer | undefined;
   #isMoving = false;
@@ -56,12 +57,12 @@ export class ShardDrain {
     return this.#checks >= SHARD_DRAIN.checks;
   }
 
-  /** Whether jobs give up their slots. Without another node, the slots would only pass through the whole backlog. */
+  /** Whether jobs release their queue slots. Without another node, the slots would just cycle through the backlog. */
   get freesSlots(): boolean {
     return this.isLong && this.#isMoving;
   }
 
-  /** Says whether the shard waits to move to another node. */
+  /** Sets whether the shard is waiting to move to another node. */
   setMoving(isMoving: boolean): void {
     this.#isMoving = isMoving;
     if (this.freesSlots) this.#actions.wakeParked();
@@ -81,7 +82,7 @@ export class ShardDrain {
     return true;
   }
 
-  /** Keeps a job that is about to ask its queue again, unless it could begin now. Returns whether it has to wait. */
+  /** Delays a job's request for queue admission while the shard drains. Returns whether the job has to wait. */
   keep(key: string): boolean {
     if (!this.#isDraining && !this.isLong) return false;
     this.#postponed.add(key);

@@ -1,13 +1,13 @@
 /**
- * What a run knows of its slot under a `concurrency`, and what each occurrence does to that. `queue/work.ts` explains
- * the states of work, and `queue/slot_dispatcher.ts` the pass, which lets a job work while its journal says `idle`.
+ * The state machine for a run's `queue.concurrency` slot. `queue/work.ts` explains the stored states, and
+ * `queue/slot_dispatcher.ts` the _pass_: an in-memory slot that lets a job run while its journal says `idle`.
  *
  * ```text
  * none ─ gets a pass ─▶ given ─ reads that it is on a pass ─▶ in use ─ returns it, or keeps the slot ─▶ gone
  *   └─ reads that it is on a pass, which an earlier run had ────────────────────────────────────────────▲
  * ```
  *
- * A report to the queue leads back to `none` from everywhere. The functions here change nothing: `run.ts` acts.
+ * A report to the queue resets any state to `none`. The functions here are pure, and `run.ts` performs the effects.
  * @module
  */
 
@@ -15,34 +15,34 @@ import type { WorkState } from "../../queue/work.ts";
 import type { ReportWork } from "../journal/requests.ts";
 
 /**
- * The slot and the pass of a run. `work` is undefined without a `concurrency`. It changes before the journal knows, so
- * that no attempt begins meanwhile.
+ * A run's view of its `queue.concurrency` slot, and of its pass (a slot granted in memory only). `work` is undefined
+ * without that option. It changes before the journal commits, so that no attempt starts meanwhile.
  */
 export type SlotState =
-  /** Only what is stored counts. */
+  /** The run has no pass (in-memory queue slot), so only the stored state applies. */
   | { readonly pass: "none"; readonly work: WorkState | undefined }
-  /** The run has got a pass, and the history that it has read does not show one. */
+  /** The run has received a pass (in-memory queue slot), which the history that it has read does not reflect. */
   | { readonly pass: "given"; readonly work: WorkState | undefined }
-  /** The run works on its pass. The queue knows the job by `startedAt`. */
+  /** The run is using its pass (in-memory queue slot). The queue identifies the job by `startedAt`. */
   | { readonly pass: "in use"; readonly work: "working"; readonly startedAt: number }
-  /** The run has no pass, but the queue counts the job as working until its next report. */
+  /** The run's in-memory slot is gone, but the queue counts the job as working until its next report. */
   | { readonly pass: "gone"; readonly work: WorkState | undefined };
 
-/** What can happen to the slot of a run. */
+/** An input event of the state machine for a run's queue slot. */
 export type SlotOccurrence =
   | { readonly type: "gotPass" }
-  /** The journal has answered with the stored state of work, and with `Progress.onPassAs`. */
+  /** The run has read the stored slot state and `Progress.onPassAs` from the journal. */
   | { readonly type: "read"; readonly work: WorkState | undefined; readonly onPassAs: number | undefined }
-  /** The run stops or is parked, and a pass ends with the run that has it. */
+  /** The run stops or is evicted, which ends its pass (in-memory queue slot). */
   | { readonly type: "runLeft" }
-  /** The job is about to end, and has given its pass to the next one. */
+  /** The job is about to end, and has handed its in-memory queue slot to the next job. */
   | { readonly type: "returnedPass" }
   | { readonly type: "reported"; readonly need: ReportWork["need"] };
 
 /** The state in which a run begins. */
 export const NO_SLOT: SlotState = { pass: "none", work: undefined };
 
-/** The state after an occurrence. */
+/** The transition function for a run's queue slot. */
 export function nextSlot(slot: SlotState, on: SlotOccurrence): SlotState {
   switch (on.type) {
     case "gotPass":
@@ -60,14 +60,14 @@ export function nextSlot(slot: SlotState, on: SlotOccurrence): SlotState {
   }
 }
 
-/** Whether the run has got a pass, and has not given it up. */
+/** Whether the run holds a pass: a queue slot that was granted in memory only. */
 export function hasPass({ pass }: SlotState): boolean {
   return pass === "given" || pass === "in use";
 }
 
 /**
- * What the queue must be told, if anything. `need` is `StepRunner.workNeed`. Steps that a standstill keeps back need
- * nothing. A job that loses its slot through a standstill, or with its pass, gets the next free one.
+ * Returns the report to send to the queue, if any. `need` is `StepRunner.workNeed`, or `"kept back"` if a shard drain
+ * blocks the steps. A job that loses its slot to a drain, or loses its in-memory slot, gets the next free one.
  */
 export function reportOf(
   { pass, work }: SlotState,

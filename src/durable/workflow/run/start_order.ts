@@ -15,9 +15,9 @@ import type { Call, Start, Watch } from "../journal/requests.ts";
 import { QUEUE_JOIN_MS } from "../limits.ts";
 import { workflowsIn } from "./workflows.ts";
 
-/** The starts of one sender for one kind that are on their way. */
+/** The in-flight workflow starts from one sender to one kind. */
 interface Chain {
-  /** Resolves when the next may be sent. */
+  /** Resolves when the next start may be sent. */
   last: Promise<void>;
   /** Whether a start has timed out. The later ones are then sent at once, since each might take as long. */
   isBroken: boolean;
@@ -28,7 +28,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #shard: Shard;
   readonly #routes: OperationRoutes | undefined;
   readonly #chains: Map<string, Chain> = new Map();
-  /** The kinds whose last reply has asked for no order. Another node may host them, so only a reply can tell. */
+  /** The kinds that need no ordering, according to their last reply. Their options may exist only on another node. */
   readonly #unordered: Set<string> = new Set();
 
   /** `routes` reach the other shards, if the store is shared. */
@@ -37,7 +37,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     this.#routes = routes;
   }
 
-  /** Calls `send` when the tell has its turn, and resolves with the reply. */
+  /** Calls `send`, after the sender's earlier workflow starts if order matters, and resolves with the reply. */
   deliver(target: string, message: AnyMessage, send: () => Promise<unknown>): Promise<unknown> {
     const sender = senderOf(message);
     if (sender === undefined) return send();
@@ -47,15 +47,12 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
       return this.#inTurn(`${kind} ${sender}`, undefined, () => this.#sendAndLearn(kind, send), target);
     }
     if (workflowsIn(this.#shard).get(kind)?.plan.admission.startReply !== "in order") return send();
-    // Journals that are loaded take their starts in order, and have one outbox. So they can still share a commit.
+    // Preload the journal. Loaded journals handle starts in order and share an outbox, so they can share a commit.
     const loaded = this.#shard.actors.send(target, { type: "look" }).catch(ignore("The start fails in the same way"));
     return this.#inTurn(`${kind} ${sender}`, loaded, send, undefined);
   }
 
-  /**
-   * Sends once the chain and `ready` have resolved. With a `target`, the next start waits until the queue has heard
-   * from it.
-   */
+  /** Sends after the previous start and `ready`. With a `target`, the next start waits until that one is enqueued. */
   async #inTurn(
     id: string,
     ready: Promise<unknown> | undefined,
@@ -85,7 +82,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     return reply;
   }
 
-  /** Waits until the queue has the workflow, if that matters. Returns `false` if it takes too long. */
+  /** Waits until the workflow is enqueued, if its queue keeps order. Returns `false` on a timeout. */
   async #hasJoined(target: string, reply: Promise<unknown>): Promise<boolean> {
     let hasJoined = false;
     const joined = { name: "joined", ms: QUEUE_JOIN_MS } as const;
@@ -97,7 +94,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   }
 }
 
-/** The stream that has sent a start or a call; undefined for any other message. */
+/** Returns the actor that sent a `start`, `call` or `watch` message; undefined for any other message. */
 function senderOf(message: AnyMessage): string | undefined {
   const { type } = message;
   return type === "start" || type === "call" || type === "watch"

@@ -9,10 +9,10 @@ import { NotStoredError } from "../../common/errors.ts";
 import { RETRY } from "../../common/limits.ts";
 import { closedError } from "../../host/living_actors.ts";
 
-/** Wakes a caller: with what it waits for, or so that it looks again. */
+/** Wakes a waiting caller with the awaited value, or without one to make it check again. */
 type Wake<T> = (found?: T) => void;
 
-/** The callers that wait for the end or a reply of a workflow, by its stream and, within that, by their ticket. */
+/** The callers waiting for a workflow's result or reply, indexed by workflow and by reply id (`ticket`). */
 export class ResultWaiters<T> {
   readonly #clock: Clock;
   readonly #waiting: Map<string, Map<Wake<T>, number | undefined>> = new Map();
@@ -29,7 +29,7 @@ export class ResultWaiters<T> {
     { ticket, signal }: { readonly ticket?: number; readonly signal: AbortSignal | undefined },
   ): Promise<T | undefined> {
     for (;;) {
-      // Nothing would wake it any more.
+      // After `close()`, nothing would wake this caller.
       if (this.#isClosed) throw closedError(stream, "the entities are closed");
       const { promise: woken, resolve: wake } = Promise.withResolvers<T | undefined>();
       const waiting = this.#waiting.get(stream) ?? new Map();
@@ -53,7 +53,7 @@ export class ResultWaiters<T> {
     }
   }
 
-  /** Wakes those who wait for a workflow: with a `ticket`, only those who wait for that. */
+  /** Wakes the callers waiting for a workflow. With a `ticket`, wakes only those waiting for that reply. */
   wake(stream: string, { found, ticket }: { readonly found?: T; readonly ticket?: number | undefined }): void {
     this.#waiting.get(stream)?.forEach((own, wake) => (ticket === undefined || ticket === own) && wake(found));
   }

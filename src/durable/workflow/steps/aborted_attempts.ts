@@ -1,5 +1,6 @@
 /**
- * Keeps an aborted attempt from running beside the undo or whatever follows its step, for one more `timeout`.
+ * Delays a step's undo or successor until its aborted attempts have stopped, for at most one more `timeout`.
+ *
  * @module
  */
 
@@ -15,23 +16,22 @@ export class AbortedAttempts {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #task: Reporter;
-  /** Their time limits. */
+  /** One timer for each aborted attempt, which limits the wait for it. */
   readonly #timers: Set<ClockTimer> = new Set();
   #finish: (() => void) | undefined;
 
-  /** `timeoutMs` is that of the step. */
+  /** `timeoutMs` is the step's timeout. */
   constructor(clock: Clock, timeoutMs: number, task: Reporter) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === Infinity ? STEP_TIMEOUT_MS : timeoutMs;
     this.#task = task;
   }
 
-  /** Whether there are any. */
   get exist(): boolean {
     return this.#timers.size > 0;
   }
 
-  /** Adds an attempt, by the promise that resolves when its code has ended. */
+  /** Tracks an aborted attempt. `ended` resolves when its code has stopped. */
   add(ended: PromiseLike<unknown>): void {
     const release = (): void => {
       timer.cancel();
@@ -48,12 +48,11 @@ export class AbortedAttempts {
     ended.then(release);
   }
 
-  /** Calls `finish` when the last of them has ended, or its time is up. */
+  /** Calls `finish` once every aborted attempt has stopped or exceeded its time limit. */
   holdUp(finish: () => void): void {
     this.#finish = finish;
   }
 
-  /** Stops waiting for them. */
   stop(): void {
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();

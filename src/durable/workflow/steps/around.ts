@@ -1,5 +1,6 @@
 /**
- * Puts the hook `around` of a kind around an attempt.
+ * Wraps each attempt of a step in the user's `steps.around` hook.
+ *
  * @module
  */
 
@@ -10,14 +11,14 @@ import type { Step } from "../code/pending.ts";
 import { asRejection } from "../history/refusal.ts";
 import type { AttemptHost, StepAttempt } from "./step_attempt.ts";
 
-/** What is tried. */
+/** The attempt that the hook wraps. */
 interface Hooked {
   readonly work: Step;
   readonly isUndo: boolean;
   readonly attempt: StepAttempt;
 }
 
-/** Returns `run` within the hook, if there is one. */
+/** Wraps `run` in the `steps.around` hook, or returns it unchanged if there is no hook. */
 export function withHook(
   { home: { plan }, key }: AttemptHost,
   { work, isUndo, attempt }: Hooked,
@@ -25,7 +26,7 @@ export function withHook(
 ): Step["run"] {
   const { around } = plan.steps;
   if (around === undefined) return run;
-  // The undo of a loser is a step of its own.
+  // When a branch loses a race, its undos run as separate steps, which have `undoes` set.
   const { name, undoes } = work.command;
   const about = { workflow: plan.name, key, step: undoes ?? name, isUndo: isUndo || undoes !== undefined };
   return async (ctx) => {
@@ -38,7 +39,7 @@ export function withHook(
     };
     try {
       await around(Object.assign(ctx, about), () => {
-        // Only a new attempt sends its messages under the same ids again. A second run would double their effects.
+        // Only a new attempt reuses the idempotency keys of its messages. A second `run()` would duplicate them.
         if (running !== undefined) {
           attempt.spoil(new HeldError(`steps.around has called run() twice for "${name}": throw to retry the step`));
           return running;
@@ -48,7 +49,7 @@ export function withHook(
         return running;
       });
     } catch (error) {
-      // A rejection says that the step had no effect, so nothing would undo it.
+      // A `Rejection` means that the step had no effect, so a step that has succeeded would never be undone.
       if (asRejection(error) === undefined || !await running?.then(() => true, () => false)) throw error;
       throw new HeldError(
         `steps.around has rejected "${name}", which has succeeded: reject in the workflow instead`,

@@ -7,10 +7,10 @@
 /** The methods that may send a query. `next` is that of a stream of rows. */
 const SENDING = /^(execute(Query|TakeFirst(OrThrow)?)?|explain|all|next|transaction)$/;
 
-/** The methods with which a query of Drizzle acts as a promise. They send it too. */
+/** The methods that make a Drizzle query awaitable. Calling one sends the query. */
 const AWAITING = /^(then|catch|finally)$/;
 
-/** The objects, other than `tx`, at which queries begin. */
+/** Matches the paths of the objects, other than `tx`, from which queries can be built. */
 const START = /^tx\.(schema|query|query\.[^.(]+)$/;
 
 /** Whether a value is a transaction of Drizzle or Kysely. */
@@ -26,17 +26,17 @@ export class BuilderWatch {
   /** The queries on which no method was called since they were built, each with the calls that built it. */
   readonly #unsent: Map<object, string> = new Map();
 
-  /** `send` gets each call that may send a query. It returns the result, or a promise of its own to refuse the call. */
+  /** `send` wraps each call that may send a query. It returns the call's result, or its own promise to block it. */
   constructor(send: (call: () => unknown) => unknown) {
     this.#send = send;
   }
 
-  /** The calls that have built the queries which were neither sent nor made part of another one. */
+  /** The call chains of the queries that were built, but neither sent nor embedded in another query. */
   get unsent(): string[] {
     return [...this.#unsent.values()];
   }
 
-  /** Returns what the function gets in place of `builder`, which it has reached by `path`. */
+  /** Returns a proxy that tracks the calls on `builder`. `path` is the call chain that led to the builder. */
   watched(builder: object, path = "tx"): object {
     const get = (_: object, name: string | symbol): unknown => {
       const member: unknown = Reflect.get(builder, name);
@@ -69,7 +69,7 @@ export class BuilderWatch {
   }
 }
 
-/** Whether a chain of calls may go on at a value. A proxy cannot replace the members of a frozen object. */
+/** Whether a call chain can continue through a proxy of `value`. A proxy cannot replace a frozen object's members. */
 function isOpen(value: unknown): value is object {
   return typeof value === "object" && !Object.isFrozen(value) && !(value instanceof Promise) && !Array.isArray(value);
 }

@@ -1,11 +1,12 @@
 /**
- * What a cancel does to each step of a workflow:
+ * How a cancellation affects each step of a workflow:
  *
- * - A step that has not begun is dropped, and so is a held one that has nothing to undo.
- * - One with `abortOnCancel` is given up at once.
- * - Any other ends its attempt. If that fails or times out, {@linkcode retriesOf} says whether another follows.
+ * - A step that has not started is dropped, and so is a held step that has nothing to undo.
+ * - A step with `abortOnCancel` is abandoned immediately.
+ * - Any other step finishes its attempt. If that fails or times out, {@linkcode retriesOf} decides on a retry.
  *
- * A step that is given up may have had its effect, so it is undone before the code gets its error.
+ * An abandoned step may have taken effect, so it is undone before the workflow function receives its error.
+ *
  * @module
  */
 
@@ -17,17 +18,17 @@ import type { AttemptRecord } from "../history/attempt_record.ts";
 
 /** Which steps the workflow still needs. */
 export interface StepNeeds {
-  /** Whether its code has been cancelled as a whole. */
+  /** Whether the whole workflow function has been cancelled. */
   readonly isCancelled: boolean;
-  /** Whether it needs none at all, apart from undos. */
+  /** Whether the workflow needs no more steps, apart from undos. */
   readonly needsNone: boolean;
-  /** What happens to the steps that the code no longer waits for as usual, by name. */
+  /** How to treat leftover steps, such as those of a branch that lost a race, by step name. */
   readonly fates: ReadonlyMap<string, LeftoverAction> | undefined;
   /** Which of the cancelled steps may still be retried. */
   readonly retries: Retries;
 }
 
-/** The needs of a workflow in which nothing is cancelled. */
+/** The default for a workflow in which nothing is cancelled. */
 export const NEEDS_ALL: StepNeeds = { isCancelled: false, needsNone: false, fates: undefined, retries: "all" };
 
 function fateOf({ fates, needsNone }: StepNeeds, { command }: Step): LeftoverAction | undefined {
@@ -35,12 +36,11 @@ function fateOf({ fates, needsNone }: StepNeeds, { command }: Step): LeftoverAct
   return needsNone && command.undoes === undefined ? CANCELLED[fate?.retries ?? "all"] : fate;
 }
 
-/** Whether a step is cancelled. */
 export function isCancelled(needs: StepNeeds, step: Step): boolean {
   return fateOf(needs, step)?.isCancelled === true;
 }
 
-/** Whether a step is cancelled, and has asked to be aborted then. */
+/** Whether a step is cancelled and has `abortOnCancel`. */
 export function isAborted(needs: StepNeeds, step: Step): boolean {
   return Boolean(step.policy.abortOnCancel) && isCancelled(needs, step);
 }
@@ -52,7 +52,7 @@ export function retriesOf(needs: StepNeeds, step: Step): Retries {
   return own === "all" || needs.retries === "none" ? needs.retries : own;
 }
 
-/** What the code gets from a step that was given up. */
+/** Returns the error that the workflow function receives for a step that was aborted or ran out of attempts. */
 export function refusalOfGivenUp(
   needs: StepNeeds,
   step: Step,

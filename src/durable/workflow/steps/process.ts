@@ -1,18 +1,19 @@
 /**
- * What the steps of all kinds of workflow share.
+ * The state shared by the steps of all workflow kinds.
+ *
  * @module
  */
 
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
 import type { EventLoop } from "../../host/event_loop.ts";
 
-/** What all workflows of one `Entities` share. */
+/** The state shared by all workflows of one `Entities`. */
 export class WorkflowProcess {
   /** Runs the steps that may have crashed a process one at a time. */
   readonly quarantine: Semaphore = new Semaphore(1);
-  /** Whether it is about to close, and only waits for the steps that are running. */
+  /** Whether the `Entities` is closing, and so only waits for running steps and starts no new ones. */
   isDraining = false;
-  /** Whether the program has closed it without giving its steps time to end. */
+  /** Whether the `Entities` was closed without a grace period for running steps. */
   isClosedAtOnce = false;
   readonly eventLoop: EventLoop;
 

@@ -1,6 +1,7 @@
 /**
- * The tasks of one run that wait for their next attempt. When a service is down, that may be every step of a wide
- * fan-out. So a task needs no promise while it waits, and only a limited number of tasks are awake at a time.
+ * Schedules the retries of one run. When a service is down, every step of a wide fan-out may be in backoff. To save
+ * memory, a waiting task holds no promise, and only a limited number of tasks have a _turn_ to retry at a time.
+ *
  * @module
  */
 
@@ -9,34 +10,34 @@ import { Queue } from "../../../internal/data/queue.ts";
 import { queueInRootContext } from "../../../internal/platform/root_context.ts";
 import { SharedClock } from "../../../internal/waiting/shared_clock.ts";
 
-/** A task, as far as its pauses are concerned. */
+/** The part of a task that {@linkcode RetryPauses} uses. */
 export interface Pausing {
   readonly step: string;
-  /** The end and the timer of its latest pause. Only `RetryPauses` writes them; the task may cancel the timer. */
+  /** The end time and timer of the latest backoff. Only `RetryPauses` sets them; the task may cancel the timer. */
   dueAt: number;
   pause: ClockTimer | undefined;
-  /** Its pause is over. */
+  /** Called when the backoff has elapsed. */
   pauseEnded(): void;
-  /** It has its turn, and keeps it until {@linkcode RetryPauses.endTurn}. */
+  /** Called when the task may retry. It counts towards the retry limit until {@linkcode RetryPauses.endTurn}. */
   takeTurn(): void;
 }
 
-/** Times the pauses between the attempts of a run's tasks, and then gives the tasks their turns in order. */
+/** Runs the backoff timers of a run's tasks, and lets a limited number of tasks retry at a time, in FIFO order. */
 export class RetryPauses {
   readonly #clock: Clock;
   readonly #turnsMax: () => number;
   readonly #ready: Queue<Pausing> = new Queue();
-  /** The steps whose tasks have their turn. */
+  /** The names of the steps that count towards the limit of concurrent retries. */
   readonly #awake: Set<string> = new Set();
 
-  /** `turnsMax` says how many tasks may be awake now. */
+  /** `turnsMax` returns the current limit of concurrent retries. */
   constructor(clock: Clock, turnsMax: () => number) {
-    // Pauses that are due together end together, also on a test's clock, which would fire them one by one.
+    // Timers that are due together must fire together. A test clock would fire them one by one.
     this.#clock = new SharedClock(clock);
     this.#turnsMax = turnsMax;
   }
 
-  /** Ends the turn of a task, and begins its pause. */
+  /** Starts a task's backoff, during which it does not count towards the limit of concurrent retries. */
   add(task: Pausing, ms: number): void {
     this.endTurn(task.step);
     const delayMs = Math.max(0, ms);
@@ -44,19 +45,19 @@ export class RetryPauses {
     task.pause = this.#clock.schedule(delayMs, () => task.pauseEnded());
   }
 
-  /** Gives a task a new turn as soon as there is room. */
+  /** Queues a task until the limit of concurrent retries allows it to continue. */
   awaitTurn(task: Pausing): void {
     this.endTurn(task.step);
     this.#ready.push(task);
     this.#giveTurns();
   }
 
-  /** Ends the turn of a step's task, if it has one. */
+  /** Stops counting a step towards the limit of concurrent retries, so that the next one can start. */
   endTurn(step: string): void {
     if (this.#awake.delete(step)) this.#giveTurns();
   }
 
-  /** Forgets the tasks that wait for a turn. */
+  /** Discards the queued tasks. */
   clear(): void {
     this.#ready.clear();
   }
@@ -65,7 +66,7 @@ export class RetryPauses {
     while (this.#ready.length > 0 && this.#awake.size < this.#turnsMax()) {
       const task = this.#ready.shift()!;
       this.#awake.add(task.step);
-      // It must not inherit the async context of the step that has made room for it.
+      // The task must not inherit the async context of the step that freed the capacity.
       queueInRootContext(() => task.takeTurn());
     }
   }

@@ -1,21 +1,22 @@
 /**
- * The jobs that keep their worker through a short wait. The next step of such a job may need a local file, or exist
- * only in this worker's release. A waiting workflow has no run, so nothing else shows that it has begun here.
+ * Worker affinity for jobs in a short wait. A job's next step may need a local file, or exist only in this worker's
+ * code version. A waiting workflow has no run, so nothing else records that it started here.
  *
- * Nothing of this is stored, and the next owner of the shard does not inherit it.
+ * The affinity is not stored, and the shard's next owner does not inherit it.
+ *
  * @module
  */
 
 import type { Clock } from "../../../clock.ts";
 import { STICKY } from "../limits.ts";
 
-/** What is remembered of a job. Times are by the local clock. */
+/** A job's affinity to this worker. Times are on the local clock. */
 interface StickyJob {
-  /** What was left of `STICKY.totalMs` at `since`. */
+  /** The remainder of the job's waiting budget (`STICKY.totalMs`) at the time `since`. */
   leftMs: number;
-  /** When it began to wait; undefined from its next attempt on, because the time of steps does not count. */
+  /** When the job started waiting. Cleared by its next attempt, because time spent in steps does not count. */
   since: number | undefined;
-  /** When a wait without a deadline turns out to be long. */
+  /** When the job loses its affinity to this worker, if its wait has no deadline. */
   expiresAt: number;
   hasReturned: boolean;
 }
@@ -23,7 +24,7 @@ interface StickyJob {
 /** Remembers which workflows of a shard have run a step in this process, and have only waited briefly since. */
 export class StickyJobs {
   readonly #clock: Clock;
-  /** In the order of their latest waits. A job that has used up its time stays, or it would get new time. */
+  /** The jobs, ordered by their latest wait. A job with an exhausted budget stays, or it would get a new budget. */
   readonly #jobs: Map<string, StickyJob> = new Map();
 
   constructor(clock: Clock) {
@@ -38,12 +39,12 @@ export class StickyJobs {
     );
   }
 
-  /** Whether a job is back from its first wait. One that polls would starve new jobs if it always went before them. */
+  /** Whether a job is resuming from its first wait. Only that gets priority, or polling jobs would starve new ones. */
   isOnFirstReturn(key: string): boolean {
     return this.#jobs.get(key)?.hasReturned === false;
   }
 
-  /** A job waits for a time, a message or a child, for at most `ms` if that is known. */
+  /** Records that a job waits for a timer, a message or a child, for at most `ms` if that is known. */
   waits(key: string, { ms, hasWorked }: { readonly ms: number | undefined; readonly hasWorked: boolean }): void {
     const known = this.#jobs.get(key);
     this.forget(key);
@@ -55,7 +56,7 @@ export class StickyJobs {
     if (this.#jobs.size > STICKY.jobsMax) this.forget(this.#jobs.keys().next().value!);
   }
 
-  /** The wait of a job is over. It may still have to wait for its queue, or for a permit. */
+  /** Records that a job's wait is over. The job may still have to wait for its queue or a permit. */
   woken(key: string): void {
     const job = this.#jobs.get(key);
     if (job === undefined) return;
@@ -63,7 +64,7 @@ export class StickyJobs {
     else this.forget(key);
   }
 
-  /** An attempt of a job begins. */
+  /** Records that a job starts an attempt, and charges the preceding wait to its budget. */
   works(key: string): void {
     const job = this.#jobs.get(key);
     if (job?.since === undefined) return;
@@ -72,7 +73,7 @@ export class StickyJobs {
     job.hasReturned = true;
   }
 
-  /** A job has ended, or waits long. */
+  /** Drops a job's affinity to this worker, because the job has ended or is in a long wait. */
   forget(key: string): void {
     this.#jobs.delete(key);
   }
