@@ -119,7 +119,7 @@ function anchorsOf(text: string): Set<string> {
   return anchors;
 }
 
-/** Whether a file is one of the doors of a layer. */
+/** Whether a file is one of a layer's entry points. */
 function isEntry(path: string): boolean {
   return isIn(path, LIBRARY) && /(?:^|\/)(?:mod|spi)\.ts$/.test(path);
 }

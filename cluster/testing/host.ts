@@ -47,7 +47,7 @@ export class SimulatedHost {
   core: NodeStateMachine;
   /** The node's driver, the same as in a real node. */
   driver!: Driver;
-  /** The last uid reported to the judge. */
+  /** The last uid reported to the invariant checker. */
   uid: number;
   /** When the last pause of the process ended; `Infinity` while it is paused. */
   pausedAt: number;

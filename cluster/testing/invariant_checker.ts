@@ -8,7 +8,7 @@ import { isAlive, type MemberRecord, type NodeStatus } from "../membership/membe
 import type { SimulatedHost } from "./host.ts";
 import type { SimulatedNetwork } from "./network.ts";
 
-/** What the judge needs to know. */
+/** The options of an {@linkcode InvariantChecker}. */
 export interface InvariantCheckerOptions {
   /** All hosts. */
   readonly hosts: ReadonlyMap<string, SimulatedHost>;

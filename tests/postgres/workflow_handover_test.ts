@@ -1,4 +1,4 @@
-// Branches, shields, time and chance on PostgreSQL, while the workflows move from one node of a cluster to another.
+// Branches, shields, time and randomness on PostgreSQL, while the workflows move between the nodes of a cluster.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, type Message, Rejection } from "@cinema/cinema";

@@ -8,7 +8,7 @@ import { Population } from "../../../cluster/testing/population.ts";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 
-/** A judge, three hosts, and what it objects to. */
+/** An invariant checker, three hosts, and the violations that the checker reports. */
 function court(options: Partial<InvariantCheckerOptions> = {}) {
   const random = new SeededRandom(1);
   const time = { now: 0 };

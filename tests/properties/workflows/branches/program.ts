@@ -1,5 +1,5 @@
 /**
- * Random programs with `race`, `map`, `shield`, the clock and chance. Their interpreter records what the code sees.
+ * Random programs with `race`, `map`, `shield`, time and randomness. Their interpreter records what the code sees.
  * @module
  */
 

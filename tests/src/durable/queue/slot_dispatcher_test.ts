@@ -1,4 +1,4 @@
-// Who gets a pass from the desk of a queue, and who is recalled.
+// Tests which prefetched jobs a queue's slot dispatcher allows to run, and which it requeues.
 
 import { assertEquals } from "@std/assert";
 import { AHEAD } from "../../../../src/durable/queue/limits.ts";
@@ -10,7 +10,7 @@ import { test } from "../workflow/jobs.ts";
 /** The group of a job is the first letter of its key. */
 const jobOf = (key: string): JobRequest => ({ key, startedAt: 0, group: key[0]!, priority: 0 });
 
-/** A desk with these jobs ahead, while other jobs have all slots. */
+/** A slot dispatcher with the given prefetched jobs, while other jobs hold all slots. */
 function deskWith(...keys: string[]): { dispatcher: SlotDispatcher; clock: ManualClock; states: () => string } {
   const clock = new ManualClock();
   const dispatcher = new SlotDispatcher(clock);
