@@ -12,7 +12,7 @@ import { inStore, isLong } from "./clients.ts";
 for (const [sentence, check] of GUARANTEES) {
   // Some move the virtual time by days, and here each second of it is a question to a real server. And whoever loses a
   // shared store ends: see below.
-  if (check.length > 2 || /whoever has lost the store/i.test(sentence)) continue;
+  if (check.length > 2 || /has lost the store/.test(sentence)) continue;
   for (const kind of isLong ? [Plain, Kept] : [Kept]) {
     Deno.test(`${sentence} (${kind.name})`, () =>
       inStore(({ store }) => check(kind, new FaultyStore(store), new ManualClock())));
