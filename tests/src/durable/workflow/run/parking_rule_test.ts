@@ -9,22 +9,23 @@ const WAITS = [undefined, { for: "permit" }, { for: "time", at: 1 }, { for: "que
 
 /** Unless a row says otherwise, the history is short, the backlog is long, and there is no seat. */
 const TABLE = `
-  plain                | stay  | park  | park  | park  | park
-  short backlog        | stay  | stay  | stay  | stay  | stay
-  short, fills memory  | stay  | park  | stay  | stay  | stay
-  short, evicted       | stay  | park  | park  | park  | park
-  spare seat           | stay  | take  | park  | park  | park
-  short, large         | stay  | stay  | stay  | stay  | stay
-  short, large, spare  | take  | take  | stay  | stay  | stay
-  short, spare         | stay  | stay  | stay  | stay  | stay
-  large, spare         | stay  | take  | park  | park  | park
-  pinned               | stay  | stay  | stay  | stay  | stay
-  long history         | stay  | stay  | stay  | stay  | stay
-  long history, held   | stay  | stay  | stay  | stay  | park
-  seated               | stay  | stay  | leave | leave | leave
-  seated, outgrown     | leave | leave | leave | leave | leave
-  seated, used up      | leave | leave | leave | leave | leave
-  seated, long history | leave | leave | leave | leave | leave`;
+  plain                             | stay  | park  | park  | park  | park
+  short backlog                     | stay  | stay  | stay  | stay  | stay
+  short, fills memory               | stay  | park  | stay  | stay  | stay
+  short, evicted                    | stay  | park  | park  | park  | park
+  spare seat                        | stay  | take  | park  | park  | park
+  short, large                      | stay  | stay  | stay  | stay  | stay
+  short, large, spare               | take  | take  | stay  | stay  | stay
+  short, large, spare, long history | stay  | stay  | stay  | stay  | stay
+  short, spare                      | stay  | stay  | stay  | stay  | stay
+  large, spare                      | stay  | take  | park  | park  | park
+  pinned                            | stay  | stay  | stay  | stay  | stay
+  long history                      | stay  | stay  | stay  | stay  | stay
+  long history, held                | stay  | stay  | stay  | stay  | park
+  seated                            | stay  | stay  | leave | leave | leave
+  seated, outgrown                  | leave | leave | leave | leave | leave
+  seated, used up                   | leave | leave | leave | leave | leave
+  seated, long history              | leave | leave | leave | leave | leave`;
 
 Deno.test("a run stays, takes or leaves a seat, or is parked, as the table says", { permissions: "none" }, () => {
   for (const row of TABLE.trim().split("\n")) {
