@@ -94,7 +94,7 @@ export interface HistoryEntry {
    * - `"skipped"`: it was completed with `skip`;
    * - `"timed-out"`: no message came in time;
    * - `"undoing"`, `"undone"`: its undo has failed and is retried, or has succeeded;
-   * - `"dropped"`: it was cancelled before it had an outcome, or was refused after a cancellation or a return.
+   * - `"dropped"`: it was cancelled before it had an outcome, or never ran because it followed a cancel or a return.
    */
   readonly status:
     | "pending"
