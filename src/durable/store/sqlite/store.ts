@@ -69,6 +69,7 @@ export class SqliteStore implements Store {
   #importing: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
+  /** @ignore */
   private constructor(locked: LockedFile, thread: SqliteThread, file: HeldFile) {
     this.#path = locked.path;
     this.#thread = thread;
