@@ -191,3 +191,52 @@ export const payAmong = <M extends AnyMessage>(to: ActorRef<M | Pay>) => ask(to)
 export type PayAmong<M extends AnyMessage> = Methods<M | Pay>["pay"];
 export const listed = <M extends AnyMessage>(name: keyof Methods<M>) => [name];
 export const byType = <M extends AnyMessage>(api: Methods<M>, type: Exclude<M["type"], "then" | "toJSON">) => api[type];
+
+// An exported alias keeps its name, and a private one is inlined.
+export namespace clients {
+  interface Row {
+    id: string;
+  }
+  class Table extends MethodActor {
+    first(): Row {
+      return { id: "1" };
+    }
+  }
+  type Private<M extends AnyMessage> = Methods<M>;
+  export type TableApi = Methods<MessagesOf<Table>>;
+  export const table = (): TableApi => ask(system.spawn(() => new Table()));
+  export const of = <M extends AnyMessage>(to: ActorRef<M>): Private<M> => ask(to);
+}
+export const tables = [clients.table()];
+export const clientOf = <M extends AnyMessage>(to: ActorRef<M>) => clients.of(to);
+
+// The message of a method has the same structure as a declared message.
+type PayCall = MessageOfType<MessagesOf<Bank>, "pay">;
+type DeepPartial<T> = T extends object ? { [K in keyof T]?: DeepPartial<T[K]> } : T;
+type DeepReadonly<T> = { readonly [K in keyof T]: DeepReadonly<T[K]> };
+export const deepPartial = (message: Pay): DeepPartial<PayCall> => message;
+export const deepReadonly = (message: Pay): DeepReadonly<PayCall> => message;
+export interface TwoBases extends PayCall, Message<boolean> {
+  type: "pay";
+}
+
+// A message whose type is `string` or a pattern does not hide the named methods.
+declare const open: ActorRef<MessagesOf<Bank> | AnyMessage>;
+declare const patterned: ActorRef<Pay | Message<number> & { type: `p${string}`; n: number }>;
+export const named: Promise<number> = ask(open).balance();
+export const unnamed = [ask(open).other({}), tell(open).other()];
+export const besidePattern: Promise<boolean> = ask(patterned).pay({ cents: 1 });
+// @ts-expect-error The fields of a named method are still checked.
+ask(open).pay({ cents: "1" });
+
+// A reply can be the proxy of its own actor, if an interface names it.
+interface Folder extends Methods<Pay | OpenFolder> {}
+interface OpenFolder extends Message<Folder> {
+  type: "open";
+}
+export const paidInside = async (folder: Folder) => (await folder.open()).pay({ cents: 1 });
+
+// A proxy is a plain object type.
+export const fromAny = (api: Methods<any>): Methods<Pay> => api;
+export const functions = <M extends AnyMessage>(api: Methods<M>): Record<string, Function> => api;
+export const fewer = <M extends AnyMessage>(api: Methods<M | Pay>): Methods<M> => api;
