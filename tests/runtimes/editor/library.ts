@@ -240,3 +240,11 @@ export const paidInside = async (folder: Folder) => (await folder.open()).pay({ 
 export const fromAny = (api: Methods<any>): Methods<Pay> => api;
 export const functions = <M extends AnyMessage>(api: Methods<M>): Record<string, Function> => api;
 export const fewer = <M extends AnyMessage>(api: Methods<M | Pay>): Methods<M> => api;
+
+// A method of a partly generic proxy can be wrapped.
+declare function retried<A extends unknown[], R>(call: (...args: A) => Promise<R>): (...args: A) => Promise<R>;
+export function payWithRetries<M extends AnyMessage>(to: ActorRef<M | Pay>) {
+  let { pay } = ask(to);
+  pay = retried(pay);
+  return pay({ cents: 1 });
+}
