@@ -179,7 +179,7 @@ bank.url;
 // @ts-expect-error A narrowed address hides the other methods.
 ask<MessageOfType<MessagesOf<Bank>, "pay">>(address).balance;
 
-// The link from a message to its method does not affect assignability.
+// The messages of methods are structural.
 export const retyped = (message: MessageOfType<MessagesOf<Bank>, "again">) =>
   address.send({ ...message, type: "balance" });
 export const replyOf = (message: MessageOfType<MessagesOf<Bank>, "pay">): MethodReply<Bank["pay"]> => message;
@@ -247,4 +247,13 @@ export function payWithRetries<M extends AnyMessage>(to: ActorRef<M | Pay>) {
   let { pay } = ask(to);
   pay = retried(pay);
   return pay({ cents: 1 });
+}
+
+// A reply can name the proxy of its own actor directly.
+type Tree = Pay | Message<Methods<Tree>> & { type: "child" };
+export const paidBelow = async (to: ActorRef<Tree>) => (await ask(to).child()).pay({ cents: 1 });
+
+// Generic code can iterate over a mock.
+export function forEachMethod<M extends AnyMessage>(api: Methods<M>, visit: (method: unknown) => void) {
+  for (const name in api) visit(api[name]);
 }
