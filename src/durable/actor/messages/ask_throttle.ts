@@ -88,7 +88,7 @@ export class AskThrottle {
     await this.#takeCpu();
     this.#waiting--;
     try {
-      if (this.#clock.now() - since > OVERLOAD.allowedWait * ask.timeoutMs) this.#judge(ask, call.gate);
+      if (this.#clock.now() - since > OVERLOAD.allowedWait * ask.timeoutMs) this.#refuseIfOverloaded(ask, call.gate);
       return ask.isDone ? undefined : this.#handle(ask, call, queue);
     } finally {
       this.#delaysMs.set(ask.to, ask.to.queued > 0 ? this.#clock.now() - since : 0);
@@ -120,7 +120,7 @@ export class AskThrottle {
   }
 
   /** Refuses an ask that these queues have delayed, if they are overloaded. */
-  #judge(ask: PendingAsk, gate: Gate): void {
+  #refuseIfOverloaded(ask: PendingAsk, gate: Gate): void {
     this.#delayedAt = this.#clock.now();
     if (gate.pace.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);
     if (this.#overload.isOverdue(ask)) this.#refuse(ask);
