@@ -80,28 +80,13 @@ Deno.test("keyed pools on every node pick the same actor as a keyed address", as
   }
 });
 
-Deno.test("a new cluster pool continues the node's rotation, and then rotates independently", async () => {
+Deno.test("each cluster pool starts at the first actor, whatever other pools have sent", async () => {
   await using cluster = new Cluster();
   const { a, round } = await group(cluster);
   const newPool = () => new ClusterClient(a).pool("desks", DeskProtocol);
-  assertEquals(await round(6, newPool), [[0, 3], [1, 4], [2, 5]]);
-  await round(1, newPool);
-  const extra = cluster.desk();
-  a.register("desks", extra, DeskProtocol, { group: true });
-  a.unregisterActor("desks", extra);
-  assertEquals(await round(2, newPool), [[], [0], [1]], "a change of the group keeps the rotation");
-  const pools = [newPool(), newPool(), newPool()];
-  assertEquals(await round(9, (n) => pools[n % 3]!), [[0, 5, 7], [1, 3, 8], [2, 4, 6]]);
-});
-
-Deno.test("a node forgets the rotation of a group that has become empty", async () => {
-  await using cluster = new Cluster();
-  const [node] = await cluster.start("a");
-  const notes: number[][] = [[], []];
-  for (const n of [0, 1]) {
-    for (const own of notes) node!.register("desks", cluster.desk({}, own), DeskProtocol, { group: true });
-    await cluster.run(new ClusterClient(node!).pool("desks", DeskProtocol).send({ type: "note", n }));
-    node!.unregisterActor("desks");
-  }
-  assertEquals(notes, [[0, 1], []]);
+  const [scatter, gather] = [newPool(), newPool()];
+  assertEquals(await round(2, () => scatter), [[0], [1], []]);
+  assertEquals(await round(2, () => gather), [[0], [1], []]);
+  const concurrent = [newPool(), newPool()];
+  assertEquals(await round(6, (n) => concurrent[n % 2]!), [[0, 1], [2, 3], [4, 5]]);
 });
