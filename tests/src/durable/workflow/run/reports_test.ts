@@ -59,6 +59,21 @@ test("a workflow that ends without a result emits one event with the cause, and 
   assert(records[0]!.message.includes("down"));
 });
 
+test("a failed workflow that wrote output is logged, unless a caller receives the failure", async () => {
+  const code: Code = async (_, { key, step, call }) => {
+    if (key === "parent") return await call(Jobs, "child", 0).catch(String);
+    await step("write", ({ output }) => output.getWriter().write("text"));
+    throw new Rejection("no");
+  };
+  const records = await logOf(() =>
+    live(code, async (_, clock, entities) => {
+      for (const key of ["parent", "alone"]) await at(entities, key).start(0);
+      await clock.advance(1_000);
+    })
+  );
+  assertEquals(records.map(({ code, subject }) => [code, subject]), [["entities.undone", "/job/alone"]]);
+});
+
 test("many failed jobs are aggregated into a few log lines, and do not reach onUnobservedFailure", async () => {
   const failures: UnobservedFailure[] = [];
   const records = await logOf(() =>
