@@ -113,6 +113,36 @@ for (const [kind, condition] of [["idle", "was dormant"], ["unrelated", "had no 
   });
 }
 
+Deno.test("a timer does not wait for an unreachable shard whose commit in doubt has no tells", async () => {
+  using _ = recordLog();
+  const clock = new ManualClock(1_000);
+  const server = new RestartingStore(clock, 1);
+  const shared = sharedStoreOf(server.store, clock);
+  let isUnreachable = false;
+  const faulty = sharedStoreOf(
+    interceptedStore(server.store, {
+      commit: (commit) => isUnreachable ? Promise.resolve({ kind: "unknown", error: "No reply" }) : commit(),
+      call: (call) => isUnreachable ? Promise.reject(new Error("No connection")) : call(),
+    }),
+    clock,
+  ).shard("draft", 0);
+  const shardAt = shared.shard.bind(shared);
+  shared.shard = (name, index) => name === "draft" ? faulty : shardAt(name, index);
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store: onlyShared(shared) });
+  const Drafts = entity<Order>("draft");
+  for (const kind of [Orders, Drafts]) entities.host(kind, () => new Order({ events: [] }));
+  await ask(entities.at(Drafts, "a")).paid();
+  await ask(entities.at(Orders, "a")).place({ ms: 10_000 });
+
+  isUnreachable = true;
+  await Promise.allSettled([ask(entities.at(Drafts, "a")).paid(), clock.advance(12_000)]);
+  const { timers } = await shared.shard("order", 0).load("order/a");
+  isUnreachable = false;
+  await clock.advance(60_000);
+  assertEquals(timers, []);
+});
+
 Deno.test("handled() opens a shard again that is lost while it is being opened", async () => {
   const tells = new EarlierTells();
   let reopened = 0;
