@@ -24,7 +24,10 @@ class Order extends DurableMethodActor<{ events: string[] }> {
     return this.state.events;
   }
 }
-class Payment extends DurableMethodActor<object> {
+class Payment extends DurableMethodActor<{ isNoted?: boolean }> {
+  note(): void {
+    this.state.isNoted = true;
+  }
   pay(_: object, ctx: DurableContextOf<Payment>): void {
     ctx.tell(Orders, ctx.key, { type: "paid" });
   }
@@ -79,7 +82,9 @@ async function eventsAfterRestart({ kind, method, fails, restartsAgain, isInDoub
   await clock.advance(2_000);
   await ask(entities.at(Orders, "a")).place({ ms: 1_000 });
   isRefusing = true;
-  await Promise.allSettled([ask(entities.at(Payments, "a")).pay(), clock.advance(2_000)]);
+  // The payment shares its commit with a turn that has no tells.
+  const calls = [ask(entities.at(Payments, "a")).pay(), ask(entities.at(Payments, "b")).note()];
+  await Promise.allSettled([...calls, clock.advance(2_000)]);
 
   server.restart();
   [isRefusing, isFaulty] = [false, true];
