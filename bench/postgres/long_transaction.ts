@@ -5,16 +5,8 @@
  *     deno run -A --config tests/postgres/deno.json bench/postgres/long_transaction.ts
  *
  * Every commit updates the row of its shard, and the server keeps all old versions of that row while an older
- * transaction is open. `pg_dump`, an export, and a query on a standby with `hot_standby_feedback` all count. With
- * PostgreSQL 15 without `fsync`, on two busy cores:
- *
- * | commits since the transaction began | changes per second | relative |
- * | ----------------------------------- | ------------------ | -------- |
- * | no transaction                      | 1,046              | 1.00     |
- * | 2,000                               | 864                | 0.83     |
- * | 10,000                              | 515                | 0.49     |
- * | 20,000                              | 400                | 0.38     |
- * | after it has ended                  | 1,040              | 0.99     |
+ * transaction is open. `pg_dump`, an export, and a query on a standby with `hot_standby_feedback` all count.
+ * The figures are in `bench/figures/durable.md`.
  *
  * @module
  */
