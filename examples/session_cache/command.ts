@@ -5,13 +5,13 @@
 
 import { MessageError } from "@cinema/cinema";
 import { oneLine } from "../support/one_line.ts";
-import type { Cache } from "./cache.ts";
+import type { SessionCache } from "./cache.ts";
 
-const HELP = "put KEY ITEM [TTL_MS], get KEY, touch KEY [TTL_MS], delete KEY or end KEY";
+const HELP = "put KEY ITEM [TTL_MS], get KEY, touch KEY [TTL_MS] or delete KEY";
 const TTL_MS = 3_600_000;
 
 /** Runs one command. The result is one line, even if the command fails. */
-export async function command(cache: Cache, line: string): Promise<string> {
+export async function command(cache: SessionCache, line: string): Promise<string> {
   try {
     return oneLine(await perform(cache, line.trim().split(/\s+/)));
   } catch (error) {
@@ -19,25 +19,22 @@ export async function command(cache: Cache, line: string): Promise<string> {
   }
 }
 
-async function perform(cache: Cache, [verb, key, ...rest]: readonly string[]): Promise<string> {
+async function perform(cache: SessionCache, [verb, key, ...rest]: readonly string[]): Promise<string> {
   if (key === undefined) return HELP;
-  const home = (word: string) => cache.homeOf === undefined ? "" : ` ${word} ${cache.homeOf(key)}`;
   switch (verb) {
     case "put": {
       const [item = "nothing", ttl] = rest;
       const evicted = await cache.put(key, { user: key, cart: [item] }, readTtlMs(ttl));
-      return `kept${home("by")}${evicted === null ? "" : `, without ${evicted}`}`;
+      return `kept by ${cache.homeOf(key)}${evicted === null ? "" : `, without ${evicted}`}`;
     }
     case "get": {
       const session = await cache.get(key);
-      return session === null ? "no session" : `${session.cart}${home("from")}`;
+      return session === null ? "no session" : `${session.cart} from ${cache.homeOf(key)}`;
     }
     case "touch":
       return await cache.touch(key, readTtlMs(rest[0])) ? "touched" : "no session";
     case "delete":
       return await cache.delete(key) ? "deleted" : "no session";
-    case "end":
-      return await cache.delete(key) ? "ended" : "no session";
     default:
       return HELP;
   }

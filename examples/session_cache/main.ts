@@ -36,16 +36,12 @@
  *       node-3> get ada: tea from node-3
  *       node-3> get bob: rum from node-1
  *
- * If you add `--allow-run`, each node is a process (`node.ts`). At the end one is killed, and its sessions are lost. If
- * you pass a PostgreSQL URL as the argument, no session is lost: see `durable/story.ts`, or run
- * `deno task demo:sessions`.
+ * If you add `--allow-run`, each node is a process (`node.ts`). At the end one is killed, and its sessions are lost.
+ * For values that survive that, see `../distributed_kv/`.
  *
  * @module
  */
 
-import { playOnDatabase } from "./durable/story.ts";
-import { playInMemory } from "./memory/story.ts";
+import { play } from "./story.ts";
 
-const [database] = Deno.args;
-const secret = crypto.getRandomValues(new Uint8Array(32)).toHex();
-await (database === undefined ? playInMemory(secret) : playOnDatabase(database, secret));
+await play(crypto.getRandomValues(new Uint8Array(32)).toHex());

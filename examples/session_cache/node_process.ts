@@ -8,8 +8,6 @@ import { kill } from "../support/kill.ts";
 
 /** The settings of a node. */
 export interface NodeOptions {
-  /** A PostgreSQL URL. Without one, the sessions are in memory. */
-  readonly database?: string;
   readonly secret: string;
   /** The address of a running node, or `undefined` for the first node. */
   readonly seed?: string;
@@ -31,12 +29,19 @@ export class NodeProcess {
   }
 
   /** Resolves when the node has joined. Secrets go into the environment, because other users can see arguments. */
-  static async start(id: string, { database, secret, seed }: NodeOptions): Promise<NodeProcess> {
+  static async start(id: string, { secret, seed }: NodeOptions): Promise<NodeProcess> {
     const file = new URL("node.ts", import.meta.url).href;
-    const mayRead = database === undefined ? "--allow-env=SESSION_SECRET" : "--allow-env";
     const process = new Deno.Command(Deno.execPath(), {
-      args: ["run", "--quiet", "--allow-net", mayRead, file, id, ...seed === undefined ? [] : [seed]],
-      env: { SESSION_SECRET: secret, ...database === undefined ? {} : { DATABASE_URL: database } },
+      args: [
+        "run",
+        "--quiet",
+        "--allow-net",
+        "--allow-env=SESSION_SECRET",
+        file,
+        id,
+        ...seed === undefined ? [] : [seed],
+      ],
+      env: { SESSION_SECRET: secret },
       stdin: "piped",
       stdout: "piped",
     });

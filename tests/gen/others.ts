@@ -6,7 +6,6 @@ await import("../delivery_test.ts");
 await import("../examples/one_line_test.ts");
 await import("../examples/quota_test.ts");
 await import("../examples/service_test.ts");
-await import("../examples/session_cache_test.ts");
 await import("../gate_test.ts");
 await import("../package_json_test.ts");
 await import("../release_comparison_test.ts");

@@ -34,13 +34,6 @@ Deno.test("distributed_kv/demo.ts plays its session to the end: two of four node
   }
 });
 
-Deno.test("session_cache/main.ts prints what its header promises", async () => {
-  const text = await Deno.readTextFile(new URL("../../examples/session_cache/durable/story.ts", import.meta.url));
-  const { code, stdout, stderr } = await runProgram("--allow-run", "examples/session_cache/main.ts", serverUrl());
-  assertEquals([code, stderr], [0, ""]);
-  assertStringIncludes(text, stdout.trimEnd().replaceAll(/^/gm, " *     "));
-});
-
 Deno.test("distributed_kv/main.ts with --database does not join nodes that keep their values in memory", async () => {
   const main = "examples/distributed_kv/main.ts";
   await using first = new Program("--allow-net", main, "node-1", "--port", "0");
@@ -51,7 +44,7 @@ Deno.test("distributed_kv/main.ts with --database does not join nodes that keep 
   assertStringIncludes(stderr, "start all nodes with --database, or none");
 });
 
-Deno.test("session_cache/main.ts without a database loses the sessions of a killed process, and no others", async () => {
+Deno.test("session_cache/main.ts loses the sessions of a killed process, and no others", async () => {
   const { code, stdout, stderr } = await runProgram("--allow-net", "--allow-run", "examples/session_cache/main.ts");
   assertEquals([code, stderr], [0, ""]);
   assertEquals(stdout.trimEnd().split("\n").slice(-3), [

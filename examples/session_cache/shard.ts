@@ -4,7 +4,12 @@
  */
 
 import { type ContextOf, MethodActor, type TimerHandle } from "@cinema/cinema";
-import type { Session } from "../cache.ts";
+
+/** What the program keeps for a user: anything that JSON can hold. */
+export interface Session {
+  readonly user: string;
+  readonly cart: readonly string[];
+}
 
 /** A session on its way to a shard. It carries its remaining time, because clocks may differ. */
 interface MovingSession {

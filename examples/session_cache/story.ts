@@ -1,21 +1,21 @@
 /**
- * Nodes join and leave, and the sessions move between them. `../main.ts` shows what it prints.
+ * Nodes join and leave, and the sessions move between them. `main.ts` shows what it prints.
  * @module
  */
 
 import { delay } from "@std/async";
-import { command } from "../command.ts";
-import { NodeProcess } from "../node_process.ts";
-import { MemoryCache } from "./cache.ts";
+import { command } from "./command.ts";
+import { NodeProcess } from "./node_process.ts";
+import { SessionCache } from "./cache.ts";
 
 /** A node in this process, with the same methods as a {@linkcode NodeProcess}. */
 class LocalNode {
-  readonly cache: MemoryCache;
+  readonly cache: SessionCache;
   readonly #id: string;
 
   constructor(id: string, secret: string, sessionsMax: number) {
     this.#id = id;
-    this.cache = new MemoryCache(id, "127.0.0.1:0", { secret, sessionsMax });
+    this.cache = new SessionCache(id, "127.0.0.1:0", { secret, sessionsMax });
   }
 
   async command(line: string): Promise<void> {
@@ -28,7 +28,7 @@ class LocalNode {
 }
 
 /** Starts the nodes, and plays the story. All but the first have room for three sessions. */
-export async function playInMemory(secret: string): Promise<void> {
+export async function play(secret: string): Promise<void> {
   const one = new LocalNode("node-1", secret, 100);
   await using cache = one.cache;
   await cache.join([]);
