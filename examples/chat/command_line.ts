@@ -3,6 +3,9 @@
  * @module
  */
 
+import { parseArgs } from "node:util";
+import { parsePort } from "../support/parse_port.ts";
+
 /** The help text. */
 export const USAGE = `Usage: deno run --allow-net examples/chat/main.ts [options]
 
@@ -16,25 +19,25 @@ export type Command =
   | { readonly kind: "help" }
   | { readonly kind: "wrong"; readonly problem: string };
 
-/** Reads the arguments: `--port 8080` and `--port=8080` mean the same. */
+/** Reads the arguments. */
 export function readCommandLine(args: readonly string[]): Command {
-  let [hostname, port] = ["127.0.0.1", 8080];
-  const words = args.flatMap((arg) =>
-    /^--\w+=/.test(arg) ? [arg.split("=", 1)[0]!, arg.slice(arg.indexOf("=") + 1)] : arg
-  );
-  while (words.length > 0) {
-    const flag = words.shift()!;
-    if (flag === "--help" || flag === "-h") return { kind: "help" };
-    if (flag !== "--port" && flag !== "--hostname") return wrong(`Unknown argument: ${flag}`);
-    const value = words.shift();
-    if (value === undefined || value === "") return wrong(`Missing value of ${flag}`);
-    if (flag === "--hostname") hostname = value;
-    else if (/^\d{1,5}$/.test(value) && Number(value) <= 65_535) port = Number(value);
-    else return wrong(`Not a port: ${value}. It must be a number from 0 to 65535`);
+  try {
+    return parse(args);
+  } catch (error) {
+    return { kind: "wrong", problem: (error as Error).message };
   }
-  return { kind: "listen", hostname, port };
 }
 
-function wrong(problem: string): Command {
-  return { kind: "wrong", problem };
+function parse(args: readonly string[]): Command {
+  const { values: { hostname, port, help } } = parseArgs({
+    args: [...args],
+    options: {
+      hostname: { type: "string", default: "127.0.0.1" },
+      port: { type: "string", default: "8080" },
+      help: { type: "boolean", short: "h" },
+    },
+  });
+  if (help) return { kind: "help" };
+  if (hostname === "") throw new TypeError("Missing value of --hostname");
+  return { kind: "listen", hostname, port: parsePort(port) };
 }

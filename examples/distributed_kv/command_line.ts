@@ -4,6 +4,9 @@
  * @module
  */
 
+import { parseArgs } from "node:util";
+import { parsePort } from "../support/parse_port.ts";
+
 /** The help text. */
 export const USAGE = `Usage: deno run --allow-net examples/distributed_kv/main.ts <id> [<seed> ...] [options]
 
@@ -32,37 +35,45 @@ export type CommandLine =
 
 /** Reads the arguments. */
 export function readCommandLine(args: readonly string[]): CommandLine {
-  const words: string[] = [];
-  const options = new Map<string, string>();
-  for (let i = 0; i < args.length; i++) {
-    const arg = args[i]!;
-    if (arg === "--help" || arg === "-h") return { kind: "help" };
-    if (!arg.startsWith("--")) words.push(arg);
-    else if (!["--database", "--port", "--hostname", "--key"].includes(arg)) return wrong(`Unknown option: ${arg}`);
-    else if (args[i + 1] === undefined) return wrong(`Missing value of ${arg}`);
-    else options.set(arg, args[++i]!);
+  try {
+    return parse(args);
+  } catch (error) {
+    return { kind: "wrong", problem: (error as Error).message };
   }
-  const [id, ...seeds] = words;
-  if (id === undefined) return wrong("Missing the name of this node");
-  const seed = seeds.find((text) => !/^.+:\d{1,5}$/.test(text) || Number(text.split(":").at(-1)) > 65_535);
-  if (seed !== undefined) return wrong(`Not an address: ${seed}. It must be like 127.0.0.1:7001`);
-  const number = /\d{1,3}$/.exec(id);
-  const port = options.get("--port") ?? (number === null ? undefined : `${7_000 + Number(number[0])}`);
-  if (port === undefined) return wrong(`Missing --port: the id "${id}" does not end with a number`);
-  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) return wrong(`Not a port: ${port}. It must be 0 to 65535`);
-  const hostname = options.get("--hostname") ?? "127.0.0.1";
-  if (/^[0.:]+$/.test(hostname)) {
-    return wrong(`Other nodes cannot connect to ${hostname}: give the address of this computer`);
-  }
-  const key = options.get("--key");
-  if (key !== undefined && key.length < 32) return wrong("The key is too short: it must have at least 32 characters");
-  const database = options.get("--database");
-  if (database !== undefined && !/^postgres(ql)?:\/\//.test(database)) {
-    return wrong("Not a database: it must be like postgres://me:secret@localhost/kv");
-  }
-  return { kind: "run", id, seeds, hostname, port: Number(port), key, database };
 }
 
-function wrong(problem: string): CommandLine {
-  return { kind: "wrong", problem };
+function parse(args: readonly string[]): CommandLine {
+  const { values, positionals: [id, ...seeds] } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      database: { type: "string" },
+      port: { type: "string" },
+      hostname: { type: "string", default: "127.0.0.1" },
+      key: { type: "string" },
+      help: { type: "boolean", short: "h" },
+    },
+  });
+  const { database, hostname, key } = values;
+  if (values.help) return { kind: "help" };
+  if (id === undefined) throw new TypeError("Missing the name of this node");
+  const seed = seeds.find((text) => !/^.+:\d{1,5}$/.test(text) || Number(text.split(":").at(-1)) > 65_535);
+  if (seed !== undefined) throw new TypeError(`Not an address: ${seed}. It must be like 127.0.0.1:7001`);
+  if (/^[0.:]+$/.test(hostname)) {
+    throw new TypeError(`Other nodes cannot connect to ${hostname}: give the address of this computer`);
+  }
+  if (key !== undefined && key.length < 32) {
+    throw new RangeError("The key is too short: it must have at least 32 characters");
+  }
+  if (database !== undefined && !/^postgres(ql)?:\/\//.test(database)) {
+    throw new TypeError("Not a database: it must be like postgres://me:secret@localhost/kv");
+  }
+  const port = values.port === undefined ? defaultPort(id) : parsePort(values.port);
+  return { kind: "run", id, seeds, hostname, port, key, database };
+}
+
+function defaultPort(id: string): number {
+  const number = /\d{1,3}$/.exec(id);
+  if (number === null) throw new TypeError(`Missing --port: the id "${id}" does not end with a number`);
+  return 7_000 + Number(number[0]);
 }

@@ -3,6 +3,9 @@
  * @module
  */
 
+import { parseArgs } from "node:util";
+import { parsePort } from "../support/parse_port.ts";
+
 /** The help text. */
 export const USAGE = `Usage: deno run --allow-net examples/observer/main.ts [options]
 
@@ -17,29 +20,27 @@ export type Command =
   | { readonly kind: "help" }
   | { readonly kind: "wrong"; readonly problem: string };
 
-/** Reads the arguments: `--port 8000` and `--port=8000` mean the same. */
+/** Reads the arguments. */
 export function readCommandLine(args: readonly string[]): Command {
-  let port = 8000;
-  let cutAfterMs: number | undefined;
-  let isEmpty = false;
-  const words = args.flatMap((arg) => /^--\w+=/.test(arg) ? arg.split("=", 2) : arg);
-  while (words.length > 0) {
-    const flag = words.shift()!;
-    if (flag === "--help" || flag === "-h") return { kind: "help" };
-    if (flag === "--empty") {
-      isEmpty = true;
-      continue;
-    }
-    if (flag !== "--port" && flag !== "--cut") return wrong(`Unknown argument: ${flag}`);
-    const value = words.shift();
-    if (value === undefined || value === "") return wrong(`Missing value of ${flag}`);
-    if (!/^\d{1,5}$/.test(value) || Number(value) > 65_535) return wrong(`Not a number from 0 to 65535: ${value}`);
-    if (flag === "--port") port = Number(value);
-    else cutAfterMs = Number(value) * 1_000;
+  try {
+    return parse(args);
+  } catch (error) {
+    return { kind: "wrong", problem: (error as Error).message };
   }
-  return { kind: "run", port, cutAfterMs, isEmpty };
 }
 
-function wrong(problem: string): Command {
-  return { kind: "wrong", problem };
+function parse(args: readonly string[]): Command {
+  const { values: { port, cut, empty, help } } = parseArgs({
+    args: [...args],
+    options: {
+      port: { type: "string", default: "8000" },
+      cut: { type: "string" },
+      empty: { type: "boolean", default: false },
+      help: { type: "boolean", short: "h" },
+    },
+  });
+  if (help) return { kind: "help" };
+  if (cut !== undefined && !/^\d{1,5}$/.test(cut)) throw new RangeError(`Not a number of seconds: ${cut}`);
+  const cutAfterMs = cut === undefined ? undefined : Number(cut) * 1_000;
+  return { kind: "run", port: parsePort(port), cutAfterMs, isEmpty: empty };
 }

@@ -64,7 +64,11 @@ Deno.test("distributed_kv/main.ts: when the node of the store is killed, the nex
 Deno.test("distributed_kv/main.ts shows how to use it, and says what is wrong with its arguments", async () => {
   assertEquals(await runProgram("--allow-net", MAIN, "--help"), { code: 0, stdout: `${USAGE}\n`, stderr: "" });
   const { code, stderr } = await runProgram("--allow-net", MAIN, "node-1", "--prot", "1");
-  assertEquals({ code, stderr }, { code: 2, stderr: `Unknown option: --prot\n\n${USAGE}\n` });
+  assertEquals([code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)], [
+    2,
+    true,
+    true,
+  ]);
 });
 
 Deno.test({
@@ -88,7 +92,7 @@ Deno.test({
         [["node-1", "nowhere"], "Not an address: nowhere. It must be like 127.0.0.1:7001"],
         [["alice"], 'Missing --port: the id "alice" does not end with a number'],
         [["node-1", "--port", "99999"], "Not a port: 99999. It must be 0 to 65535"],
-        [["node-1", "--key"], "Missing value of --key"],
+        [["node-1", "--key"], "Option '--key <value>' argument missing"],
         [["node-1", "--key", "short"], "The key is too short: it must have at least 32 characters"],
         [["node-1", "--hostname", "::"], "Other nodes cannot connect to ::: give the address of this computer"],
         [["node-1", "--database", "kv.db"], "Not a database: it must be like postgres://me:secret@localhost/kv"],
