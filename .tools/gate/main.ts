@@ -1,24 +1,26 @@
 /**
- * The gate: everything that a change must pass, in one command, `deno task test`.
+ * Runs one half of the gate, which is everything that a change must pass: `check` for `deno task check`, or `test` for
+ * `deno task test`. With `smoke` it runs the benchmarks briefly instead, for `deno task bench:smoke`.
  *
- * It goes on after a failure, so that one run shows everything there is to put right. Two steps run at a time, and
- * then the tests, in parallel. At the end it names each step and each test that has failed. Its last line is
- * `N passed, N failed`: every test counts as one, and so does every other step.
- *
- * With `--smoke` it runs the benchmarks briefly instead, for `deno task bench:smoke`.
+ * It goes on after a failure, so that one run shows everything there is to put right. One step for each core runs at a
+ * time. At the end it names each step and each test that has failed. Its last line is `N passed, N failed`: every test
+ * counts as one, and so does every other step.
  *
  * @module
  */
 
 import { type Result, runDeno } from "./run_deno.ts";
-import { checkSteps, smokeSteps, type Step, testStep } from "./steps.ts";
+import { checkSteps, smokeSteps, type Step, testSteps } from "./steps.ts";
 import { countTests, failedTests, permissionSkips, type Tally } from "./tally.ts";
 
 const UNDECLARED = "A test file gets permissions only if it calls needs() of tests/support/permissions.ts, and must " +
   "not use them while it loads";
 
 /** How many steps run at a time, at most. */
-const STEPS_MAX = 2;
+const STEPS_MAX = navigator.hardwareConcurrency;
+
+/** What each argument runs. */
+const TASKS = new Map([["check", checkSteps], ["test", testSteps], ["smoke", smokeSteps]]);
 
 /** The failed steps, each followed by its failed tests. */
 const failures: string[] = [];
@@ -80,20 +82,21 @@ async function count(step: Step): Promise<void> {
   total.failed += failed;
 }
 
-const isSmoke = Deno.args.includes("--smoke");
+const stepsOf = TASKS.get(Deno.args[0] ?? "");
+if (stepsOf === undefined) throw new TypeError(`The argument must be one of ${[...TASKS.keys()].join(", ")}`);
 const directory = await Deno.makeTempDir();
-const steps = await (isSmoke ? smokeSteps : checkSteps)(directory);
-if (!isSmoke) console.log(`${steps.length + 1} steps; they take some minutes, the tests most of it`);
+const steps = await stepsOf(directory);
+console.log(`${steps.length} steps; each is printed when it ends`);
 const running = new Set<Promise<void>>();
-for (const step of steps) {
+for (const step of steps.filter(({ runsAlone }) => !runsAlone)) {
   while (running.size >= STEPS_MAX) await Promise.race(running);
   const counted = count(step).finally(() => running.delete(counted));
   running.add(counted);
 }
 await Promise.all(running);
-if (!isSmoke) {
-  console.log("tests: running");
-  await count(await testStep(directory));
+for (const step of steps.filter(({ runsAlone }) => runsAlone)) {
+  console.log(`${step.name}: running; this takes some minutes`);
+  await count(step);
 }
 // After a failure the generated modules stay, because the printed commands name them.
 if (failures.length > 0) console.log(`\nFailed:\n${indent(failures.join("\n"))}\n`);

@@ -95,7 +95,7 @@ export function withFullSpecifiers(text: string, imports: Readonly<Record<string
 
 /** The files as they are published, by their paths. */
 export async function pack(): Promise<Record<string, string>> {
-  // Another step of `deno task test` checks the types.
+  // `deno task check` checks the types.
   const { success, stderr } = await deno(ROOT, ["publish", "--dry-run", "--allow-dirty", "--no-check"]).output();
   const report = new TextDecoder().decode(stderr);
   if (!success) throw new Error(report);
