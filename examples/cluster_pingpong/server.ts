@@ -8,6 +8,7 @@
  * It listens on port 9002, unless you pass another as an argument (0 means any free port). It prints:
  *
  *     node-2 is listening on 127.0.0.1:9002
+ *     In another terminal: deno run --allow-net examples/cluster_pingpong/client.ts 9002
  *
  * Then it prints which nodes join and leave, until you press Ctrl-C.
  *
@@ -31,6 +32,9 @@ report();
 try {
   await node.join([]); // the first node has no seeds
   console.log(`node-2 is listening on ${node.addr}`);
+  console.log(
+    `In another terminal: deno run --allow-net examples/cluster_pingpong/client.ts ${node.addr.split(":").at(-1)}`,
+  );
   await interrupted();
 } catch (error) {
   if (!(error instanceof BindError)) throw error;

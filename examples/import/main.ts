@@ -39,11 +39,14 @@ const running = entities.at(Imports, `${path} ${versionOf(file)}`);
 if (!await running.start(path)) {
   console.log((await running.status()).kind === "done" ? "This file was imported before" : "Going on");
 }
+let shown = "";
 for (;;) {
   const { kind, step, error } = await running.status();
   if (kind === "done" || kind === "undone") break;
   const done = Number(/\d+$/.exec(step ?? "")?.[0] ?? 0);
-  console.log(`${Math.floor(100 * done / (file.size || 1))} %${error === undefined ? "" : `: ${error}`}`);
+  const progress = `${10 * Math.floor(10 * done / (file.size || 1))} %${error === undefined ? "" : `: ${error}`}`;
+  if (progress !== shown) console.log(progress);
+  shown = progress;
   await delay(100);
 }
 try {

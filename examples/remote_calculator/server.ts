@@ -8,6 +8,7 @@
  * It listens on port 8080, unless you pass another as an argument (0 means any free port). It prints:
  *
  *     Listening on 127.0.0.1:8080
+ *     In another terminal: deno run --allow-net examples/remote_calculator/client.ts 8080
  *
  * When you press Ctrl-C, it finishes the requests in progress and exits.
  *
@@ -31,6 +32,7 @@ const router = new MessageRouter().route(CalculatorProtocol, node.handler(calcul
 try {
   await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port }, router);
   console.log(`Listening on ${server.address.hostname}:${server.address.port}`);
+  console.log(`In another terminal: deno run --allow-net examples/remote_calculator/client.ts ${server.address.port}`);
   await interrupted();
   console.log("Closing");
 } catch (error) {

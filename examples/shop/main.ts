@@ -70,6 +70,7 @@ async function serve(request: Request): Promise<Response> {
   }
 }
 
-const onListen = ({ port }: Deno.NetAddr) => console.log(`The shop is open on port ${port}`);
+const onListen = ({ port }: Deno.NetAddr) =>
+  console.log(`The shop is open on port ${port}. Try: curl localhost:${port}/books`);
 await using _server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, serve);
 await interrupted();

@@ -1,5 +1,5 @@
 /**
- * People sign up, and confirm their address with a link in an email. The server may be down for days in between.
+ * People sign up, and confirm their address with a link in an e-mail. The server may be down for days in between.
  *
  * Run it, sign up, and open the link that it prints:
  *
@@ -48,6 +48,7 @@ async function serve(request: Request): Promise<Response> {
   return new Response(`${await signUp.result()}\n`);
 }
 
-const onListen = ({ port }: Deno.NetAddr) => console.log(`Sign up on port ${port}`);
+const onListen = ({ port }: Deno.NetAddr) =>
+  console.log(`Sign up on port ${port}: curl -X POST localhost:${port}/sign-ups -d ada@example.com`);
 await using _server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, serve);
 await interrupted();

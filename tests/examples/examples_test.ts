@@ -19,15 +19,18 @@ interface Scene {
 
 /** The examples whose header does not have their whole output. */
 const SCENES: readonly Scene[] = [
-  { programs: { "chat/main.ts": "Listening on" }, ports: [8080] },
+  { programs: { "chat/main.ts": "Join with: nc" }, ports: [8080] },
   {
-    programs: { "remote_calculator/server.ts": "Listening on", "remote_calculator/client.ts": "divide by zero" },
+    programs: { "remote_calculator/server.ts": "client.ts 8080", "remote_calculator/client.ts": "divide by zero" },
     ports: [8080],
   },
-  { programs: { "cluster_pingpong/server.ts": "listening", "cluster_pingpong/client.ts": "pong: 3" }, ports: [9002] },
+  {
+    programs: { "cluster_pingpong/server.ts": "client.ts 9002", "cluster_pingpong/client.ts": "pong: 3" },
+    ports: [9002],
+  },
   { programs: { "observer/main.ts": "Look at" }, ports: [8000] },
-  { programs: { "shop/main.ts": "The shop is open" }, ports: [8000] },
-  { programs: { "signup/main.ts": "Sign up" }, ports: [8000] },
+  { programs: { "shop/main.ts": "Try: curl" }, ports: [8000] },
+  { programs: { "signup/main.ts": "curl -X POST" }, ports: [8000] },
   { programs: { "import/main.ts": "%" } },
   { programs: { "queens/main.ts": "speed-up" } },
   { programs: { "distributed_kv/demo.ts": "That took" } },

@@ -42,6 +42,8 @@ posixTest(
     const lines = toLines(server.stdout).getReader();
     const { value: greeting = "" } = await lines.read();
     const port = /^Listening on 127\.0\.0\.1:(\d+)$/.exec(greeting)?.[1] ?? "";
+    const { value: advice } = await lines.read();
+    assertEquals(advice, `In another terminal: deno run --allow-net examples/remote_calculator/client.ts ${port}`);
     const expected = { code: 0, stdout: await promised(), stderr: "" };
     assertEquals(await run("client.ts", port), expected);
     assertEquals(await run("client.ts", port), expected);
