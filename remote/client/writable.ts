@@ -42,7 +42,9 @@ export function writableTo(addr: StreamedAddr): WritableStream<AnyMessage> {
       const about = { target: addr.id, messageType: typeOf(message) };
       const text = `Cannot send "${about.messageType}" to ${about.target}`;
       if (result === "refused") throw refusedMessage(about.target, about.messageType, undefined);
-      if (result === "full") throw new MailboxFullError(`${text}: too many messages are waiting`, about);
+      if (result === "full") {
+        throw new MailboxFullError(`${text}: too many messages are waiting; see sendBytesMax and maxWaiting`, about);
+      }
       throw new MailboxClosedError(`${text}: there is no connection`, about);
     },
     close: async () => {
