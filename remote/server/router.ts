@@ -118,6 +118,8 @@ export class Routes {
   node: string | undefined;
   /** Handles messages that match no route. */
   fallback: DefaultRoute | undefined;
+  /** How many names were removed so far. */
+  removals = 0;
   readonly #byTarget: Map<string, Map<string, Route>> = new Map();
   // Sets make removal cheap: thousands of actors may handle the same message, and each may end at any time.
   readonly #byMessage: Map<string, Set<Route>> = new Map();
@@ -145,6 +147,7 @@ export class Routes {
     const routes = this.#byTarget.get(name);
     this.#byTarget.delete(name);
     this.#last = undefined;
+    this.removals++;
     for (const [messageType, route] of routes ?? []) {
       const same = this.#byMessage.get(messageType)!;
       same.delete(route);

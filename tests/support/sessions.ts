@@ -22,6 +22,7 @@ export class ClientStage {
       refused: (tell, target, { code }) => log(`${tell} for ${target}: ${code}`),
       fewerOpen: () => {},
       roomFor: (target) => this.onRoom(target),
+      forgot: (target) => log(`forgot ${target}`),
       room: () => this.onRoom("all"),
       goodbye: () => log("goodbye"),
       stray: ({ correlationId, fault }) => log(`stray ${correlationId}${fault === undefined ? "" : ` ${fault.code}`}`),
