@@ -170,7 +170,7 @@ Deno.test("thousands of connections that never end their handshake keep no membe
   await two.join(["one:7000"]);
   assertEquals(node.members.map(({ id }) => id), ["one", "two"]);
   assertLess(grown, 32 * MIB);
-  // All but the last 128 were closed to make room.
+  // All but the last 512 were closed to make room.
   assertEquals(await flood[0]!.read().catch(lostIsEnded), undefined);
   for (const connection of flood) connection.close();
 });

@@ -1,8 +1,10 @@
-import { assertEquals, assertGreaterOrEqual } from "@std/assert";
-import { MemoryNetwork } from "../../../remote/mod.ts";
+import { assertEquals, assertGreaterOrEqual, assertLess } from "@std/assert";
+import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
+import { MemoryNetwork, RemoteClient } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { Stranger } from "../../security/stranger.ts";
 import { Office } from "../../support/desk.ts";
+import { FileService } from "../../support/file_service.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 
@@ -48,4 +50,33 @@ Deno.test("a client that ignores a reconnect request gets its acknowledgements b
     if (next.targetActor === "desk") credits.push(next.credit?.accepted);
   }
   assertEquals([office.notes, credits], [[7], [1]]);
+});
+
+Deno.test("500 clients that connect at the same moment are all admitted", async () => {
+  const service = new FileService();
+  const server = await service.serve();
+  service.sim.setDelay([40, 40]);
+  const connectAll = (process: SimulatedProcess) =>
+    Promise.all(Array.from({ length: 500 }, () => RemoteClient.connect("server:7000", process)));
+  await service.sim.start("clients", connectAll);
+  assertEquals(server.connections, 500);
+});
+
+Deno.test("a handshake's timeout allows for a busy server, and still drops a silent client", async () => {
+  for (const [turnMs, least, most] of [[0, 5_000, 5_100], [1_000, 15_000, 18_000]]) {
+    const service = new FileService();
+    const { sim } = service;
+    await service.serve();
+    const silent = await sim.start("client", ({ transport }) => transport.connect({ hostname: "server", port: 7_000 }));
+    await sim.advance(10);
+    const began = sim.now;
+    let isDropped = false;
+    silent.read().then(() => isDropped = true);
+    while (!isDropped) {
+      if (turnMs > 0) sim.pause("server", turnMs);
+      await sim.advance(turnMs + 10);
+    }
+    assertGreaterOrEqual(sim.now - began + 10, least);
+    assertLess(sim.now - began, most);
+  }
 });

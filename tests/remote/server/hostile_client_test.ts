@@ -226,9 +226,9 @@ Deno.test("a flood of silent connections does not lock out a real client", async
   await using office = await Office.open();
   const flood: RawPeer[] = [];
   try {
-    for (let n = 0; n < 500; n++) flood.push(await RawPeer.connect(office.port));
+    for (let n = 0; n < 600; n++) flood.push(await RawPeer.connect(office.port));
     await expectServing(office);
-    // All but the last 128 were closed to make room.
+    // All but the last 512 were closed to make room.
     await flood[0]!.closed();
   } finally {
     for (const peer of flood) peer.close();

@@ -5,6 +5,7 @@ import { TcpListener, tcpTransport } from "../../../remote/transport/tcp.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { needs } from "../../support/permissions.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 
 needs("net");
 
@@ -63,7 +64,8 @@ Deno.test("tcp: the read buffer starts small and grows with traffic", ON_DENO, a
   for (const end of [client, server!, listener]) end.close();
 });
 
-Deno.test("tcp: an accept that fails is tried again after a while, and a close ends the wait", ON_DENO, async () => {
+Deno.test("tcp: an accept that fails is logged once and tried again, and a close ends the wait", ON_DENO, async () => {
+  using log = recordLog();
   const clock = new ManualClock();
   let tries = 0;
   const broken = {
@@ -78,6 +80,8 @@ Deno.test("tcp: an accept that fails is tried again after a while, and a close e
   const accepting = listener.accept();
   await clock.advance(1_000);
   assert(tries > 10 && tries <= 100, `${tries} tries in a second`);
+  assertEquals(log.records.map(({ code }) => code), ["accept-failed"]);
+  assert(log.records[0]!.message.includes("Too many open files"));
   listener.close();
   assertEquals(await accepting, undefined);
 });
