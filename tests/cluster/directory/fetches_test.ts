@@ -67,3 +67,33 @@ pure(
     assertEquals(fetches.hasCaughtUp(isKnown, 20 + CATCH_UP_MAX_MS), true);
   },
 );
+
+pure("only entries that get closer to the wanted version prolong a join", () => {
+  const fetches = new Fetches();
+  const endAfter = (id: string, version: number, now: number) => (fetches.reached(id, version, now), fetches.nextAt);
+  fetches.join(true);
+  fetches.synced(WANTED, 0);
+  assertEquals(endAfter("b", 2, 100), 100 + CATCH_UP_MAX_MS);
+  // A refetch, the last page, and a node that joined later.
+  for (const [id, version] of [["b", 1], ["b", 2], ["a", 3], ["c", 1]] as const) {
+    assertEquals(endAfter(id, version, 200), 100 + CATCH_UP_MAX_MS);
+  }
+  assertEquals(endAfter("b", 3, 300), 300 + CATCH_UP_MAX_MS);
+});
+
+pure("pages grow again after a pause of any length, and ever more rarely while larger ones are lost", () => {
+  const fetches = new Fetches();
+  function pagesUntilGrowth(retries: number): number {
+    for (let n = 0; n <= retries; n++) fetches.start("a", 0);
+    const small = fetches.bytesMaxOf("a");
+    let pages = 0;
+    for (; fetches.bytesMaxOf("a") === small; pages++) fetches.received("a", "a");
+    return pages;
+  }
+  assertEquals([pagesUntilGrowth(5), pagesUntilGrowth(1), pagesUntilGrowth(1)], [1, 16, 256]);
+  // A join does not wait for so many small pages.
+  fetches.join(true);
+  fetches.synced(WANTED, 0);
+  fetches.reached("a", 1, 100);
+  assertEquals(fetches.nextAt, CATCH_UP_MAX_MS);
+});
