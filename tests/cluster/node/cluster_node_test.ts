@@ -459,3 +459,11 @@ Deno.test("ClusterNode accepts padded addresses and string ports, and quotes oth
     'Cannot use maxEntries "100": it must be a number',
   );
 });
+
+Deno.test("join() succeeds if lookup returns one address, whether that or the name leads to the seed", async () => {
+  for (const host of ["10.0.0.1", "shop"]) {
+    await using cluster = new Cluster();
+    await cluster.run(cluster.node("a", { host }).join([]));
+    await cluster.run(cluster.node("b", { lookup: () => Promise.resolve(["10.0.0.1"]) }).join(["shop:7000"]), 1_000);
+  }
+});
