@@ -98,6 +98,7 @@ export namespace cinema {
     digest?: IDigest | null | undefined;
     state?: IState | null | undefined;
     refusal?: IGossipRefusal | null | undefined;
+    drainMs?: number | null | undefined;
   }
   /** A message: see the schema. */
   class Packet implements IPacket {
@@ -112,6 +113,7 @@ export namespace cinema {
     digest: Digest | null;
     state: State | null;
     refusal: GossipRefusal | null;
+    drainMs: number;
     static encode(message: IPacket, writer?: Writer): Writer;
     static decode(reader: Reader | Uint8Array, length?: number): Packet;
   }

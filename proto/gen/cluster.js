@@ -550,6 +550,7 @@ export const cinema = $root.cinema = (() => {
         Packet.prototype.digest = null;
         Packet.prototype.state = null;
         Packet.prototype.refusal = null;
+        Packet.prototype.drainMs = 0;
 
         let $oneOfFields;
 
@@ -586,6 +587,8 @@ export const cinema = $root.cinema = (() => {
                 $root.cinema.State.encode(message.state, writer.uint32(74).fork(), _depth + 1).ldelim();
             if (message.refusal != null && $Object.hasOwnProperty.call(message, "refusal"))
                 $root.cinema.GossipRefusal.encode(message.refusal, writer.uint32(82).fork(), _depth + 1).ldelim();
+            if (message.drainMs != null && $Object.hasOwnProperty.call(message, "drainMs") && message.drainMs !== 0)
+                writer.uint32(88).uint32(message.drainMs);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -689,6 +692,15 @@ export const cinema = $root.cinema = (() => {
                             break;
                         message.refusal = $root.cinema.GossipRefusal.decode(reader, reader.size(), $undefined, _depth + 1, message.refusal);
                         message.body = "refusal";
+                        continue;
+                    }
+                case 11: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.drainMs = value;
+                        else
+                            delete message.drainMs;
                         continue;
                     }
                 }

@@ -1,5 +1,6 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { type ClusterNode, JoinError, NoActorError } from "../../cluster/mod.ts";
+import { assert, assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
+import { ClusterNode, JoinError, NoActorError } from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
 import { ConnectionLostError } from "../../remote/mod.ts";
 import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
@@ -190,4 +191,40 @@ Deno.test("all nodes of a cluster can leave concurrently", async () => {
   const start = cluster.clock.now();
   await cluster.run(Promise.all(nodes.map((node) => node.leave())));
   assert(cluster.clock.now() - start < 5_000, `It took ${cluster.clock.now() - start} ms`);
+});
+
+Deno.test("callers wait for a leaving node as long as its timeout, and 10 s if it has none", async () => {
+  for (const [timeout, lastsMs] of [[60_000, 60_000], [Infinity, 10_000]] as const) {
+    await using cluster = new Cluster();
+    const [a, b] = await stage(cluster);
+    b.register("inbox", cluster.desk(), DeskProtocol);
+    await cluster.known(a, "inbox");
+    const slow = cluster.at(a, "desk").send({ type: "wait", gate: "go" }, { timeout: Infinity });
+    const endless = cluster.at(a, "inbox").send({ type: "wait", gate: "never" }, { timeout: Infinity });
+    const lost = assertRejects(() => endless, ConnectionLostError);
+    await cluster.clock.advance(100);
+    const left = b.leave({ timeout });
+    await cluster.clock.advance(lastsMs - 500);
+    cluster.gates.open("go");
+    assertEquals(await cluster.run(slow), "go");
+    await cluster.run(Promise.all([left, lost]), 1_000);
+  }
+});
+
+Deno.test("leave() does not wait for the gossip connection of a member that has vanished", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const start = (host: string) =>
+    sim.start(host, async (process) => {
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join(["a:7000"]);
+      return node;
+    });
+  const a = await start("a");
+  await start("b");
+  await sim.advance(3_000);
+  sim.crash("b", { isFast: false });
+  await sim.advance(30_000);
+  const startedAt = sim.now;
+  await sim.run(a.leave());
+  assertLess(sim.now - startedAt, 2_500);
 });

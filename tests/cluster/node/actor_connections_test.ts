@@ -34,7 +34,7 @@ class Stage implements AsyncDisposable {
   readonly #servers: RemoteServer[] = [];
 
   constructor() {
-    this.connections = new ActorConnections(({ id }) => {
+    this.connections = new ActorConnections(this.clock, ({ id }) => {
       this.opened++;
       const options = { hostname: id, port: 1, transport: this.#network, clock: this.clock, node: new LocalNode("a") };
       return openClient(new Dialler(options, undefined), options, id);
