@@ -107,3 +107,18 @@ Deno.test("a worker stops borrowing shards for as long as its steps have been fa
 Deno.test("a CPU-saturated worker reports no capacity to borrow shards", PURE, () => {
   assertEquals([permitsOf().room, permitsOf({ isBehind: true }).room], [1, 0]);
 });
+
+Deno.test("a worker is full from the beginning of the last attempt that found a free permit", PURE, () => {
+  const permits = permitsOf({ maxSteps: 2 });
+  for (const at of [100, 200]) {
+    permits.request("new", TASK);
+    assertEquals(permits.fullMs(at), 0);
+    permits.began(at);
+  }
+  permits.request("new", TASK);
+  permits.count({ beganAt: 100, endedAt: 300, isRetry: false, hasFailed: false });
+  assertEquals(permits.changedAt, 300);
+  permits.release(TASK);
+  permits.began(310);
+  assertEquals([permits.fullMs(500), permits.changedAt], [300, 310]);
+});
