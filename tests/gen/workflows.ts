@@ -55,6 +55,7 @@ await import("../src/durable/workflow/run/shard_drain_test.ts");
 await import("../src/durable/workflow/run/slot_state_test.ts");
 await import("../src/durable/workflow/run/variables_test.ts");
 await import("../src/durable/workflow/run/waking_test.ts");
+await import("../src/durable/workflow/run/weight_test.ts");
 await import("../src/durable/workflow/steps/attempt_waits_test.ts");
 await import("../src/durable/workflow/steps/pending_steps_test.ts");
 await import("../src/durable/workflow/steps/sends_test.ts");

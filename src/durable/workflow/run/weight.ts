@@ -1,0 +1,47 @@
+/**
+ * Estimates the heap that a workflow's values take, from their JSON and before they are decoded.
+ *
+ * The unit of _weight_ is one character of plain text, which takes two bytes: one as JSON, and one as a value. Objects
+ * and arrays take up to ten times as much for each character, so their length alone would admit too many of them.
+ *
+ * @module
+ */
+
+import { LARGE_LENGTH } from "../../common/limits.ts";
+import { bulkLength } from "../../host/memory_pressure.ts";
+
+/** What each comma, and each object or array, adds to the weight of JSON. */
+const EXTRA_WEIGHT = { comma: 8, container: 24 } as const;
+
+/** The weight that takes half of the heap, in multiples of `bulkLength()`. */
+const HALF_HEAP_BULKS = 8;
+
+const CODES = { quote: 0x22, comma: 0x2c, bracket: 0x5b, backslash: 0x5c, brace: 0x7b } as const;
+
+/** The weight that takes half of this process's heap. */
+export function halfHeapWeight(): number {
+  return HALF_HEAP_BULKS * bulkLength();
+}
+
+/** How much more than its length an encoded value weighs. Small values are not worth a scan, and add nothing. */
+export function extraWeightOf(json = ""): number {
+  if (json.length < LARGE_LENGTH) return 0;
+  let extra = 0;
+  for (let at = 0; at < json.length; at++) {
+    const code = json.charCodeAt(at);
+    if (code === CODES.quote) at = endOfString(json, at);
+    else if (code === CODES.comma) extra += EXTRA_WEIGHT.comma;
+    else if (code === CODES.bracket || code === CODES.brace) extra += EXTRA_WEIGHT.container;
+  }
+  return extra;
+}
+
+/** The index of the quote that closes the JSON string which opens at `start`. */
+function endOfString(json: string, start: number): number {
+  for (let end = json.indexOf('"', start + 1); end >= 0; end = json.indexOf('"', end + 1)) {
+    let backslashes = 0;
+    while (json.charCodeAt(end - 1 - backslashes) === CODES.backslash) backslashes++;
+    if (backslashes % 2 === 0) return end;
+  }
+  return json.length;
+}
