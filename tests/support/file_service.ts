@@ -5,7 +5,7 @@ import {
   type BindOptions,
   type ConnectOptions,
   json,
-  type MessageRouter,
+  MessageRouter,
   type Protocol,
   protocol,
   RemoteClient,
@@ -63,13 +63,17 @@ export class FileService {
   readonly sim: Simulation = new Simulation({ seed: 1 });
   /** The marks of the messages that the actors have handled. */
   readonly seen: number[] = [];
+  /** The routes of the server, which a test may add to before it starts. */
+  readonly router: MessageRouter = new MessageRouter();
+  /** The node "server", once {@linkcode FileService.cluster} has started it. */
+  node!: ClusterNode;
   #system!: ActorSystem;
 
   /** Starts a plain server. */
-  serve(options?: Partial<BindOptions>, router?: MessageRouter): Promise<RemoteServer> {
+  serve(options?: Partial<BindOptions>): Promise<RemoteServer> {
     return this.sim.start("server", async (process) => {
       this.#system = new ActorSystem(process);
-      const server = await RemoteServer.bind(process.addr, { ...process, ...options }, router);
+      const server = await RemoteServer.bind(process.addr, { ...process, ...options }, this.router);
       for (const name of ["one", "two"]) server.register(name, this.spawn(), FilesProtocol);
       return server;
     });
@@ -86,6 +90,9 @@ export class FileService {
       this.#system = new ActorSystem(process);
       const node = new ClusterNode(process.host, process.addr, { ...process, ...server });
       for (const name of ["one", "two"]) node.register(name, this.spawn(), FilesProtocol);
+      this.node = node;
+      await node.startServer(undefined, this.router);
+      node.registerActor("routed", "actor");
       await node.join([]);
     });
     return await this.sim.start("client", async (process) => {

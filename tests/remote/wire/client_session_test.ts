@@ -246,3 +246,16 @@ Deno.test({
     assertEquals(window.takeUnacknowledged(0), [{ item: 100_000, isWritten: false }]);
   },
 });
+
+Deno.test("an ask that has timed out counts as in flight until it is acknowledged or the connection is lost", () => {
+  const stage = new ClientStage();
+  const window = stage.session.windowOf("a");
+  for (const text of ["first", "second"]) stage.ask(text);
+  window.askTimedOut(1);
+  assertEquals(window.hasTimedOutAsk, true);
+  stage.receive({ targetActor: "a", credit: { accepted: 1, messages: 33, bytes: 262_144 } });
+  assertEquals(window.hasTimedOutAsk, false);
+  window.askTimedOut(2);
+  stage.lose();
+  assertEquals(window.hasTimedOutAsk, false);
+});
