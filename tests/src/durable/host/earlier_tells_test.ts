@@ -3,6 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask } from "../../../../mod.ts";
 import { EarlierTells } from "../../../../src/durable/host/earlier_tells.ts";
+import { QUEUED_DELIVERIES_MAX } from "../../../../src/durable/host/limits.ts";
+import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
@@ -14,7 +16,7 @@ class Order extends DurableMethodActor<{ events: string[] }> {
   place({ ms }: { ms: number }, ctx: DurableContextOf<Order>): void {
     ctx.runLater(ms, { type: "expire" });
   }
-  paid(): void {
+  paid(_: { receipt?: string | undefined }): void {
     this.state.events.push("paid");
   }
   expire(): void {
@@ -28,8 +30,8 @@ class Payment extends DurableMethodActor<{ isNoted?: boolean }> {
   note(): void {
     this.state.isNoted = true;
   }
-  pay(_: object, ctx: DurableContextOf<Payment>): void {
-    ctx.tell(Orders, ctx.key, { type: "paid" });
+  pay({ receipt }: { receipt?: string }, ctx: DurableContextOf<Payment>): void {
+    ctx.tell(Orders, ctx.key, { type: "paid", receipt });
   }
 }
 const Orders = entity<Order>("order");
@@ -148,6 +150,78 @@ Deno.test("a timer does not wait for an unreachable shard whose commit in doubt 
   assertEquals(timers, []);
 });
 
+/** Orders whose deadline passes while the shard that has tells for some of them cannot be claimed. */
+async function ordersThatWait(
+  tell: (entities: Entities, refuse: (key: string) => void, clock: ManualClock) => Promise<unknown>,
+) {
+  using _ = recordLog();
+  const clock = new ManualClock(1_000);
+  const server = new RestartingStore(clock, 1);
+  const shared = sharedStoreOf(server.store, clock);
+  const unlocked = Promise.withResolvers<void>();
+  let isLocked = false;
+  const locked = sharedStoreOf(
+    interceptedStore(server.store, {
+      call: (call, name) => isLocked && name === "take" ? unlocked.promise.then(call) : call(),
+    }),
+    clock,
+  ).shard("payment", 0);
+  const shardAt = shared.shard.bind(shared);
+  shared.shard = (name, index) => name === "payment" ? locked : shardAt(name, index);
+  const refused = new Set<string>();
+  const store = interceptedStore(onlyShared(shared), {
+    commit: (commit, { actors }) =>
+      [...refused].some((key) => actors.has(`order/${key}`))
+        ? Promise.resolve({ kind: "refused", error: new Error("No space") })
+        : commit(),
+  });
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  entities.host(Orders, () => new Order({ events: [] }));
+  entities.host(Payments, () => new Payment({}));
+  const keys = ["a", "b", "c"];
+  for (const key of keys) await ask(entities.at(Orders, key)).place({ ms: 20_000 });
+  await tell(entities, (key) => refused.add(key), clock);
+  await clock.advance(2_000);
+
+  server.restart();
+  isLocked = true;
+  await clock.advance(10_000);
+  refused.clear();
+  await clock.advance(15_000);
+  const loaded = await Promise.all(keys.map((key) => shared.shard("order", 0).load(`order/${key}`)));
+  unlocked.resolve();
+  await clock.advance(60_000);
+  return keys.filter((_, at) => loaded[at]!.timers.length > 0);
+}
+
+Deno.test("only the timers of its receivers wait for a lost shard", async () => {
+  const waiting = await ordersThatWait((entities, refuse) => (refuse("a"), ask(entities.at(Payments, "a")).pay()));
+  assertEquals(waiting, ["a"]);
+});
+
+Deno.test("a timer waits for a lost shard whose outbox had no memory left for its tells", async () => {
+  const waiting = await ordersThatWait(async (entities, refuse, clock) => {
+    ["a", "b"].forEach(refuse);
+    // These fill the memory for retries.
+    for (let n = 0; n < 17; n++) await ask(entities.at(Payments, "a")).pay({ receipt: "x".repeat(1_000_000) });
+    await clock.advance(1_000);
+    await ask(entities.at(Payments, "b")).pay();
+  });
+  assertEquals(waiting, ["a", "b"]);
+});
+
+Deno.test("handled() waits only for the shards that have tells for the actor or its kind, and opens all", async () => {
+  const tells = new EarlierTells();
+  const opened: string[] = [];
+  const expect = (id: string, receiver: string, opening: Promise<void>) =>
+    tells.expect(id, () => (opened.push(id), opening), new Set([receiver]));
+  expect("locked", "invoice", new Promise(() => {}));
+  expect("free", "order/a", Promise.resolve());
+  await tells.handled("order/a", 0);
+  assertEquals([opened, tells.exist("order/b", 0), tells.exist("invoice/b", 0)], [["locked", "free"], false, true]);
+});
+
 Deno.test("handled() opens a shard again that is lost while it is being opened", async () => {
   const tells = new EarlierTells();
   let reopened = 0;
@@ -156,4 +230,20 @@ Deno.test("handled() opens a shard again that is lost while it is being opened",
   tells.expect("payment/0", () => Promise.resolve(reopened++));
   await handled;
   assertEquals([reopened, tells.exist("order/a", 0)], [1, false]);
+});
+
+Deno.test("an outbox counts an actor as a receiver while only its own scan has tells for it", async () => {
+  const clock = new ManualClock();
+  const outbox = new Outbox({
+    ...{ clock, timers: clock, shard: undefined, busy: undefined, probe: undefined, emit: () => {} },
+    store: { tells: () => new Promise(() => {}) },
+    isHosted: () => true,
+    deliver: () => Promise.resolve(),
+  });
+  outbox.add(
+    Array.from({ length: QUEUED_DELIVERIES_MAX + 1 }, (_, n) => ({ position: 1, n, target: "order/a", text: "{}" })),
+  );
+  await clock.settle();
+  assertEquals([outbox.size, outbox.receivers], [0, ["order/a"]]);
+  outbox.close();
 });
