@@ -244,6 +244,43 @@ Deno.test("compact() names the projections that block it, and a later projection
     assertEquals(events, [{ kind: "projection-incomplete", name: "late", entity: "kept", actors: 1 }]);
   }));
 
+Deno.test("a projection that is imported into a used store gets a deleted actor's events, and reports its gaps once", () =>
+  inFolder(async (folder) => {
+    await using source = await SqliteStore.open(`${folder}/source.db`, { durability: "crash" });
+    await live(source, async (entities) => {
+      await entities.project("report", Kept, Balance, () => {}).caughtUp();
+    });
+    await live(source, async (entities) => {
+      await entities.at(Kept, "ada").send(add(1));
+      await entities.at(Kept, "ada").send({ type: "close", to: "bob" });
+    });
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await live(store, async (entities) => {
+      await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "eve").send(add(1))));
+      await store.compact();
+      await entities.at(Kept, "eve").send(add(1));
+    });
+    await store.import(source.export());
+    // This is how the store marks a projection that starts over.
+    assertEquals(await engineOf(store).cursor("report"), -1);
+    assertEquals((await store.compact()).heldBackBy, ["report"]);
+
+    const ofAda: string[] = [];
+    const events = await live(store, async (entities) => {
+      const events = Array.fromAsync(entities.events);
+      for (const _ of ["imported", "resumed"]) {
+        await using report = entities.project("report", Kept, Balance, (all) => {
+          for (const { key, event } of all) if (key === "ada") ofAda.push(event.type);
+        });
+        await report.caughtUp();
+      }
+      await entities.close();
+      return (await events).filter(({ kind }) => kind !== "committed");
+    });
+    assertEquals(ofAda, ["added", "~deleted"]);
+    assertEquals(events, [{ kind: "projection-incomplete", name: "report", entity: "kept", actors: 1 }]);
+  }));
+
 test("retireProjection() stops a running projection, and one with the same name starts from the beginning", async () => {
   await live(new MemoryStore(), async (entities) => {
     let count = 0;
