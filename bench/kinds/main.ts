@@ -16,6 +16,14 @@ import { table } from "../peers/table.ts";
 
 const PROGRAM = "bench/kinds/replica.ts";
 
+/** How the calls of a replica have fared. `errors` counts the failed calls by the text of their error. */
+interface Calls {
+  readonly count: number;
+  readonly failed: number;
+  readonly slowestMs: number;
+  readonly errors: Record<string, number>;
+}
+
 /** A running `replica.ts`. `await using` ends it without a handover. */
 class Replica implements AsyncDisposable {
   readonly #child: Deno.ChildProcess;
@@ -73,7 +81,8 @@ async function measure(checkout: string, kinds: number): Promise<Record<string, 
   await coming.ask("shards");
   const closeMs = await leaving.ask("close");
   await settled(coming);
-  const { count, failed, slowestMs } = await staying.ask<Record<"count" | "failed" | "slowestMs", number>>("calls");
+  const { count, failed, slowestMs, errors } = await staying.ask<Calls>("calls");
+  for (const [error, times] of Object.entries(errors)) console.error(`${kinds} kinds: ${times} failed with ${error}`);
   return {
     ...alone,
     "a replacement: close(), ms": closeMs,

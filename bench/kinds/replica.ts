@@ -24,7 +24,7 @@ for (const kind of kinds) entities.host(kind, { idleTimeout: 1_000 });
 const page = observer(entities.system, { history: false });
 const shardCount = (): number => durableStoresOf(entities.system).views[0]!.shardCount;
 const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1_000;
-const calls = { count: 0, failed: 0, slowestMs: 0 };
+const calls = { count: 0, failed: 0, slowestMs: 0, errors: {} as Record<string, number> };
 let isCalling = false;
 
 /** The least CPU time of some requests. The pause outlasts the observer's cache. */
@@ -43,10 +43,15 @@ async function costOf(path: string): Promise<number> {
   return least;
 }
 
+function noteFailure(error: unknown): void {
+  calls.failed++;
+  calls.errors[`${error}`] = (calls.errors[`${error}`] ?? 0) + 1;
+}
+
 async function call(): Promise<void> {
   while (isCalling) {
     const [kind, startedAt] = [kinds[Math.floor(Math.random() * kinds.length)]!, performance.now()];
-    await entities.at(kind, crypto.randomUUID()).start().catch(() => calls.failed++);
+    await entities.at(kind, crypto.randomUUID()).start().catch(noteFailure);
     calls.count++;
     calls.slowestMs = Math.max(calls.slowestMs, performance.now() - startedAt);
     await delay(50);
