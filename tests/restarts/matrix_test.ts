@@ -15,7 +15,7 @@ import { tableOf } from "./table.ts";
 needs("net");
 
 /** The pipes of other runtimes, and of a Deno older than the table's, take other numbers of microtasks. */
-const isExact = (globalThis.Deno?.version.deno ?? "").localeCompare("2.9", "en", { numeric: true }) >= 0;
+const isExact = (globalThis.Deno?.version.deno ?? "").localeCompare("2.9.6", "en", { numeric: true }) >= 0;
 
 /** The part of a table that holds on every runtime: not the counts of items, and not the pipes at the limit. */
 function portable(lines: string[]): string[] {
