@@ -17,14 +17,18 @@ needs("net");
 /** The pipes of other runtimes, and of a Deno older than the table's, take other numbers of microtasks. */
 const isExact = (globalThis.Deno?.version.deno ?? "").localeCompare("2.9.6", "en", { numeric: true }) >= 0;
 
-/** The part of a table that holds on every runtime: not the counts of items, and not the pipes at the limit. */
+/** Six transforms exceed the wait on Node.js and Bun, and a burst with `preventCancel` trips a bug of Node.js 26. */
+const NOT_PORTABLE = /^6 transforms|^preventCancel.*burst/;
+
+/** The part of a table that holds on every runtime, without the counts of items. */
 function portable(lines: string[]): string[] {
-  return lines.filter((line) => !line.startsWith("6 transforms")).map((line) => line.replaceAll(/(?<=\w) \d+ */g, " "));
+  return lines.filter((line) => !NOT_PORTABLE.test(line)).map((line) => line.replaceAll(/(?<=\w) \d+ */g, " "));
 }
 
 async function assertTable(rows: ReadonlyMap<string, Row>, table: string): Promise<void> {
   const comparable = (lines: string[]) => isExact ? lines : portable(lines);
-  const [actual, expected] = [comparable(await tableOf(rows)), comparable(table.trim().split("\n"))];
+  const played = new Map([...rows].filter(([name]) => isExact || !NOT_PORTABLE.test(name)));
+  const [actual, expected] = [comparable(await tableOf(played)), comparable(table.trim().split("\n"))];
   const only = (lines: string[], others: string[]) => lines.filter((line) => !others.includes(line)).join("\n");
   assertEquals(only(actual, expected), only(expected, actual));
 }
