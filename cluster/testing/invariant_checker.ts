@@ -41,7 +41,8 @@ export class InvariantChecker {
   /** Healthy members that were declared down. */
   readonly falseDowns: FalseDown[] = [];
   readonly #options: InvariantCheckerOptions;
-  // By subject, status and observer: when the observer first said so since the last fault of the subject.
+  // The time at which each observer first reported a status for a node, since that node's last fault. The outer key is
+  // the node's id with the status, and the inner key is the observer's name.
   readonly #firstAt: Map<string, Map<string, number>> = new Map();
   // When each run of a node started, by its id and uid.
   readonly #starts: Map<string, number> = new Map();

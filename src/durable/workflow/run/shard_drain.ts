@@ -24,7 +24,7 @@ import type { StepsHost } from "../steps/steps_host.ts";
 export interface ShardDrainActions {
   /** Wakes the runs in memory, so that they recheck whether the shard is draining. */
   wakeRuns(): void;
-  /** Reloads the evicted workflows that may hold a queue slot. */
+  /** Reloads the parked workflows that may hold a queue slot. */
   wakeParked(): void;
   postpone(key: string): void;
   standAside(key: string): void;

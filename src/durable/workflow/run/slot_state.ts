@@ -33,7 +33,7 @@ export type SlotOccurrence =
   | { readonly type: "gotPass" }
   /** The run has read the stored slot state and `Progress.onPassAs` from the journal. */
   | { readonly type: "read"; readonly work: WorkState | undefined; readonly onPassAs: number | undefined }
-  /** The run stops or is evicted, which ends its pass (in-memory queue slot). */
+  /** The run stops or is parked, which ends its pass (in-memory queue slot). */
   | { readonly type: "runLeft" }
   /** The job is about to end, and has handed its in-memory queue slot to the next job. */
   | { readonly type: "returnedPass" }
