@@ -97,7 +97,15 @@ Deno.test("one huge history does not park the other jobs of its kind", async () 
   assertEquals(app.executions, 9);
 });
 
-Deno.test("small jobs add no weight, and stay loaded while the large jobs of their kind are heavy", async () => {
+Deno.test("small jobs add no weight to their kind", async () => {
+  await using app = await open();
+  app.host("job", { maxSteps: 1 });
+  await app.start("job", 30, TEXT.slice(0, 7_000), "small");
+  await app.start("job", FITTING, TRACK, "large");
+  assertEquals(app.counts("job").parked, 0);
+});
+
+Deno.test("small jobs stay loaded while the large jobs of their kind are heavy", async () => {
   await using app = await open();
   app.host("job", { maxSteps: FITTING + 1 });
   await app.start("job", FITTING + 1, TRACK, "large");
@@ -155,10 +163,23 @@ function watchBacklogs() {
     takeSeat.call(this);
   };
   return {
+    weight: () => backlogs.values().reduce((sum, { weight }) => sum + weight, 0),
     totals: () => [...backlogs].map(({ runs, weight, seatedWeight }) => runs + weight + seatedWeight),
     [Symbol.dispose]: () => void (WorkflowBacklog.prototype.takeSeat = takeSeat),
   };
 }
+
+Deno.test("a job's input counts before its code runs", async () => {
+  using backlogs = watchBacklogs();
+  await using app = await open();
+  const weights: number[] = [];
+  app.entities.host(workflow("job"), async (_, { key, step }) => {
+    weights.push(backlogs.weight());
+    await step("work", () => app.work(key));
+  });
+  await app.start("job", 2, TRACK);
+  assertGreater(weights[1]!, 0.9 * backlogs.weight());
+});
 
 Deno.test("a long history weighs nothing while it waits for a message, and again when it continues", async () => {
   using backlogs = watchBacklogs();
