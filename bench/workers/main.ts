@@ -12,7 +12,7 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { Entities, workflow } from "../../src/durable/mod.ts";
 import { linesOf } from "../peers/lines.ts";
 import { table } from "../peers/table.ts";
-import { setupsFor, STEPS_PER_WORKER } from "./setups.ts";
+import { type Setup, setupsFor, STEPS_PER_WORKER } from "./setups.ts";
 
 const JOBS_PER_WORKER = 60;
 /** The time that the workers get to divide the shards, which they begin 5 s after the last one has joined. */
@@ -56,21 +56,21 @@ async function measure(workers: number, jobMs: number): Promise<number[]> {
   await fleet.waitForLines(workers);
   await delay(BALANCING_MS);
 
-  async function runBatch(kind: string, count: number, ms: number): Promise<number> {
+  async function runBatch({ kind, groupSize = Infinity }: Setup, count: number, ms: number): Promise<number> {
     const Jobs = workflow<number, void>(kind);
     const since = performance.now();
     const keys = Array.from({ length: count }, () => crypto.randomUUID());
     // With an idempotency key, a start is retried if a worker that lacks CPU time loses its connection.
     const start = (key: string) => entities.at(Jobs, key, { idempotencyKey: key }).start(ms, { timeout: TIMEOUT_MS });
-    await Promise.all(keys.map(start));
+    while (keys.length > 0) await Promise.all(keys.splice(0, groupSize).map(start));
     await fleet.waitForLines(count);
     return count * 1_000 / (performance.now() - since);
   }
 
   const rates: number[] = [];
-  for (const { kind } of setupsFor(workers)) {
-    await runBatch(kind, 200, 0); // This warms the workers up, and opens the shards.
-    rates.push(await runBatch(kind, workers * JOBS_PER_WORKER, jobMs));
+  for (const setup of setupsFor(workers)) {
+    await runBatch(setup, 200, 0); // This warms the workers up, and opens the shards.
+    rates.push(await runBatch(setup, workers * JOBS_PER_WORKER, jobMs));
   }
   return rates;
 }
