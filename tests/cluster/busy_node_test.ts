@@ -91,3 +91,20 @@ Deno.test("a seed that accepts a connection and stays silent is reported after t
   await cluster.run(joined);
   assertEquals(cluster.eventsOf("b", "unreachable").length, 1);
 });
+
+Deno.test("half-open connections are replaced within seconds while another member is busy", async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const sim = new Simulation({ seed, delayMs: [1, 40] });
+    await start(sim, "worker");
+    await start(sim, "other");
+    const web = await start(sim, "web");
+    const call = () => ask(at(web, "other")).render({ ms: 0 }, { timeout: 2_000 });
+    await sim.run(call());
+    for (let step = 0; step < 10; step++) {
+      if (step === 3) sim.forgetConnections(["web"], ["other"]);
+      sim.pause("worker", 900);
+      await sim.advance(950);
+    }
+    await sim.run(call());
+  }
+});

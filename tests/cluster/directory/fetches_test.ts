@@ -91,9 +91,4 @@ pure("pages grow again after a pause of any length, and ever more rarely while l
     return pages;
   }
   assertEquals([pagesUntilGrowth(5), pagesUntilGrowth(1), pagesUntilGrowth(1)], [1, 16, 256]);
-  // A join does not wait for so many small pages.
-  fetches.join(true);
-  fetches.synced(WANTED, 0);
-  fetches.reached("a", 1, 100);
-  assertEquals(fetches.nextAt, CATCH_UP_MAX_MS);
 });

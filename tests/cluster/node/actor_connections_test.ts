@@ -201,3 +201,14 @@ Deno.test("a mass loss of tells is counted in full, even if not each gets its ow
   const count = stage.lost.reduce((sum, loss) => sum + (loss.kind === "missed" ? loss.count : 1), 0);
   assertEquals(count, 3_000);
 });
+
+Deno.test("a short timeout of a leaving node does not cut off answers that are still in flight", async () => {
+  await using stage = new Stage();
+  await stage.serve("b");
+  const asked = ask(await stage.reach("b"), "go");
+  stage.connections.finish("b");
+  stage.connections.extend(to("b"), 50);
+  await stage.clock.advance(1_000);
+  stage.gates.open("go");
+  assertEquals(await asked, "go");
+});

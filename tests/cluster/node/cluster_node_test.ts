@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { ClusterNode, JoinError } from "../../../cluster/mod.ts";
 import { CinemaError } from "../../../mod.ts";
-import { BindError, ConnectionLostError, LocalNode, MessageRouter } from "../../../remote/mod.ts";
+import { BindError, ConnectionLostError, LocalNode, MessageRouter, type Transport } from "../../../remote/mod.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import { Cluster, membersOf } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
@@ -466,4 +466,18 @@ Deno.test("join() succeeds if lookup returns one address, whether that or the na
     await cluster.run(cluster.node("a", { host }).join([]));
     await cluster.run(cluster.node("b", { lookup: () => Promise.resolve(["10.0.0.1"]) }).join(["shop:7000"]), 1_000);
   }
+});
+
+Deno.test("one address from lookup beside its name neither delays join() nor changes the reported error", async () => {
+  await using cluster = new Cluster();
+  const through = (transport: Transport): Transport => ({
+    listen: (address) => transport.listen(address),
+    connect: ({ port }, options) => transport.connect({ hostname: "10.0.0.1", port }, options),
+  });
+  const options = { through, lookup: () => Promise.resolve(["10.0.0.1"]) };
+  await cluster.run(cluster.node("early", options).join(["shop:7000"], { firstAfter: 100 }));
+  const reports = cluster.eventsOf("early", "unreachable").map(({ addr, error }) => [addr, (error as Error).name]);
+  assertEquals(reports, [["shop:7000", "ConnectError"]]);
+  await cluster.run(cluster.node("a", { host: "10.0.0.1" }).join([]));
+  await cluster.run(cluster.node("b", options).join(["shop:7000"]), 100);
 });

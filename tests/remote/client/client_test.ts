@@ -267,20 +267,20 @@ Deno.test("checkClient() drops an unresponsive connection and keeps a responsive
   await using office = await Office.open({ transport });
   const client = await office.connect({ clock });
   const events = recordAll(client.events);
-  checkClient(client, 1_000);
+  checkClient(client, 1_000, () => true);
   await roundTrip(client);
   await clock.advance(2_000);
   assertEquals([client.isConnected, events], [true, []]);
   const waiting = client.remoteAddr("desk", DeskProtocol).send({ type: "wait", gate: "never" }, { timeout: Infinity });
   await roundTrip(client);
   transport.pause();
-  checkClient(client, 1_000);
-  checkClient(client, 1_000);
+  checkClient(client, 1_000, () => true);
+  checkClient(client, 1_000, () => true);
   const lost = assertRejects(() => waiting, ConnectionLostError);
   await clock.advance(1_000);
   await lost;
   assertStringIncludes(String((events[0] as { error: unknown }).error), "did not answer within 1000 ms");
-  checkClient(client, 1_000); // There is no connection: nothing to check.
+  checkClient(client, 1_000, () => true); // There is no connection: nothing to check.
   transport.resume();
   office.gates.open("never");
 });
