@@ -12,6 +12,7 @@ await import("../cluster/cli/versions_test.ts");
 await import("../cluster/compat/peering_test.ts");
 await import("../cluster/guarantees_test.ts");
 await import("../cluster/node/actor_watches_memory_test.ts");
+await import("../cluster/node/own_actors_memory_test.ts");
 await import("../cluster/replica/transport_test.ts");
 await import("../cluster/scenarios_test.ts");
 await import("../cluster/threads/log_test.ts");
