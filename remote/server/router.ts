@@ -118,6 +118,8 @@ export class Routes {
   node: string | undefined;
   /** Handles messages that match no route. */
   fallback: DefaultRoute | undefined;
+  /** Whether the program can reach the router, and so may give it a default route at any time. */
+  mayFallBack = true;
   /** How many names were removed so far. */
   removals = 0;
   readonly #byTarget: Map<string, Map<string, Route>> = new Map();

@@ -63,8 +63,9 @@ export class FileService {
   readonly sim: Simulation = new Simulation({ seed: 1 });
   /** The marks of the messages that the actors have handled. */
   readonly seen: number[] = [];
-  /** The routes of the server, which a test may add to before it starts. */
+  /** The routes of the server. A node uses them only if `usesRouter` is set before it starts. */
   readonly router: MessageRouter = new MessageRouter();
+  usesRouter = false;
   /** The node "server", once {@linkcode FileService.cluster} has started it. */
   node!: ClusterNode;
   #system!: ActorSystem;
@@ -91,7 +92,7 @@ export class FileService {
       const node = new ClusterNode(process.host, process.addr, { ...process, ...server });
       for (const name of ["one", "two"]) node.register(name, this.spawn(), FilesProtocol);
       this.node = node;
-      await node.startServer(undefined, this.router);
+      if (this.usesRouter) await node.startServer(undefined, this.router);
       node.registerActor("routed", "actor");
       await node.join([]);
     });
