@@ -1,11 +1,13 @@
 // Needs its own isolate: it replaces the statistics of the heap.
 
 import process from "node:process";
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { REPLAYS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
+import { WorkflowPlan } from "../../../../../src/durable/workflow/run/plan.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
@@ -152,6 +154,35 @@ Deno.test("after a restart, the quick steps of a heavy backlog run only in the j
   await app.finish();
   assertGreater(most, 0);
   assertEquals(app.counts("job").unfinished, 0);
+});
+
+Deno.test("after a restart, the histories of a heavy backlog are loaded no faster than they are replayed", async () => {
+  const store = new MemoryStore({ forgets: false });
+  const input = TEXT.repeat(15);
+  const host = ({ entities, work }: Awaited<ReturnType<typeof open>>, onReplay = () => {}) =>
+    entities.host(workflow("job"), async (_, { key, step, sleep }) => {
+      onReplay();
+      for (const _ of upTo(20)) await sleep(0);
+      await step("work", () => work(key));
+    }, { maxSteps: 1 });
+  {
+    await using first = await open(store);
+    host(first);
+    await first.start("job", 80, input);
+    await Promise.all([first.entities.close({ timeout: 0 }), first.clock.advance(60_000)]);
+  }
+  await using app = await open(store);
+  using backlogs = watchBacklogs();
+  let most = 0;
+  host(app, () => most = Math.max(most, backlogs.weight() / input.length));
+  await app.finish();
+  assertEquals(app.ran.length, 80);
+  assertLess(most, REPLAYS_MAX + 6);
+});
+
+Deno.test("the loads of a kind that is not heavy do not wait for its replays", () => {
+  const plan = new WorkflowPlan("job", () => Promise.resolve(), {}, {} as never);
+  assertEquals(plan.awaitReplays(), undefined);
 });
 
 /** Collects the backlogs in which a large job takes a seat. */
