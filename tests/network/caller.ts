@@ -162,13 +162,15 @@ const CHURNS = {
 
 async function measureChurn(kind: keyof typeof CHURNS): Promise<void> {
   const [count, round] = CHURNS[kind];
-  const usedAfter = async (rounds: number) => {
-    for (let i = 0; i < rounds; i++) await round(count).catch(failed("churn"));
-    await delay(1_500);
+  const usedAfterRounds = async () => {
+    for (let i = 0; i < CHURN_ROUNDS; i++) await round(count).catch(failed("churn"));
+    // Idle connections close, and their timers end.
+    await delay(8_000);
     return [await usedBytes(), await ask(at("admin")).measure({}, PATIENT)];
   };
-  const before = await usedAfter(2);
-  const growth = (await usedAfter(CHURN_ROUNDS)).map((bytes, side) => bytes - before[side]!);
+  // The first rounds fill bounded tables and compile code.
+  const before = await usedAfterRounds();
+  const growth = (await usedAfterRounds()).map((bytes, side) => bytes - before[side]!);
   const each = growth.map((bytes) => Math.round(bytes / count / CHURN_ROUNDS));
   outcome.remarks.push(`the caller and the worker keep ${each.join(" and ")} bytes for each`);
   if (Math.max(...growth) > GROWTH_BYTES_MAX) breach("memory did not return");

@@ -28,7 +28,7 @@ export interface Outcome {
 }
 
 /** The time after which a row counts as hung. */
-const ROW_MS_MAX = 110_000;
+const ROW_MS_MAX = 180_000;
 
 const NODE_FLAGS = ["--quiet", "--no-check", "--allow-net=127.0.0.1", "--v8-flags=--expose-gc"];
 
