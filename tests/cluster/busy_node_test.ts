@@ -50,6 +50,15 @@ Deno.test("a backlog of one-second handlers among cheap messages loses no ask", 
   }
 });
 
+Deno.test("a busy node refutes a suspicion in time when its only peer is far away", async () => {
+  for (const seed of [1, 2, 3, 4]) {
+    const sim = new Simulation({ seed, delayMs: [125, 150] });
+    await start(sim, "worker");
+    const worker = ask(at(await start(sim, "web"), "worker"));
+    await sim.run(Promise.all(Array.from({ length: 90 }, () => worker.render({ ms: 940 }, PATIENT))), PATIENT.timeout);
+  }
+});
+
 Deno.test("late probes of a busy node cost no connection under jitter, to that node or to another", async () => {
   const sim = new Simulation({ seed: 1, delayMs: [5, 25] });
   await start(sim, "worker");

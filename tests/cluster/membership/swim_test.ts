@@ -69,6 +69,16 @@ pure("Swim's reply to a suspected or down member starts with that member's statu
   assertEquals(done.to("b:1")[0]?.updates.map(({ id, status }) => `${id} ${status}`)[0], "b down");
 });
 
+pure("Swim answers a suspicion of itself at once, unless it has stopped refuting", () => {
+  const lone = Lone.with(["b"]);
+  const answers = [0, 1, 2, 3].map((incarnation) => {
+    const { sends } = lone.gossip(memberOf("b"), updateOf("a", { status: "suspect", from: "b", incarnation }));
+    return sends.map(({ packet }) => packet.sender.incarnation);
+  });
+  // An answer without a refutation would be answered with the suspicion again, without end.
+  assertEquals(answers, [[1], [2], [3], []]);
+});
+
 pure("Swim.join requests the full state from every seed except itself", () => {
   const lone = new Lone();
   const sent = lone.swim.join(["a:1", "s1:1", "s2:1"], 0).filter((effect) => effect.kind === "send");

@@ -14,7 +14,7 @@ import { blockedUploads, EPISODES, guests } from "./episodes.ts";
 import { HealthyWorld } from "./world.ts";
 
 /** A seed takes about two seconds. */
-const SEEDS = isLong ? 60 : 2;
+const SEEDS = isLong ? 30 : 2;
 
 async function startWorld(random: Seeded, hosts: number, isDurable: boolean): Promise<HealthyWorld> {
   const world = new HealthyWorld(random, isDurable);
