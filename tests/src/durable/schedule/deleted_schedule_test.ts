@@ -6,8 +6,9 @@ import { type Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
+import { onlyShared, sharedStoreOf } from "../engines.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
+import { at, type Code, delay, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
 
 const MINUTE = 60_000;
 const yearly = { cron: "0 0 1 6 *" };
@@ -70,12 +71,42 @@ for (const isDeleted of [true, false]) {
   });
 }
 
+for (const isDeleted of [true, false]) {
+  test(`a run that fails during close() is reported once, if its schedule ${isDeleted ? "is gone" : "exists"}`, async () => {
+    using log = recordLog();
+    const clock = new ManualClock();
+    const inner = onlyShared(sharedStoreOf(new MemoryStore(), clock));
+    let isSlow = false;
+    const store = interceptedStore(inner, { commit: (commit) => isSlow ? delay(clock, 100).then(commit) : commit() });
+    const world = { store, clock, failures: [] };
+    const hasFailed = Promise.withResolvers<void>();
+    const code: Code = async (_, { step }) => {
+      await step("send", () => delay(clock, 1_000));
+      isSlow = true;
+      hasFailed.resolve();
+      throw new Rejection("No such mailbox");
+    };
+    await live(code, async (_, __, entities) => {
+      const key = await trigger(entities);
+      // The key of this schedule begins with that of the other.
+      await entities.schedule(Jobs, "s2").set(yearly);
+      if (isDeleted) await remove(entities, key);
+      // The commit of the run's end is in flight then.
+      const closed = hasFailed.promise.then(() => delay(clock, 250)).then(() => entities.close());
+      await Promise.all([closed, clock.advance(MINUTE)]);
+    }, world);
+    isSlow = false;
+    await live(failing, () => clock.advance(MINUTE), world);
+    assertEquals([log.records.length, world.failures.length], isDeleted ? [1, 0] : [0, 1]);
+  });
+}
+
 test("a failed run is logged if its schedule cannot be read", async () => {
   using log = recordLog();
   const clock = new ManualClock();
   let isBroken = false;
   const store = interceptedStore(new MemoryStore({ forgets: false }), {
-    call: (call, method) => isBroken && method === "load" ? Promise.reject(new Error("No connection")) : call(),
+    call: (call, method) => isBroken && method === "keys" ? Promise.reject(new Error("No connection")) : call(),
   });
   const code: Code = async (_, { sleep }) => {
     await sleep(MINUTE);
