@@ -171,8 +171,8 @@ export class SqliteStore implements Store {
    * Imports an export of a SQLite or PostgreSQL store while this one is in use. The import is atomic, and never
    * overwrites an actor that has data in the store. Commits wait during its final transaction. The stream may be
    * compressed with gzip, and may have UTF-16, CRLF and empty lines. Projections continue where they were, but one that
-   * was behind may get some events again. If this store has events, a projection that is new to it starts over, and the
-   * events of deleted actors are kept until it has processed them or is retired.
+   * was behind may get some events again. If this store has events, a projection that is new to it starts over, and no
+   * event is removed until it has processed that event or is retired.
    *
    * @param lines The JSON lines from `export()`.
    * @param options An abort signal, and a callback for the number of lines so far.

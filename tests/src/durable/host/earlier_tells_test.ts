@@ -232,7 +232,7 @@ Deno.test("handled() opens a shard again that is lost while it is being opened",
   assertEquals([reopened, tells.exist("order/a", 0)], [1, false]);
 });
 
-Deno.test("an outbox counts an actor as a receiver while only its own scan has tells for it", async () => {
+Deno.test("the receivers of an outbox include those of tells that it has not read", async () => {
   const clock = new ManualClock();
   const outbox = new Outbox({
     ...{ clock, timers: clock, shard: undefined, busy: undefined, probe: undefined, emit: () => {} },
@@ -245,5 +245,8 @@ Deno.test("an outbox counts an actor as a receiver while only its own scan has t
   );
   await clock.settle();
   assertEquals([outbox.size, outbox.receivers], [0, ["order/a"]]);
+  // Until a scan has read all tells, any actor may be a receiver.
+  outbox.restart();
+  assertEquals(outbox.receivers, undefined);
   outbox.close();
 });
