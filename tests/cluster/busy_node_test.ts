@@ -85,9 +85,9 @@ function withSlowPeers(cluster: Cluster, ms: number): (transport: Transport) => 
   });
 }
 
-Deno.test("a node joins a seed that needs two seconds for each step of a handshake with a key", async () => {
+Deno.test("a node joins a seed that needs two seconds for each step of a handshake", async () => {
   await using cluster = new Cluster();
-  const options = { key: "a secret for this test, which is long enough", preset: "wan" } as const;
+  const options = { preset: "wan" } as const;
   await cluster.run(cluster.node("a", options).join([]));
   await cluster.run(cluster.node("b", { ...options, through: withSlowPeers(cluster, 2_000) }).join(["a:7000"]));
   assertEquals(cluster.eventsOf("b", "unreachable"), []);
