@@ -17,6 +17,9 @@ const OPERATIONS: Record<Workload, number> = {
   "a queued job": 1_000,
 };
 
+/** The empty turns that let I/O finish. Their number depends on how long the machine stalls, not on the work. */
+const IDLE_CALLS = /\/(io_breaks|socket_polls)\.ts |^clock\.ts realNow$/;
+
 const profiler = new Session();
 profiler.connect();
 await profiler.post("Profiler.enable");
@@ -38,7 +41,7 @@ for (const [workload, operations] of Object.entries(OPERATIONS)) {
     functions.map(({ functionName, ranges }) => {
       return { name: `${url.slice(library.length)} ${functionName}`, calls: ranges[0]!.count / operations };
     })
-  );
+  ).filter(({ name }) => !IDLE_CALLS.test(name));
   counts[workload] = Math.round(functions.reduce((sum, { calls }) => sum + calls, 0));
   const busiest = functions.sort((a, b) => b.calls - a.calls).slice(0, Number(Deno.args[0] ?? 0));
   for (const { name, calls } of busiest) console.error(`${workload}: ${calls.toFixed(1)} ${name}`);
