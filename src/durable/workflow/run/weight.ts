@@ -1,13 +1,14 @@
 /**
- * Estimates the heap that a workflow's values take, from their JSON and before they are decoded.
+ * Estimates the heap that a workflow's input takes, from its JSON and before it is decoded.
  *
  * The unit of _weight_ is one character of plain text, which takes two bytes: one as JSON, and one as a value. Objects
  * and arrays take up to ten times as much for each character, so their length alone would admit too many of them.
  *
+ * The results of steps are not weighed, because the code usually drops them, and then only their JSON remains.
+ *
  * @module
  */
 
-import { LARGE_LENGTH } from "../../common/limits.ts";
 import { bulkLength } from "../../host/memory_pressure.ts";
 
 /** What each comma, and each object or array, adds to the weight of JSON. */
@@ -23,17 +24,16 @@ export function halfHeapWeight(): number {
   return HALF_HEAP_BULKS * bulkLength();
 }
 
-/** How much more than its length an encoded value weighs. Small values are not worth a scan, and add nothing. */
-export function extraWeightOf(json = ""): number {
-  if (json.length < LARGE_LENGTH) return 0;
-  let extra = 0;
+/** The weight of an encoded value. */
+export function weightOf(json: string): number {
+  let weight = json.length;
   for (let at = 0; at < json.length; at++) {
     const code = json.charCodeAt(at);
     if (code === CODES.quote) at = endOfString(json, at);
-    else if (code === CODES.comma) extra += EXTRA_WEIGHT.comma;
-    else if (code === CODES.bracket || code === CODES.brace) extra += EXTRA_WEIGHT.container;
+    else if (code === CODES.comma) weight += EXTRA_WEIGHT.comma;
+    else if (code === CODES.bracket || code === CODES.brace) weight += EXTRA_WEIGHT.container;
   }
-  return extra;
+  return weight;
 }
 
 /** The index of the quote that closes the JSON string which opens at `start`. */

@@ -69,34 +69,22 @@ for (const [what, input, parked] of [["small objects", TRACK, 30 - FITTING], ["a
   });
 }
 
-Deno.test("the results of steps count towards the weight of a backlog", async () => {
+Deno.test("imports that drop the large results of their steps are not parked", async () => {
   await using app = await open();
   app.entities.host(workflow("job"), async (_, { key, step }) => {
-    await step("fetch", () => new Promise((done) => app.clock.schedule(1, () => done(TRACK))));
-    await step("work", () => app.work(key));
+    app.executions++;
+    for (const n of upTo(30)) await step(`page ${n}`, () => app.work(key).then(() => TRACK));
   }, { maxSteps: 1 });
-  await app.start("job", 40, undefined);
-  await app.clock.advance(100);
-  const { parked } = app.counts("job");
+  await app.start("job", 4, undefined);
   await app.finish();
-  assertGreater(parked!, 10);
-  assertEquals(app.ran.length, 40);
+  assertEquals([app.executions, app.ran.length], [4, 120]);
 });
 
 Deno.test("a kind is not heavy while it has no more runs than maxSteps, whatever they weigh", () => {
-  const backlog = Object.assign(new WorkflowBacklog({ taken: 0 }, 6), { weight: 100 * MB, runs: 6 });
+  const backlog = Object.assign(new WorkflowBacklog({ taken: 0 }, 6), { inputWeight: 100 * MB, runs: 6 });
   assertEquals(backlog.isHeavy, false);
   backlog.runs++;
   assertEquals(backlog.isHeavy, true);
-});
-
-Deno.test("one huge history does not park the other jobs of its kind", async () => {
-  await using app = await open();
-  app.host("job", { maxSteps: 1 });
-  await app.start("job", 1, trackOf(100_000), "huge");
-  await app.start("job", 8, TRACK);
-  await app.finish();
-  assertEquals(app.executions, 9);
 });
 
 Deno.test("small jobs add no weight to their kind", async () => {
@@ -194,8 +182,8 @@ function watchBacklogs() {
     takeSeat.call(this);
   };
   return {
-    weight: () => backlogs.values().reduce((sum, { weight }) => sum + weight, 0),
-    totals: () => [...backlogs].map(({ runs, weight, seatedWeight }) => runs + weight + seatedWeight),
+    weight: () => backlogs.values().reduce((sum, { inputWeight }) => sum + inputWeight, 0),
+    totals: () => [...backlogs].map(({ runs, inputWeight, seatedWeight }) => runs + inputWeight + seatedWeight),
     [Symbol.dispose]: () => void (WorkflowBacklog.prototype.takeSeat = takeSeat),
   };
 }
