@@ -5,6 +5,7 @@ import { ManualClock } from "../../../../src/testing/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { add, Balance, Kept, KeptAccount, live, Plain } from "../accounts.ts";
 import { engineOf, inFolder } from "../engines.ts";
+import { runInFile } from "../sqlite_file.ts";
 
 needs("read", "write");
 
@@ -279,6 +280,21 @@ Deno.test("a projection that is imported into a used store gets a deleted actor'
     });
     assertEquals(ofAda, ["added", "~deleted"]);
     assertEquals(events, [{ kind: "projection-incomplete", name: "report", entity: "kept", actors: 1 }]);
+  }));
+
+Deno.test("a stored projection that an import has marked to start over gets every event", () =>
+  inFolder(async (folder) => {
+    runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("fixtures/imported.sql", import.meta.url)));
+    await using store = await SqliteStore.open(`${folder}/store.db`);
+    assertEquals((await store.compact()).heldBackBy, ["report"]);
+    const told: string[] = [];
+    await live(store, async (entities) => {
+      await using report = entities.project("report", Kept, Balance, (all) => {
+        for (const { key, event } of all) if (key !== "bob") told.push(`${key} ${event.type}`);
+      });
+      await report.caughtUp();
+    });
+    assertEquals(told, ["eve added", "ada added", "ada ~deleted"]);
   }));
 
 test("retireProjection() stops a running projection, and one with the same name starts from the beginning", async () => {
