@@ -167,11 +167,11 @@ Deno.test(
 
 Deno.test("empty protobuf bytes arrive as a Uint8Array, at any depth and in replies", { permissions: "none" }, () => {
   const { type, codecs, carry } = codecsOf("message N { bytes body = 1; } N n = 1; optional bytes none = 2;");
-  const got = carry({ n: { body: new Uint8Array(0) } });
+  const got = carry({ n: { body: new Uint8Array(0) } }) as { n: { body: unknown }; none: unknown };
   assertEquals([got.n.body instanceof Uint8Array, Object.hasOwn(got.n, "body"), got.none], [true, false, null]);
   assertEquals(codecs.decodeReply(codecs.encodeReply({})), type.create());
   const replying = codecsOf("bytes body = 1;").codecs;
-  assertEquals(replying.decodeReply(replying.encodeReply({})).body, new Uint8Array(0));
+  assertEquals((replying.decodeReply(replying.encodeReply({})) as { body: unknown }).body, new Uint8Array(0));
 });
 
 Deno.test("a protobuf schema may nest a type that names one which was never loaded", { permissions: "none" }, () => {
@@ -179,7 +179,7 @@ Deno.test("a protobuf schema may nest a type that names one which was never load
     message Part { Unknown when = 1; } message M { Part part = 1; bytes body = 2; }`);
   const request = root.lookupType("M");
   const codecs = CodecTable.of(protocol({ m: { name: "M", request } } as never)).get("m")!;
-  assertEquals(codecs.decode(codecs.encode({ type: "m" })).body, new Uint8Array(0));
+  assertEquals((codecs.decode(codecs.encode({ type: "m" })) as { body?: unknown }).body, new Uint8Array(0));
 });
 
 Deno.test("half an emoji in a protobuf string or in a map's key arrives as U+FFFD", { permissions: "none" }, () => {
@@ -193,6 +193,6 @@ Deno.test("a protobuf message with a oneof named type is refused with that cause
 });
 
 Deno.test("a 64-bit key of a protobuf map arrives as a hash that longFromHash reads", { permissions: "none" }, () => {
-  const [key] = Object.keys(codecsOf("map<int64, bool> n = 1;").carry({ n: { 5: true } }).n);
+  const key = Object.keys(codecsOf("map<int64, bool> n = 1;").carry({ n: { 5: true } }).n as object)[0]!;
   assertEquals([key.length, `${protobuf.util.longFromHash(key)}`], [8, "5"]);
 });

@@ -63,7 +63,7 @@ Deno.test("500 clients that connect at the same moment are all admitted", async 
 });
 
 Deno.test("a handshake's timeout allows for a busy server, and still drops a silent client", async () => {
-  for (const [turnMs, least, most] of [[0, 5_000, 5_100], [1_000, 15_000, 18_000]]) {
+  for (const [turnMs, least, most] of [[0, 5_000, 5_100], [1_000, 15_000, 18_000]] as const) {
     const service = new FileService();
     const { sim } = service;
     await service.serve();
