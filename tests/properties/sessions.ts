@@ -79,6 +79,7 @@ class Trial {
       answered: (sent, { fault }) => told(sent, fault?.code ?? "answered"),
       refused: (sent) => told(sent, "refused"),
       fewerOpen: nothing,
+      forgot: () => {},
       roomFor: nothing,
       room: nothing,
       goodbye: nothing,
