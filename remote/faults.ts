@@ -34,7 +34,7 @@ import {
 } from "../src/spi.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "./errors.ts";
 import type { Fault } from "./wire/envelope.ts";
-import { FAULT_TEXT_MAX, type FaultReason } from "./wire/server_session.ts";
+import { FAULT_OVERHEAD, FAULT_TEXT_MAX, type FaultReason, truncateFault } from "./wire/server_session.ts";
 
 /** The maximum depth of a `cause` chain that is followed, as a guard against cycles. */
 const CAUSES_MAX = 16;
@@ -52,6 +52,12 @@ export function faultOf(error: unknown): FaultReason {
   if (error instanceof NoRouteError) return describe("no-such-message", error);
   if (error instanceof ReplyLostError) return describe("reply-refused", error);
   return failed(error);
+}
+
+/** Converts the error of a stream, or the reason for cancelling it, by the rules for an error of a handler. */
+export function faultOfStream(error: unknown, frameBytesMax: number): Fault {
+  const reason = error instanceof Rejection ? rejected(error) : failed(error);
+  return { ...truncateFault(reason, frameBytesMax - FAULT_OVERHEAD), sequence: 0 };
 }
 
 /** A fault for a tell that was not accepted. */

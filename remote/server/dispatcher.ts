@@ -7,13 +7,15 @@
  */
 
 import { type AnyMessage, MessageError, Rejection } from "../../mod.ts";
-import { askActor, offerTo, reportToOwnSystem } from "../../src/spi.ts";
+import { askActor, type LiveType, offerTo, reportToOwnSystem } from "../../src/spi.ts";
+import type { Addresses } from "../addresses/addresses.ts";
 import type { ChannelReceiver } from "../channel.ts";
 import { NoRouteError, ReplyLostError } from "../errors.ts";
 import { describe, errorOf, faultOf, faultOfResult } from "../faults.ts";
 import type { Losses } from "../losses.ts";
 import type { PeerProtocol } from "../peer_protocol.ts";
 import type { MessageCodecs } from "../protocol.ts";
+import { cancelStreams, STREAM, type Streams } from "../streams.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
 import { NOTHING } from "../wire/frame.ts";
 import type { FaultReason, Inbound, ServerSide } from "../wire/server_session.ts";
@@ -30,6 +32,8 @@ export interface DispatcherOptions {
   readonly channel: ChannelReceiver | undefined;
   /** Finds the service for a name that has no route, if the server has services. */
   readonly services: Services | undefined;
+  /** The addresses in messages, unless the peer runs Cinema-rs. */
+  readonly addresses: Addresses | undefined;
   /** The protocol of this connection. */
   readonly protocol: PeerProtocol;
   /** Called for each message that no actor accepted, and for failures that the peer cannot be told about. */
@@ -47,6 +51,7 @@ interface Responder {
   reply(message: Inbound, payload: Uint8Array | undefined, replyName: string): void;
   fault(message: Inbound, reason: FaultReason): void;
   isConnected(): boolean;
+  streams(): Streams;
 }
 
 /** Bytes that a reply frame needs besides its payload: length, tags, correlation id and response flag. */
@@ -56,6 +61,8 @@ const DEFAULT_ROUTE = { id: "(default route)" };
 
 /** Decodes and routes the messages of one session. */
 export class Dispatcher {
+  /** The live values that messages to actors, and their replies, may contain. */
+  readonly live: LiveType[] = [STREAM];
   readonly #session: ServerSide;
   readonly #options: DispatcherOptions;
   readonly #responder: Responder;
@@ -66,6 +73,7 @@ export class Dispatcher {
     this.#session = session;
     this.#options = options;
     this.#responder = responder;
+    if (options.addresses !== undefined) this.live.push(options.addresses);
     this.#ownActors = { id: `(called by ${options.node})` };
   }
 
@@ -76,8 +84,13 @@ export class Dispatcher {
     let route = routes.find(targetActor, messageType);
     if (route === "no-such-actor") {
       const service = this.#options.services?.(targetActor);
+      if (service?.grantsFirst) this.#session.grantAll();
       // Never rejects: errors of the service are sent to the asker.
       if (service !== undefined) return void this.#serve(message, service);
+      const sent = this.#options.addresses?.find(targetActor, messageType);
+      if (sent === "closed") return this.#refuse(message, faultOfResult(sent), sent);
+      if (sent instanceof NoRouteError) return this.#refuse(message, faultOf(sent), sent);
+      route = sent ?? route;
     }
     // Cluster peers learn actor names from this node, so an unrouted name means that the actor has ended. Their
     // messages are therefore never rerouted.
@@ -86,7 +99,7 @@ export class Dispatcher {
     if (typeof route === "string") return this.#deliverUnrouted(message, route);
     let decoded;
     try {
-      decoded = route.codecs.decode(payload);
+      decoded = route.codecs.decode(payload, this.live);
     } catch (error) {
       return this.#refuse(message, describe("refused", error), error);
     }
@@ -161,11 +174,21 @@ export class Dispatcher {
     if (!codecs.hasReply) return this.#responder.reply(message, undefined, codecs.replyName);
     let payload: Uint8Array;
     try {
-      payload = codecs.encodeReply(value);
+      STREAM.isCollecting = true;
+      payload = codecs.encodeReply(value, this.live);
     } catch (cause) {
+      STREAM.take();
       return this.#replyLost(message, "its codec threw", cause);
     }
-    this.#sendReply(message, payload, codecs.replyName);
+    const sources = STREAM.take();
+    if (sources === undefined) return this.#sendReply(message, payload, codecs.replyName);
+    const streams = this.#responder.streams();
+    const refusal = streams.refusalOf(sources);
+    message.openStreams = (isQueued) => streams.open(sources, isQueued);
+    if (refusal === undefined) this.#sendReply(message, payload, codecs.replyName);
+    else this.#replyLost(message, refusal.message, refusal);
+    // Those that were opened are locked.
+    cancelStreams(sources, refusal);
   }
 
   #sendReply(message: Inbound, payload: Uint8Array, replyName: string): void {
@@ -179,7 +202,8 @@ export class Dispatcher {
   }
 
   #replyLost(message: Inbound, why: string, cause: unknown): void {
-    const { targetActor: target, messageType } = message.envelope;
+    const { targetActor, messageType } = message.envelope;
+    const target = this.#options.addresses?.shown(targetActor) ?? targetActor;
     const error = new ReplyLostError(`Cannot send the reply to "${messageType}": ${why}`, {
       target,
       messageType,

@@ -12,6 +12,8 @@ import type { WireEnvelope } from "../wire/envelope.ts";
 export interface Service {
   /** The codecs, by wire name. */
   readonly codecs: ReadonlyMap<string, MessageCodecs>;
+  /** Whether the connection sends all its delayed grants before each message is handled. */
+  readonly grantsFirst?: boolean;
   /**
    * Handles a message. The (awaited) return value is the reply. An error is sent to the sender as if it came from an
    * actor.

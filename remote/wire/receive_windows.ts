@@ -23,6 +23,8 @@ const WINDOWS_KEPT = 256;
 export interface ReceiveWindowsOptions extends WindowLimits {
   /** Whether this side offers an actor of that name. */
   readonly isOffered: (target: string) => boolean;
+  /** How many sent addresses have ended during the session. Each raises the limit of unknown names. */
+  readonly endedAddresses?: () => number;
 }
 
 /** Creates a window for each name that a client uses, and drops those of actors that have ended. */
@@ -98,7 +100,7 @@ export class ReceiveWindows {
     if (!isUnknown) return window;
     this.#unknown.add(window);
     if (this.#unknown.size > UNKNOWN_NAMES_MAX) this.#excess++;
-    if (this.#unknown.size >= this.#unknownMax) this.isExhausted = true;
+    if (this.#unknown.size >= this.#unknownMax + (this.#options.endedAddresses?.() ?? 0)) this.isExhausted = true;
     return window;
   }
 }

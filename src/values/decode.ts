@@ -7,6 +7,7 @@ import { textOf } from "../internal/data/error_text.ts";
 import { keepStart } from "../internal/data/short_text.ts";
 import { CLASS_PREFIX, typeNamed } from "./classes.ts";
 import { LEVELS_MAX, TOO_DEEP } from "./json_loss.ts";
+import type { LiveTypes } from "./live.ts";
 import { isTag, TAGGED, unescaped } from "./tags.ts";
 import { stepOf, stepOfEntry, ValueError } from "./value_error.ts";
 
@@ -21,8 +22,8 @@ const TAG_SHOWN_MAX = 120;
  * @throws {SyntaxError} If the text is not JSON.
  * @throws {TypeError} If a tag is damaged, or this process does not know its type. The message has the path.
  */
-export function valueOfText(text: string): unknown {
-  return text[0] === TAGGED ? valueOfTree(JSON.parse(text.slice(1))) : JSON.parse(text);
+export function valueOfText(text: string, live?: LiveTypes): unknown {
+  return text[0] === TAGGED ? valueOfTree(JSON.parse(text.slice(1)), undefined, live) : JSON.parse(text);
 }
 
 /** The JSON data of a text, with its tags left as they are. This needs no class, and constructs none. */
@@ -31,9 +32,9 @@ export function treeOfText(text: string): unknown {
 }
 
 /** Decodes a tagged tree, modifying it in place. With `values`, a part that appears twice becomes one object. */
-export function valueOfTree(tree: unknown, values?: Map<object, unknown>): unknown {
+export function valueOfTree(tree: unknown, values?: Map<object, unknown>, live?: LiveTypes): unknown {
   try {
-    return new Reader(values).part(tree, 0);
+    return new Reader(values, live).part(tree, 0);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     throw new TypeError(`Cannot read a value: ${error.message}`, "cause" in error ? { cause: error.cause } : {});
@@ -42,8 +43,10 @@ export function valueOfTree(tree: unknown, values?: Map<object, unknown>): unkno
 
 class Reader {
   readonly #values: Map<object, unknown> | undefined;
+  readonly #live: LiveTypes;
 
-  constructor(values: Map<object, unknown> | undefined) {
+  constructor(values: Map<object, unknown> | undefined, live: LiveTypes) {
+    this.#live = live;
     this.#values = values;
   }
 
@@ -85,7 +88,7 @@ class Reader {
   }
 
   #tagged(name: string, tree: unknown, level: number, isAlone: boolean): unknown {
-    const type = typeNamed(name);
+    const type = typeNamed(name) ?? this.#live?.find((one) => one.name === name);
     if (type === undefined) throw new ValueError(unknownType(keepStart(name, TAG_SHOWN_MAX)));
     if (!isAlone) throw new ValueError(`cannot be read as ${name}: it has other fields beside its tag`);
     const isMap = name === "Map" && Array.isArray(tree);

@@ -54,7 +54,9 @@ export function warnOfLostClass(value: object): void {
     "lost-class",
     name,
     `An object of ${name} is sent to another process, where it arrives without its class. ` +
-      "Call registerClass() for it in every process, or convert it to plain data yourself",
+      (value instanceof ReadableStream
+        ? "Its chunks are lost: a protocol() carries streams, but an entity or an error does not"
+        : "Call registerClass() for it in every process, or convert it to plain data yourself"),
   );
 }
 

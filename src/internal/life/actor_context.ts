@@ -121,5 +121,6 @@ export class ActorContext implements Context<AnyMessage> {
 function remoteOf(ref: ActorRef<never>): Watchable {
   const watchable = watchableOf(ref);
   if (watchable !== undefined) return watchable;
-  throw wrongAddressError("watch", ref, "it is not the address of a local actor or of an actor in a cluster");
+  const hint = "sendEnvelope" in Object(ref) ? ". Let the server's actor return its ctx.address, and watch that" : "";
+  throw wrongAddressError("watch", ref, `it is not the address of a local actor or of an actor in a cluster${hint}`);
 }

@@ -9,7 +9,9 @@ import type { StopReason } from "../../watch.ts";
 /** Reports the end of a remote actor. All addresses of a name share one, so that a watcher is notified once. */
 export interface Watchable {
   /** Calls back once, never synchronously: when the actor has ended, or soon if it has already ended. */
-  watch(ended: (reason: StopReason) => void): RemoteWatch;
+  watch(ended: (reason: StopReason) => void, watcher?: object): RemoteWatch;
+  /** Whether the address has an `isAlive`. That is false while its node is unreachable, and may then become true. */
+  readonly knowsLife?: boolean;
 }
 
 /** The watch of one watcher. It needs `again` and `taken` if its address can pass from one actor to another. */

@@ -1,0 +1,60 @@
+/**
+ * Connects the addresses in messages to the membership of a node.
+ * @module
+ */
+
+import type { ClientEvent } from "../../remote/mod.ts";
+import { Addresses, awaitLastTells, contextsOf, flushTells, reportingOutbox, routesOf } from "../../remote/spi.ts";
+import { type Clock, Delay, type Events, type Random } from "../../src/spi.ts";
+import { isAlive, type MemberRecord } from "../membership/member.ts";
+import type { ActorConnections } from "./actor_connections.ts";
+import type { NodeStateMachine } from "./core.ts";
+import { formatUid } from "./endpoint.ts";
+import type { ClusterEvent } from "./events.ts";
+import type { ClusterAddrHost } from "./following_addr.ts";
+import type { OwnActors } from "./own_actors.ts";
+
+/** How long a leave waits for a peer to confirm the last tells. */
+const LEAVE_FLUSH_MS = 1_000;
+
+/** Once a node has announced its leave, nobody can ask it to flush, so it does that before. */
+export async function flushBeforeLeave(connections: ActorConnections, clock: Clock): Promise<void> {
+  const limit = new Delay(clock, LEAVE_FLUSH_MS);
+  const flushes = [...connections.nodes].map((node) => flushTells(contextsOf(connections.find(node))));
+  await Promise.race([Promise.all(flushes), limit.over]);
+  limit.end();
+}
+
+/** Creates the addresses of a node. They lead only to members, so no message makes it dial another host. */
+export function addressesOf(
+  { core, own, locator: host }: { core: NodeStateMachine; own: OwnActors; locator: ClusterAddrHost },
+  connections: ActorConnections,
+  { clock, random, events }: { clock: Clock; random: Random; events: Events<ClusterEvent> },
+): Addresses {
+  const introduced = new WeakSet<MemberRecord>();
+  const addresses: Addresses = new Addresses({
+    clock,
+    random,
+    self: () => ({ node: core.self.id, uid: formatUid(core.self.uid) }),
+    reach: ({ node, uid }) => {
+      const member = host.hasLeft ? undefined : core.member(node);
+      const isUp = member && isAlive(member) && formatUid(member.uid) === uid;
+      return isUp ? contextsOf(connections.to(member))[0] : undefined;
+    },
+    // The receiver may not have heard of a new member yet, so its record goes into the next preambles, once.
+    introduce: (node) => {
+      const member = core.member(node);
+      if (member === undefined || introduced.has(member)) return;
+      introduced.add(member);
+      core.recentChanges.add(node);
+    },
+    lastTells: (client, watcher) =>
+      awaitLastTells(
+        client,
+        (name) => !!watcher && watcher === (addresses.refOf(name) ?? routesOf(own.router).refOf(name)),
+      ),
+    // It emits only dead letters, which both kinds of events have.
+    outbox: reportingOutbox({ clock, losses: host.losses, events: events as unknown as Events<ClientEvent> }),
+  });
+  return addresses;
+}
