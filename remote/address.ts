@@ -4,7 +4,7 @@
  */
 
 import type { Address } from "./transport/transport.ts";
-import { shown } from "./typed_text.ts";
+import { shown } from "./user_input.ts";
 
 /** Maximum length of an address. A host name has up to 253 characters. */
 const ADDRESS_MAX = 255;

@@ -98,7 +98,7 @@ export class Channel implements LinkSession, ChannelPeer {
 
   unfinished(): void {}
 
-  pauseReading(): undefined {
+  afterFrame(): undefined {
     return undefined;
   }
 }

@@ -165,7 +165,7 @@ Deno.test("in a burst of frames a link yields to actors, pauses when told to, an
   let received = 0;
   const ended = link.run({
     receive: () => ++received === 200 ? link.close() : undefined,
-    pauseReading: () => received === 100 ? pause.promise : undefined,
+    afterFrame: () => received === 100 ? pause.promise : undefined,
     flushed: () => {},
     unfinished: () => {},
   });

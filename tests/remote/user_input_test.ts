@@ -9,7 +9,7 @@ import {
 } from "../../remote/mod.ts";
 import { checkOptions } from "../../remote/options.ts";
 import { tlsTransport } from "../../remote/transport/tls.ts";
-import { cleanAddress } from "../../remote/typed_text.ts";
+import { cleanAddress } from "../../remote/user_input.ts";
 import { Authority, type Certificate } from "../support/certificates.ts";
 import { needs } from "../support/permissions.ts";
 
