@@ -3,6 +3,7 @@
  * @module
  */
 
+import { MemoryStore } from "../durable/store/memory/store.ts";
 import { checkNumber } from "../internal/options/check_number.ts";
 import { play, type Story } from "./scenario_runner.ts";
 
@@ -80,13 +81,23 @@ const FORGETTING_POINTS_MAX = 100;
  * ```
  */
 export async function killEverywhere(story: Story, options?: KillOptions): Promise<number> {
+  return await killEverywhereOn(MemoryStore, story, options);
+}
+
+/** Runs {@linkcode killEverywhere} with stores of the given class. The library's own tests pass a stricter one. */
+export async function killEverywhereOn(
+  Store: typeof MemoryStore,
+  story: Story,
+  options?: KillOptions,
+): Promise<number> {
   const { kills = 1, maxPoints = Infinity, downtime = 0 } = options ?? {};
   if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill ${kills} times in a run: kills must be 1 or 2`);
   if (maxPoints !== Infinity) checkNumber("maxPoints", maxPoints, { isWhole: true, min: 0 });
   checkNumber("downtime", downtime, { min: 0 });
   const ifEndless = maxPoints === Infinity ? "throw" : "stop";
-  const points = await play(story, [], { forgets: true, downtime, ifEndless });
-  const withKills = { forgets: points <= FORGETTING_POINTS_MAX, downtime, ifEndless } as const;
+  const points = await play(story, [], { createStore: () => new Store(), downtime, ifEndless });
+  const forgets = points <= FORGETTING_POINTS_MAX;
+  const withKills = { createStore: () => new Store({ forgets }), downtime, ifEndless } as const;
   let killed = 0;
   for (const first of spread(1, points, maxPoints)) {
     const after = await play(story, [first], withKills);

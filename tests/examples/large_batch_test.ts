@@ -1,7 +1,8 @@
 // The manual's recipe for a large batch, on a simulated fleet.
 
 import { assertEquals, assertGreater } from "@std/assert";
-import { Jobs, upTo, Workers } from "../src/durable/sharding/simulated_workers.ts";
+import { MemoryStore } from "../../src/durable/mod.ts";
+import { Jobs, SHARDS, upTo, Workers } from "../src/durable/sharding/simulated_workers.ts";
 import { needs } from "../support/permissions.ts";
 import { blockOf, recipeTest } from "./recipes.ts";
 
@@ -13,7 +14,9 @@ const PERMITS = HOSTS.length * MAX_STEPS;
 recipeTest("the recipe for a large batch runs each job once, and keeps the workers busy", async ({ run }) => {
   const concurrency = 1.5 * PERMITS;
   const options = { maxSteps: MAX_STEPS, queue: { concurrency } };
-  const sim = await Workers.with(Object.fromEntries(HOSTS.map((host) => [host, options])));
+  // An audited store would make the queue reload its rows in each turn, which takes virtual time.
+  const store = new MemoryStore({ shards: SHARDS });
+  const sim = await Workers.with(Object.fromEntries(HOSTS.map((host) => [host, options])), store);
   sim.setDelay([1, 2], HOSTS, ["store"]);
   const files = upTo(20 * PERMITS).map((n) => `file-${n}`);
   const at = (kind: typeof Jobs, key: string) => ({

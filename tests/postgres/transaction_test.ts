@@ -3,9 +3,9 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import postgres3 from "postgres-3";
 import { Rejection } from "@cinema/cinema";
-import { type Database, MemoryStore, SqliteStore } from "@cinema/cinema/durable";
+import { type Database, SqliteStore } from "@cinema/cinema/durable";
 import { ignore } from "../../src/internal/waiting/ignore.ts";
-import { killEverywhere } from "../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../support/audited.ts";
 import { type Code, Jobs } from "../src/durable/workflow/jobs.ts";
 import { errorOf, hosting, resultOf, until, withBooks } from "./books.ts";
 import { inStore, isLong, newDatabase, serverUrl } from "./clients.ts";
@@ -55,7 +55,7 @@ for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
         }, { undo: (_, tx) => [run(tx, insert("undo 1")), { nested: run(tx, insert("undo 2")) }] });
         throw new Rejection("Undo it");
       };
-      await hosting(new MemoryStore(), code, async (at) => {
+      await hosting(new AuditedStore(), code, async (at) => {
         await assertRejects(() => resultOf(at("fine")), Rejection);
         assertMatch(await errorOf(at("swallows")), /transaction is aborted/);
         assertMatch(await errorOf(at("rollback")), /before its function had returned/);

@@ -1,5 +1,4 @@
 import { ACCOUNTING } from "./accounting.ts";
-import "../support/check_built_ins.ts";
 import { CLUSTER_MESSAGES } from "./cluster_messages.ts";
 import { CONVERGENCE } from "./convergence.ts";
 import { DIRECTORY } from "./directory.ts";

@@ -6,8 +6,8 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { Rejection } from "../../mod.ts";
-import { MemoryStore } from "../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../src/durable/workflow/run/backlog.ts";
+import { AuditedStore } from "../support/audited.ts";
 import { isLong } from "../support/long.ts";
 import { asyncProperty, type Property } from "./property.ts";
 import { brokenLaws as brokenLawsOfBranches } from "./workflows/branches/laws.ts";
@@ -136,7 +136,7 @@ export const WORKFLOWS: readonly Property[] = [
     300,
     SCENES,
     async (scene) => {
-      const play = await Play.of(scene, new MemoryStore({ forgets: scene.forgets }));
+      const play = await Play.of(scene, new AuditedStore({ forgets: scene.forgets }));
       assertEquals(brokenLaws(play), []);
     },
   ),

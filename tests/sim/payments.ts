@@ -2,9 +2,10 @@
 // over and actors rest. A judge compares what everybody is told with what can be true, and in the end the books.
 
 import { ActorSystem, MessageError, type Random } from "../../mod.ts";
-import { Entities, MemoryStore, NotStoredError, type Store } from "../../src/durable/mod.ts";
+import { Entities, type MemoryStore, NotStoredError, type Store } from "../../src/durable/mod.ts";
 import type { ExclusiveStore } from "../../src/durable/store/store.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
+import { AuditedStore } from "../support/audited.ts";
 import { type AccountMessage, Kept, KeptAccount, Plain, PlainAccount } from "../src/durable/accounts.ts";
 import { type Fault, FaultyStore } from "../src/durable/faulty_store.ts";
 import { engineOf } from "../src/durable/engines.ts";
@@ -41,7 +42,7 @@ class World {
 
   constructor(random: Random, forgets: boolean) {
     this.#random = random;
-    this.#memory = new MemoryStore({ forgets });
+    this.#memory = new AuditedStore({ forgets });
     this.#store = new FaultyStore(this.#memory, this.#clock, random);
   }
 

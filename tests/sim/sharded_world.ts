@@ -2,8 +2,9 @@
 // answers. The history of their clients is checked for linearizability and balance.
 
 import { ActorSystem } from "../../mod.ts";
-import { Entities, MemoryStore } from "../../src/durable/mod.ts";
+import { Entities } from "../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
+import { AuditedStore } from "../support/audited.ts";
 import { FaultyLink } from "../src/durable/sharding/faulty_shared_store.ts";
 import { Network } from "../src/durable/sharding/network.ts";
 import { check } from "../support/consistency/checker.ts";
@@ -37,7 +38,7 @@ export async function play(seed: number, isFenced = true): Promise<string[]> {
   const random = new SeededRandom(seed);
   const clock = new ManualClock(1_000);
   const network = new Network(clock, random);
-  const shared = sharedStoreOf(new MemoryStore({ forgets: seed % 4 === 0, shards: 8 }), clock);
+  const shared = sharedStoreOf(new AuditedStore({ forgets: seed % 4 === 0, shards: 8 }), clock);
   const systems: ActorSystem[] = [];
   const nodes = new Map<string, Node>();
   const problems: string[] = [];

@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, ActorSystem, type Addr, type Message, UnhandledMessageError } from "../../mod.ts";
-import { DurableActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
+import { DurableActor, Entities, entity } from "../../src/durable/mod.ts";
 import { TestProbe } from "../../src/testing/mod.ts";
+import { AuditedStore } from "../support/audited.ts";
 
 /** Every name that an object has, or inherits from its classes and from `Object`. */
 function namesIn(object: object): string[] {
@@ -46,7 +47,7 @@ class Counter extends DurableActor<Count, { n: number }> {
 
 Deno.test("a message cannot invoke a member of DurableActor, and overriding hooks does not break persistence", async () => {
   const Counters = entity<Count>("counter");
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   for (const expected of [1, 2]) {
     await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store });

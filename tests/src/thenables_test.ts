@@ -2,8 +2,9 @@
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, LateReply, Rejection } from "../../mod.ts";
-import { type Database, DurableMethodActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
+import { type Database, DurableMethodActor, Entities, entity } from "../../src/durable/mod.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
+import { AuditedStore } from "../support/audited.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { act, type Script, Scripted } from "../support/scripted.ts";
 import { at, type Code, Jobs, test } from "./durable/workflow/jobs.ts";
@@ -108,7 +109,7 @@ for (const [name, place] of Object.entries(PLACES)) {
     for (const ending of ["result", "error", "timeout", "cancel", "close"]) {
       const clock = new ManualClock();
       const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-      const entities = await Entities.open(system, { store: new MemoryStore() });
+      const entities = await Entities.open(system, { store: new AuditedStore() });
       const sends: number[] = [];
       const query = () => {
         const index = sends.push(0) - 1;

@@ -6,9 +6,10 @@ import { ClusterNode } from "../../cluster/mod.ts";
 import { Threads } from "../../cluster/threads/mod.ts";
 import { LocalNode, MemoryNetwork, MessageRouter, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import { systemClock } from "../../src/clock.ts";
-import { Entities, MemoryStore, type Store } from "../../src/durable/mod.ts";
+import { Entities, type Store } from "../../src/durable/mod.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { type Gateway, gateway } from "../../src/web/mod.ts";
+import { AuditedStore } from "../support/audited.ts";
 import { openPage, ORIGIN, type Page } from "../src/web/site.ts";
 import {
   Clerk,
@@ -115,7 +116,7 @@ export async function openOthers(): Promise<Others> {
   const server = stack.use(await RemoteServer.bind({ hostname: "there", port: 0, transport }, router));
   const client = stack.use(await RemoteClient.connect({ ...server.address, transport }));
   const threads = stack.use(await Threads.start(ClerkThreads, { count: 1, askTimeout: 60_000 }));
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const start = async (id: string, seeds: string[]) => {
     const system = stack.use(newSystem());
     const node = stack.use(new ClusterNode(id, `${id}:7000`, { transport }));

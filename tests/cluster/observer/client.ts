@@ -5,7 +5,10 @@ import type { Observer } from "../../../cluster/observer/mod.ts";
 import { HERE } from "../../support/observer.ts";
 
 // Hash synchronously. Web Crypto uses another thread, and on a busy machine virtual time would run out meanwhile.
-crypto.subtle.digest = (_name, data) => {
+// Other test files share this isolate, so the results must stay the same.
+const digest = crypto.subtle.digest.bind(crypto.subtle);
+crypto.subtle.digest = (algorithm, data) => {
+  if (algorithm !== "SHA-256") return digest(algorithm, data);
   const bytes = ArrayBuffer.isView(data) ? data as Uint8Array : new Uint8Array(data);
   return Promise.resolve(new Uint8Array(createHash("sha256").update(bytes).digest()).buffer);
 };

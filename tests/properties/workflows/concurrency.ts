@@ -7,7 +7,7 @@ import { assertEquals, assertLessOrEqual } from "@std/assert";
 import * as fc from "fast-check";
 import { Rejection } from "../../../mod.ts";
 import { type Entities, type StepContext, workflow, type WorkflowCode } from "../../../src/durable/mod.ts";
-import { killEverywhere } from "../../../src/testing/mod.ts";
+import { killEverywhere } from "../../support/audited.ts";
 import { forceWindow } from "../../src/durable/queue/open_window.ts";
 import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
 import { recordLog } from "../../support/recorded_log.ts";

@@ -4,10 +4,11 @@
  */
 
 import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
-import { DurableActor, Entities, entity, MemoryStore, workflow } from "../../../src/durable/mod.ts";
+import { DurableActor, Entities, entity, type MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import type { StepContext, WorkflowCode, WorkflowContext, WorkflowStatus } from "../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../src/testing/killable_process.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { AuditedStore } from "../../support/audited.ts";
 import type { Effect } from "./plain.ts";
 import {
   ADMISSION,
@@ -101,7 +102,7 @@ export class EngineRun {
     this.timeoutMs = isTimeout ? cancelAt! - (scenario.queued === null ? START : ADMISSION) : Infinity;
     this.#scenario = scenario;
     this.#kills = scenario.kills;
-    this.#store = new MemoryStore({ forgets: scenario.forgets });
+    this.#store = new AuditedStore({ forgets: scenario.forgets });
   }
 
   /** Of the scenario's cancels and timeouts, only the one at `cancelAt` happens. */

@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import * as fc from "fast-check";
 import { workflow } from "../../../src/durable/mod.ts";
-import { killEverywhere } from "../../../src/testing/mod.ts";
+import { killEverywhere } from "../../support/audited.ts";
 import { forceWindow } from "../../src/durable/queue/open_window.ts";
 import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
 import { asyncProperty, type Property } from "../property.ts";

@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import * as fc from "fast-check";
 import { type Entities, workflow, type WorkflowContext } from "../../../src/durable/mod.ts";
-import { killEverywhere } from "../../../src/testing/mod.ts";
+import { killEverywhere } from "../../support/audited.ts";
 import { isLong } from "../../support/long.ts";
 import { asyncProperty, type Property } from "../property.ts";
 

@@ -1,5 +1,6 @@
-import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
+import { SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { AuditedStore } from "../../support/audited.ts";
 import { needs } from "../../support/permissions.ts";
 import { Kept, Plain } from "./accounts.ts";
 import { inFolder } from "./engines.ts";
@@ -11,7 +12,7 @@ needs("read", "write");
 for (const [sentence, check] of GUARANTEES) {
   for (const kind of [Plain, Kept]) {
     Deno.test(`${sentence} (${kind.name}, in memory)`, () =>
-      check(kind, new FaultyStore(new MemoryStore()), new ManualClock()));
+      check(kind, new FaultyStore(new AuditedStore()), new ManualClock()));
     Deno.test(`${sentence} (${kind.name}, in a file)`, () =>
       inFolder(async (folder) => {
         await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });

@@ -1,8 +1,9 @@
 // Workflows under a ManualClock, as users test them.
 
 import { assertEquals, assertLess, assertRejects } from "@std/assert";
-import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
+import { SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { AuditedStore } from "../../support/audited.ts";
 import { inFolder } from "../durable/engines.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
 import { at, type Code, Counters, live, test } from "../durable/workflow/jobs.ts";
@@ -45,7 +46,7 @@ test("ManualClock.runUntilIdle() waits for workflow sleeps but not for history r
 
 test("ManualClock.runUntilIdle() ends with a store that answers in virtual time", async () => {
   const clock = new ManualClock();
-  const store = new FaultyStore(new MemoryStore(), clock, new SeededRandom(1));
+  const store = new FaultyStore(new AuditedStore(), clock, new SeededRandom(1));
   await live(sleeper, async (job) => {
     const [result] = await Promise.all([job.start(0.5).then(() => job.result()), clock.runUntilIdle()]);
     assertEquals(result, 2);

@@ -5,15 +5,16 @@ import { ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
-import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { Entities } from "../../../src/durable/mod.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
+import { AuditedStore } from "../../support/audited.ts";
 import { hostRooms } from "./kinds.ts";
 import { collect, openGateway, openPage, textsOf } from "./site.ts";
 
 const say = (text: string) => ({ type: "say", text } as const);
 
 Deno.test("a page loses and repeats nothing when its own node or that of its actor is cut off", async () => {
-  const [sim, store] = [new Simulation(), new MemoryStore({ shards: 1 })];
+  const [sim, store] = [new Simulation(), new AuditedStore({ shards: 1 })];
   const apis: Record<string, Gateway<unknown>> = {};
   const start = async (host: string) =>
     apis[host] = await sim.start(host, async (process) => {

@@ -3,15 +3,16 @@
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation, type SimulationOptions } from "../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
-import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { Entities } from "../../../src/durable/mod.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
+import { AuditedStore } from "../../support/audited.ts";
 import { openGateway, openPage, type Page } from "./site.ts";
 
 export class Replicas {
   readonly sim: Simulation;
   readonly all: Map<string, { api: Gateway<unknown>; entities: Entities; node: ClusterNode }> = new Map();
-  readonly #store = new MemoryStore({ shards: 1 });
+  readonly #store = new AuditedStore({ shards: 1 });
   readonly #random = new SeededRandom(1);
 
   constructor(options?: SimulationOptions) {

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
-import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { Entities } from "../../../src/durable/mod.ts";
 import type { GatewayTools, GatewayUser, StandardSchema } from "../../../src/web/mod.ts";
+import { AuditedStore } from "../../support/audited.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
 import { Spy, Tables } from "../durable/presence/tables.ts";
@@ -165,7 +166,7 @@ Deno.test("an onPresence handler that keeps failing delays no call, even during 
 Deno.test("a call waits while the store rejects the commit of the presence list or of onPresence", async () => {
   using _log = recordLog();
   for (const refused of [1, 2]) {
-    const [store, spy] = [new FaultyStore(new MemoryStore()), new Spy()];
+    const [store, spy] = [new FaultyStore(new AuditedStore()), new Spy()];
     await using site = new Site(1_000, store);
     await site.start("a", { kinds }, spy.host);
     await site.run(lastList(site.page("bob")));

@@ -63,7 +63,7 @@ export class MemoryStore implements Store {
   constructor(options?: MemoryStoreOptions) {
     const { forgets = true, shards = SHARDS } = options ?? {};
     this.#shards = checkNumber("shards", shards, { isWhole: true, min: 1 });
-    this.#commons = { forgets, failures: 0, shards: new Map() };
+    this.#commons = { forgets, checksBuiltIns: false, failures: 0, shards: new Map() };
     this.#engine = new MemoryShard(this.#commons);
   }
 

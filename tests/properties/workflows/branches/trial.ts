@@ -4,10 +4,11 @@
  */
 
 import { ActorSystem, Rejection } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { Entities, type MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import type { StepContext, WorkflowContext, WorkflowStatus } from "../../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../../src/testing/killable_process.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { MINUTE, START } from "../program.ts";
 import { type Call, Execution, type Incident, msOf, type Note, type Scenario } from "./program.ts";
 
@@ -63,7 +64,7 @@ export class Trial {
     this.scenario = scenario;
     this.#killAt = killAt;
     this.isInterrupted = killAt !== undefined || scenario.incidents.some(({ is }) => is === "retry");
-    this.#store = new MemoryStore({ forgets: scenario.forgets });
+    this.#store = new AuditedStore({ forgets: scenario.forgets });
   }
 
   /** The platform's random numbers come from the seed meanwhile, so that a failure can be shrunk. */

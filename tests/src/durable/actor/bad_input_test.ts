@@ -17,12 +17,13 @@ import {
   MemoryStore,
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { add, Kept, live, Plain, PlainAccount } from "../accounts.ts";
 
 const test = (name: string, fn: () => Promise<void> | void) => Deno.test({ name, permissions: "none", fn });
 
 test("ambiguous kind names and keys throw, and the error for overlong ones states the limit", () =>
-  live(new MemoryStore(), async (entities) => {
+  live(new AuditedStore(), async (entities) => {
     for (const name of ["", "a/b", "a\0", "half \ud800", "x".repeat(101)]) {
       assertThrows(() => entity<never>(name as never), TypeError);
     }
@@ -39,7 +40,7 @@ test("ambiguous kind names and keys throw, and the error for overlong ones state
   }));
 
 test("send() rejects an unserializable message before handling it, and names the field", () =>
-  live(new MemoryStore(), async (entities) => {
+  live(new AuditedStore(), async (entities) => {
     const ada = entities.at(Plain, "ada");
     const refused = await assertRejects(() => ada.send(add(NaN)), MessageRefusedError, "n is NaN");
     assertEquals(refused.outcome, "not-delivered");
@@ -138,7 +139,7 @@ class Logger extends DurableActor<Do, Log> {
 }
 
 test("persist() fails and changes nothing if the event is 100 MB or its method throws", () =>
-  live(new MemoryStore(), async (entities) => {
+  live(new AuditedStore(), async (entities) => {
     entities.host(Logs, () => new Logger(new Log()));
     const log = entities.at(Logs, "a");
     assertEquals(await log.send({ type: "do", what: "first" }), 1);
@@ -156,7 +157,7 @@ test("persist() fails and changes nothing if the event is 100 MB or its method t
 
 test("a timer whose handler fails is retried later and does not block other messages", async () => {
   const clock = new ManualClock();
-  await live(new MemoryStore(), async (entities) => {
+  await live(new AuditedStore(), async (entities) => {
     for (const kind of [Plain, Kept]) {
       const ada = entities.at(kind, "ada");
       await ada.send({ type: "later", ms: 10, n: 666 });

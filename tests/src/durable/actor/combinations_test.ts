@@ -11,6 +11,7 @@ import {
   NotStoredError,
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { add, live, Plain } from "../accounts.ts";
 import { FaultyStore } from "../faulty_store.ts";
 
@@ -54,7 +55,7 @@ function hostLog(entities: Entities, scripts: Partial<Record<Steps["type"], Scri
 }
 
 test("a projection gets the events of the turn that deletes their actor", () =>
-  live(new MemoryStore(), async (entities, clock) => {
+  live(new AuditedStore(), async (entities, clock) => {
     const log = hostLog(entities, {
       a: (_, write) => write("opened"),
       b: (ctx, write) => {
@@ -73,7 +74,7 @@ test("a projection gets the events of the turn that deletes their actor", () =>
   }));
 
 test("a timer set in the turn that deletes its actor does not recreate the actor", () =>
-  live(new MemoryStore(), async (entities, clock) => {
+  live(new AuditedStore(), async (entities, clock) => {
     await hostLog(entities, {
       a: (ctx) => {
         ctx.runLater(10, { type: "b" });
@@ -93,7 +94,7 @@ for (
   ] satisfies [string, Script, string[]][]
 ) {
   test(`an overdue timer does not fire if an earlier one ${what} it`, async () => {
-    const [store, clock] = [new MemoryStore(), new ManualClock()];
+    const [store, clock] = [new AuditedStore(), new ManualClock()];
     const a: Script = (ctx) => {
       ctx.runLater(10, { type: "b" });
       ctx.runLater(20, { type: "c" });
@@ -118,7 +119,7 @@ test("a rejection from the method of an event leaves the state as it was", () =>
   }));
 
 test("a duplicate message gets the stored reply after a reload, even if the handler would now fail", () =>
-  live(new MemoryStore(), async (entities, clock) => {
+  live(new AuditedStore(), async (entities, clock) => {
     hostLog(entities, {
       a: (_, write, lines) => {
         if (lines.length > 0) throw new Error("It is paid already");
@@ -136,7 +137,7 @@ test("a duplicate message gets the stored reply after a reload, even if the hand
 
 test("an actor keeps its acknowledged changes if it reloads while another actor's commit fails", async () => {
   const clock = new ManualClock();
-  const store = new FaultyStore(new MemoryStore(), clock, NO_JITTER);
+  const store = new FaultyStore(new AuditedStore(), clock, NO_JITTER);
   await live(store, async (entities) => {
     const ada = hostLog(entities, {
       a: (_, write) => write("a"),
@@ -164,7 +165,7 @@ test("an actor keeps its acknowledged changes if it reloads while another actor'
 
 test("the error of a message with an idempotency key does not expose an earlier uncommitted change", async () => {
   const clock = new ManualClock();
-  const store = new FaultyStore(new MemoryStore(), clock, NO_JITTER);
+  const store = new FaultyStore(new AuditedStore(), clock, NO_JITTER);
   await live(store, async (entities) => {
     store.pauseMs = 10;
     store.fault = () => "full";
@@ -177,7 +178,7 @@ test("the error of a message with an idempotency key does not expose an earlier 
 
 for (const isClosing of [false, true]) {
   Deno.test(`tells queued behind a duplicate message run in order${isClosing ? ", also during close()" : ""}`, async () => {
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     const numbers = Array.from({ length: 200 }, (_, n) => 1_000 + n);
     await live(store, (entities) => entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1)));
     await live(store, async (entities, clock) => {
@@ -196,7 +197,7 @@ for (const isClosing of [false, true]) {
 }
 
 Deno.test("asks queued behind a duplicate message get outcomes that the duplicate has not affected", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const keyed = (entities: Entities) => entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1));
   await live(store, keyed);
   await live(store, async (entities) => {

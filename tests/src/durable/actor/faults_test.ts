@@ -4,6 +4,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, AskTimeoutError, MessageError } from "../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { add, Kept, KeptAccount, live, Plain, PlainAccount } from "../accounts.ts";
 import { FaultyStore } from "../faulty_store.ts";
 
@@ -40,7 +41,7 @@ Deno.test("setting the wall clock back leaves timers unchanged, and setting it f
   const hours = (n: number) => n * 3_600_000;
   try {
     await using system = new ActorSystem();
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     entities.host(Kept, () => new KeptAccount());
     const [ada, bob] = [entities.at(Kept, "ada"), entities.at(Kept, "bob")];
     await ada.send({ type: "later", ms: 30, n: 1 });
@@ -60,7 +61,7 @@ Deno.test("setting the wall clock back leaves timers unchanged, and setting it f
 Deno.test("close() under load acknowledges or rejects every change, and stores all acknowledged ones", async () => {
   for (let moment = 0; moment < 25; moment++) {
     const clock = new ManualClock();
-    const memory = new MemoryStore();
+    const memory = new AuditedStore();
     const store = new FaultyStore(memory, clock, new SeededRandom(moment));
     const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
     const entities = await Entities.open(system, { store });
@@ -100,7 +101,7 @@ Deno.test("close() under load acknowledges or rejects every change, and stores a
   }
   // What comes later is refused as well.
   const system = new ActorSystem({ clock: new ManualClock() });
-  const entities = await Entities.open(system, { store: new MemoryStore() });
+  const entities = await Entities.open(system, { store: new AuditedStore() });
   entities.host(Plain, () => new PlainAccount());
   await entities.close();
   await assertRejects(() => entities.at(Plain, "ada").send(add(1)), MessageError, "are closed");

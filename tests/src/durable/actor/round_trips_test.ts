@@ -4,6 +4,7 @@ import { assertEquals, assertLess } from "@std/assert";
 import { ask } from "../../../../mod.ts";
 import { DurableMethodActor, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { at, type Code, Jobs, live, test } from "../workflow/jobs.ts";
 
@@ -17,7 +18,7 @@ test("the lookup of an idempotency key overlaps with the commit of the previous 
   }
   const Counters = entity<Counter>("async-counter");
   const clock = new ManualClock();
-  const store = new FaultyStore(new MemoryStore(), clock, new SeededRandom(1));
+  const store = new FaultyStore(new AuditedStore(), clock, new SeededRandom(1));
   await live(oneStep, async (_job, _clock, entities) => {
     entities.host(Counters, () => new Counter({ total: 0 }));
     store.pauseMs = 100;

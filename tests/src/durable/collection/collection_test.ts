@@ -10,6 +10,7 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { given, ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { engineOf } from "../engines.ts";
 import { type Fault, FaultyStore } from "../faulty_store.ts";
 import { Box, Boxes, doing, fill, type Inside, open } from "./boxes.ts";
@@ -41,14 +42,14 @@ function controlled() {
 
 Deno.test("Any string, finite number or array of those is a key, and comes back in the documented order", async () => {
   const keys = ["", "\0", "\ud83d", "😀", "\uffff", "__proto__", "1", 1, -1, 0, 1e300, [], ["a", 1], ["a"], [2, ""]];
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(({ rows }) => [...keys, -0].forEach((key) => rows.set(key, key)));
   assertEquals(await box.run(all), keys.toSorted(compareKeys).map((key) => [key, key]));
   assertEquals(await box.run(({ rows }) => [rows.size, rows.get(-0), rows.get("__proto__")]), [15, 0, "__proto__"]);
 });
 
 Deno.test("A bad key, value or limit fails its turn with an error that names it, and nothing is stored", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(fill(2));
   const large = "x".repeat(1_048_574);
   const cases: [string, (inside: Inside) => unknown][] = [
@@ -120,7 +121,7 @@ Deno.test("A handler that reruns to load rows gets the same message and time, an
 });
 
 Deno.test("A handler that catches a row cache miss, even in a retry loop, still gets the row", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(fill(3));
   const reply = await box.run(({ rows, state }) => {
     for (;;) {
@@ -146,7 +147,7 @@ Deno.test("A handler that catches a row cache miss, even in a retry loop, still 
 });
 
 Deno.test("A row cache miss in an async callback of a handler does not crash the process", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(fill(2));
   // deno-lint-ignore require-await -- This is the careless code under test.
   await box.run(({ rows }) => [0, 1].forEach(async (key) => void rows.get(key).n++));
@@ -155,7 +156,7 @@ Deno.test("A row cache miss in an async callback of a handler does not crash the
 });
 
 Deno.test("A row may share objects with the state, but not with a constant that was mutated", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(fill(2));
   const EMPTY = { items: [] as string[] };
   const failure = await failureOf(box.run(({ rows }) => {
@@ -200,7 +201,7 @@ Deno.test("A handler that loads rows one by one is reported once, and sequential
 });
 
 Deno.test("A turn that needs more than 1,000 row loads fails", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(fill(1_001, () => 0));
   const failure = await failureOf(box.run(({ rows }) => {
     for (let n = 0; n <= 1_000; n++) rows.get(n);
@@ -260,7 +261,7 @@ Deno.test("Tells keep their order when the rows for the first cannot be read at 
 });
 
 Deno.test("An overdue timer that loads rows runs before a message, but the timers that it sets do not starve the message", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const tick = doing(({ rows, state, ctx }) => {
     if (rows.get(state.n++) !== undefined) ctx.runLater(0, tick);
   });
@@ -314,7 +315,7 @@ Deno.test("Appending and counting rows takes one store read, not one per message
 // --------------------------------------------------------------------------------------------------- everything else
 
 Deno.test("keys() lists an actor with rows but not one that only read, and deleting an actor deletes its rows", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   await box.run(fill(2));
   await box.run(({ rows }) => (rows.delete(1), rows.clear(), rows.get(1)), "reader");
   assertEquals(await Array.fromAsync(box.entities.keys(Boxes)), ["a"]);
@@ -334,7 +335,7 @@ Deno.test("A duplicate with an idempotency key changes no row, also after a rest
 });
 
 Deno.test("A row is migrated once, on read, and an unreadable row fails its messages with ActorHeldError", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   let drawn = 0;
   const migrations: Migration[] = [
     { collections: { rows: ({ n }) => n === 2 ? undefined : { cents: n * 100 } } },
@@ -361,7 +362,7 @@ Deno.test("A row is migrated once, on read, and an unreadable row fails its mess
 });
 
 Deno.test("A row migration gets the key, and one that drops a field by accident leaves the stored row unchanged", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using old = await open(store);
   await old.run(fill(1));
   await using wrong = await open(store, { migrations: [{ collections: { rows: (row) => ({ n: row.m }) } }] });
@@ -373,7 +374,7 @@ Deno.test("A row migration gets the key, and one that drops a field by accident 
 });
 
 Deno.test("A migration for a collection that is not declared is refused, and a renamed one is reported", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using old = await open(store);
   await old.run(fill(1));
   await using box = await open(store, { name: "renamed" });
@@ -381,7 +382,7 @@ Deno.test("A migration for a collection that is not declared is refused, and a r
   await box.clock.settle();
   assertEquals(box.events.map((event) => event.kind === "unreadable" && event.what), ['its collection "rows"']);
   await using system = new ActorSystem();
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
   for (const migration of [{ collections: () => 1 }, { collection: { rows: () => 1 } }]) {
     const migrations = [migration as never];
     assertThrows(() => entities.host(Boxes, () => new Box(), { migrations }), TypeError, "must convert rows by name");
@@ -391,7 +392,7 @@ Deno.test("A migration for a collection that is not declared is refused, and a r
 });
 
 Deno.test("A field that was replaced by a collection without moving its data is reported", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using old = await open(store, { name: "other" });
   await old.run(({ state }) => void Object.assign(state, { rows: [1] }));
   await using box = await open(store);

@@ -9,16 +9,17 @@ import {
   DurableActor,
   Entities,
   type Entity,
-  MemoryStore,
+  type MemoryStore,
   type Migration,
 } from "../../../../src/durable/mod.ts";
 import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { checkHistories, given } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Box, Boxes, doing, type Inside, open } from "./boxes.ts";
 
 /** A store with these rows under the keys 0, 1 and so on, written by code without an initial row. */
 async function storeWith(...values: unknown[]): Promise<MemoryStore> {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using box = await open(store);
   await box.run(({ rows }) => values.forEach((value, key) => rows.set(key, value)));
   return store;
@@ -67,7 +68,7 @@ Deno.test("An initial row may contain any storable type, and subclasses of Error
   await using box = await open(await storeWith({}, { max: 5 }), { initial });
   await box.run(({ rows }) => void rows.get(0).by.clear());
   assertEquals(await box.run(all), [{ ...initial, by: new Map() }, { ...initial, max: 5 }]);
-  await using other = await open(new MemoryStore(), { initial: { error: new Error(), bytes: new Uint8Array() } });
+  await using other = await open(new AuditedStore(), { initial: { error: new Error(), bytes: new Uint8Array() } });
   await other.run(({ rows }) => rows.set(0, { error: new RangeError(), bytes: Buffer.from("a") }));
 });
 
@@ -174,7 +175,7 @@ Deno.test("An async handler gets rows with defaults filled in, and cannot catch 
 });
 
 Deno.test("host() refuses an initial row that cannot be stored", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   const host = () => box.entities.host({ ...Boxes, name: "other" }, () => new Box("rows", { n: NaN }));
   assertThrows(host, TypeError, 'the initial row of "rows": n is NaN');
 });

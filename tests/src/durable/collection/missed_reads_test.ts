@@ -4,13 +4,14 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ActorSystem, type Message, Rejection } from "../../../../mod.ts";
 import { json, LocalNode, MemoryNetwork, MessageRouter, protocol } from "../../../../remote/mod.ts";
 import { RemoteClient, RemoteServer } from "../../../../remote/mod.ts";
-import { Collection, DurableActor, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { Collection, DurableActor, entity, workflow } from "../../../../src/durable/mod.ts";
 import { TestProbe } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Boxes, doing, fill, type Inside, open, type Opened } from "./boxes.ts";
 
 /** A box with the rows 0 to 99, none of which is in memory. */
 async function coldBox(): Promise<Opened> {
-  const box = await open(new MemoryStore());
+  const box = await open(new AuditedStore());
   await box.run(fill(100));
   return box;
 }
@@ -77,7 +78,7 @@ for (const method of ["send", "doSend", "trySend"] as const) {
       (box: Opened) => box.entities.at(Boxes, "b")[method](doing(() => {})),
     ];
     for (const send of sends) {
-      await using box = await open(new MemoryStore());
+      await using box = await open(new AuditedStore());
       const sent: unknown[] = [];
       for (let n = 0; n < 2; n++) await box.run(() => void sent.push(send(box)));
       await Promise.all(sent);
@@ -90,7 +91,7 @@ for (const method of ["send", "doSend", "trySend"] as const) {
 }
 
 Deno.test("Starting a workflow in a handler that may rerun is reported, but not in hooks, async handlers or kinds without rows", async () => {
-  await using box = await open(new MemoryStore());
+  await using box = await open(new AuditedStore());
   const sent: unknown[] = [];
   const Jobs = workflow<void>("job");
   const start = () => void sent.push(box.entities.at(Jobs, "1").start());

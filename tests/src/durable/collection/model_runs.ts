@@ -3,8 +3,9 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, MessageError, Rejection } from "../../../../mod.ts";
-import { Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
+import { Entities, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { checkShelves, Draw, hostShelves } from "./model.ts";
@@ -49,7 +50,7 @@ export async function checkInOneProcess(seed: number, messages: number): Promise
   const random = new SeededRandom(seed);
   const draw = new Draw(random, isMixed(seed));
   const clock = new ManualClock(1_000);
-  const store = new FaultyStore(new MemoryStore({ forgets: seed % 4 === 0 }), clock, random);
+  const store = new FaultyStore(new AuditedStore({ forgets: seed % 4 === 0 }), clock, random);
   const answers = new Answers();
   for (let life = 0; life < 3; life++) {
     const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
@@ -75,7 +76,7 @@ export async function checkInOneProcess(seed: number, messages: number): Promise
 /** Runs the model check on a cluster whose nodes join, leave, crash and lose their store connection. */
 export async function checkInCluster(seed: number, messages: number): Promise<void> {
   const draw = new Draw(new SeededRandom(seed), isMixed(seed));
-  await using nodes = new Nodes(new MemoryStore({ forgets: seed % 4 === 0, shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ forgets: seed % 4 === 0, shards: 4 }));
   const { clock, network } = nodes;
   const running = new Map<string, Entities>();
   let started = 0;

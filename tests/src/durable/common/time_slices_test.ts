@@ -3,8 +3,9 @@
 import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { ActorSystem, ask, type Clock } from "../../../../mod.ts";
 import { TimeSlices } from "../../../../src/durable/common/time_slices.ts";
-import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 
 const KEYS = Array.from({ length: 12 }, (_, n) => `${n}`);
 const PATIENT = { timeout: Infinity };
@@ -61,7 +62,7 @@ for (const where of ["steps", "code"]) {
       if (where === "code") seen.compute();
     });
     await using system = new ActorSystem();
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     entities.host(Jobs, { maxSteps: 1 });
     const jobs = KEYS.map((key) => entities.at(Jobs, key));
     await Promise.all(jobs.map((job) => job.start(null, PATIENT)));
@@ -81,7 +82,7 @@ for (const how of ["its workflow is paused", "its process closes"]) {
     const Jobs = workflow("job", async (names: string[], { step }) => {
       await Promise.all(names.map((name) => step(name, () => work(name), { tries: 1 })));
     });
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     await using system = new ActorSystem();
     const first = await Entities.open(system, { store });
     first.host(Jobs);
@@ -123,7 +124,7 @@ for (const where of ["first handlers", "async handlers with idempotency keys", "
     }
     const Pages = entity<Page>("page");
     await using system = new ActorSystem();
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     entities.host(Pages, () => new Page(new Edits()));
     await Promise.all(KEYS.map((key) => ask(entities.at(Pages, key)).edit({}, PATIENT)));
     if (where === "projections") {

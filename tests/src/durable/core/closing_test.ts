@@ -2,13 +2,8 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MethodActor, tell } from "../../../../mod.ts";
-import {
-  type DurableContextOf,
-  DurableMethodActor,
-  Entities,
-  entity,
-  MemoryStore,
-} from "../../../../src/durable/mod.ts";
+import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";
@@ -44,7 +39,7 @@ for (const store of ["exclusive", "shared"]) {
   };
 
   Deno.test(`close waits for running and queued handlers, and the running one can call actors (${store})`, async () => {
-    await using nodes = new Nodes(new MemoryStore({ shards: 2 }));
+    await using nodes = new Nodes(new AuditedStore({ shards: 2 }));
     let calls = 0;
     const entities: Entities = await open(nodes, "a", () => calls++ === 0 && ask(entities.at(Mailers, "other")).sent());
     const replies = [0, 1].map((n) => ask(entities.at(Mailers, "smtp")).mail({ n, ms: 50_000 }, { timeout: Infinity }));
@@ -55,7 +50,7 @@ for (const store of ["exclusive", "shared"]) {
   });
 
   Deno.test(`close leaves stored tells to the next process once its time is up (${store})`, async () => {
-    await using nodes = new Nodes(new MemoryStore({ shards: 2 }));
+    await using nodes = new Nodes(new AuditedStore({ shards: 2 }));
     let calls = 0;
     const first = await open(nodes, "a", () => calls++);
     await nodes.run(ask(first.at(Mailers, "list")).queue({ count: 50 }));
@@ -112,7 +107,7 @@ Deno.test("close() does not mistake a handler that outlasts its timeout for an u
 
 Deno.test("close() waits for forwarded messages as long as the shard's next owner keeps replying", async () => {
   using log = recordLog();
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const entities = await nodes.start("a", hostMailers(nodes));
   const mailer = ask(entities.at(Mailers, "smtp"));
   await nodes.run(mailer.sent());

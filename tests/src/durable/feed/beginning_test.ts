@@ -7,6 +7,7 @@ import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { hostRooms, Log, Rooms, say, Tab } from "./rooms.ts";
 
@@ -99,7 +100,7 @@ Deno.test("in a cluster, follow() misses no event sent from its own node, and af
 });
 
 Deno.test("follow() sees the event of a message sent right after it, over real cluster connections", async () => {
-  const [sim, store] = [new Simulation(), new MemoryStore({ shards: 2 })];
+  const [sim, store] = [new Simulation(), new AuditedStore({ shards: 2 })];
   const start = (host: string, seeds: string[]) =>
     sim.start(host, async (process) => {
       const node = new ClusterNode(host, process.addr, process);

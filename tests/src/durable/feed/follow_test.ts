@@ -21,16 +21,16 @@ import {
   entity,
   type EventOf,
   type Followed,
-  MemoryStore,
   type Migration,
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { hostRooms, join, Log, numbers, Room, Rooms, say, Tab } from "./rooms.ts";
 
 async function open(
   host: (entities: Entities) => void = hostRooms,
-  store = new MemoryStore(),
+  store = new AuditedStore(),
   clock = new ManualClock(1_000),
 ) {
   const system = new ActorSystem({ clock });
@@ -166,7 +166,7 @@ Deno.test("a deletion is an event, and a later reader sees nothing from before i
 });
 
 Deno.test("readers get migrated events, also when they resume within one that was split", async () => {
-  const [store, clock] = [new MemoryStore(), new ManualClock(1_000)];
+  const [store, clock] = [new AuditedStore(), new ManualClock(1_000)];
   {
     await using old = await open(hostRooms, store, clock);
     await say(old.entities, "a", "a b c", "", "d");

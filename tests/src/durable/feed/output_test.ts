@@ -1,8 +1,9 @@
 import { assertEquals, assertLessOrEqual, assertStringIncludes, assertThrows } from "@std/assert";
 import { ActorSystem, type Clock, Rejection } from "../../../../mod.ts";
-import { Entities, MemoryStore, type WorkflowCode } from "../../../../src/durable/mod.ts";
+import { Entities, type WorkflowCode } from "../../../../src/durable/mod.ts";
 import { type Identify, OUTPUTS, type Write } from "../../../../src/durable/workflow/output/actor.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { Answers, Page } from "./answers.ts";
 
@@ -10,7 +11,7 @@ const DAY = 86_400_000;
 
 type Code = WorkflowCode<string, string, never>;
 
-async function open(code: Code, store = new MemoryStore(), clock = new ManualClock(1_000)) {
+async function open(code: Code, store = new AuditedStore(), clock = new ManualClock(1_000)) {
   const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   const entities = await Entities.open(system, { store });
   entities.host(Answers, code);
@@ -141,7 +142,7 @@ Deno.test("an output chunk is copied when written, so later mutations do not aff
 
 Deno.test("a step can write the process's first output while close() waits for the step", async () => {
   await using nodes = new Nodes();
-  const [store, { clock }] = [new MemoryStore(), nodes];
+  const [store, { clock }] = [new AuditedStore(), nodes];
   let tries = 0;
   const code: Code = (text, { step }) =>
     step("ask", async ({ output }) => (tries++, await model(clock, text, 500).pipeTo(output), text));
@@ -248,7 +249,7 @@ Deno.test("a workflow that writes nothing stores no output, and its readers get 
 });
 
 Deno.test("workflow output survives a restart and is deleted a day after the end, even by a process that never uses output", async () => {
-  const [store, clock] = [new MemoryStore(), new ManualClock(1_000)];
+  const [store, clock] = [new AuditedStore(), new ManualClock(1_000)];
   const code: Code = (text, { step }) =>
     step("ask", async ({ output }) => (await model(clock, text).pipeTo(output), text));
   let page: Page;

@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { ask, MessageRefusedError, Rejection } from "../../../../mod.ts";
 import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
-import { type Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { type Entities, workflow } from "../../../../src/durable/mod.ts";
 import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { Boards, hostBoards, read, show } from "./boards.ts";
 
@@ -12,7 +13,7 @@ function test(
   body: (_: { nodes: Nodes; owner: Entities; front: Entities; seen: unknown[] }) => Promise<void>,
 ) {
   Deno.test(name, async () => {
-    await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+    await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
     const [owner, front] = [await nodes.start("owner", hostBoards), await nodes.start("front", () => {})];
     const seen = read(front.subscribe(Boards, "a"));
     await nodes.clock.advance(1_000);

@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, type Clock, type Message } from "../../../../mod.ts";
-import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { add, live, Plain } from "../accounts.ts";
 
 interface Arm extends Message {
@@ -35,7 +36,7 @@ Deno.test("a timer fires if it becomes due while the store is being scanned for 
       }
     }
     await using system = new ActorSystem({ clock });
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     entities.host(Alarms, () => new Alarm({ isArmed: true }));
     await entities.at(Alarms, "second").send({ type: "arm", at: 1_000 + gapMs });
     await entities.at(Alarms, "first").send({ type: "arm", at: 1_000 });
@@ -45,7 +46,7 @@ Deno.test("a timer fires if it becomes due while the store is being scanned for 
 });
 
 Deno.test("a timer without delay goes off once, also at time 0 of a test's clock", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   for (const isFirst of [true, false]) {
     await live(store, async (entities, clock) => {
       await clock.advance(0);

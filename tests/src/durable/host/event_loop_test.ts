@@ -3,8 +3,9 @@ import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { backgroundClock, systemClock } from "../../../../src/clock.ts";
 import { EventLoop } from "../../../../src/durable/host/event_loop.ts";
-import { Entities, MemoryStore, StoreError } from "../../../../src/durable/mod.ts";
+import { Entities, StoreError } from "../../../../src/durable/mod.ts";
 import { LAG_TICK_MS } from "../../../../src/limits.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { at, Jobs, test } from "../workflow/jobs.ts";
 
 // The timer that notices a blocked event loop must not fail a test that checks for leaks.
@@ -18,7 +19,7 @@ test("the steps of a workflow share one event loop lag timer, which is cancelled
   };
   try {
     await using system = new ActorSystem();
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     entities.host(Jobs, async (_, { step }) => {
       for (const name of "abc") await step(name, () => systemClock.yield());
     });

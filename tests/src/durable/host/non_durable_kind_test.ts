@@ -2,7 +2,8 @@
 
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Actor, type Context, MailboxClosedError, type Message } from "../../../../mod.ts";
-import { DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { DurableActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 
 interface Add extends Message<string> {
@@ -78,7 +79,7 @@ Deno.test("a durable actor is not hosted without a store, and the error says wha
 
 Deno.test("hostInMemory() works with a store, and throws for a kind that is already hosted", async () => {
   await using system = new VirtualSystem();
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
   entities.hostInMemory(Sums, (key) => new Sum(key));
   assertEquals(await entities.at(Sums, "a").send(add(2)), "a: 2");
   assertThrows(() => entities.hostInMemory(Sums, (key) => new Sum(key)), TypeError, 'Cannot host "sum" twice');

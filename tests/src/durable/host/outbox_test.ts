@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { DELIVERIES_MAX } from "../../../../src/durable/common/limits.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../src/durable/host/limits.ts";
-import { entity, MemoryStore, NotStoredError, type Store } from "../../../../src/durable/mod.ts";
+import { entity, NotStoredError, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { engineOf, onlyShared, sharedStoreOf } from "../engines.ts";
 import { type Fault, FaultyStore } from "../faulty_store.ts";
 import { act, note, Process, Scripted, type ScriptedMessage, Scripts } from "../scripted.ts";
@@ -16,7 +17,7 @@ Deno.test("the tells of one sender keep their order, whichever commits fail", as
   const faults: Fault[] = ["full", "full", "refused", "lost before", "lost after"];
   for (let seed = 1; seed <= 8; seed++) {
     const [clock, random] = [new ManualClock(1_000), new SeededRandom(seed)];
-    const store = new FaultyStore(new MemoryStore(), clock, random);
+    const store = new FaultyStore(new AuditedStore(), clock, random);
     store.fault = ({ handled }) => handled.length > 0 ? faults[Math.floor(random.next() * 15)] : undefined;
     await using process = await Process.start(store, clock, { idleTimeout: seed % 2 === 0 ? 3 : 60_000 });
     for (const text of numbers(30)) {
@@ -31,7 +32,7 @@ Deno.test("the tells of one sender keep their order, whichever commits fail", as
 });
 
 Deno.test("a tell that is still in the mailbox does not overtake one whose commit fails", async () => {
-  const store = new FaultyStore(new MemoryStore());
+  const store = new FaultyStore(new AuditedStore());
   let failures = 1;
   store.fault = ({ handled }) => handled.length > 0 && failures-- > 0 ? "full" : undefined;
   await using process = await Process.start(store);
@@ -42,7 +43,7 @@ Deno.test("a tell that is still in the mailbox does not overtake one whose commi
 });
 
 Deno.test("tells keep their order across nodes, through failed commits and a move", async () => {
-  const store = new MemoryStore({ shards: 4 });
+  const store = new AuditedStore({ shards: 4 });
   await using nodes = new Nodes(store);
   const start = (id: string) => nodes.start(id, (entities) => entities.host(Scripts, () => new Scripted()));
   const [a, b] = [await start("a"), await start("b")];
@@ -64,7 +65,7 @@ Deno.test("tells keep their order across nodes, through failed commits and a mov
 
 Deno.test("a backlog of any length is delivered in order, while it grows", async () => {
   const clock = new ManualClock(1_000);
-  await using process = await Process.start(new FaultyStore(new MemoryStore(), clock, new SeededRandom(1)), clock);
+  await using process = await Process.start(new FaultyStore(new AuditedStore(), clock, new SeededRandom(1)), clock);
   const keys = numbers(50);
   for (let round = 0; round < 3; round++) {
     await process.act("sender", (ctx) => {
@@ -77,7 +78,7 @@ Deno.test("a backlog of any length is delivered in order, while it grows", async
 });
 
 Deno.test("tells to one actor that overflow the memory buffer keep their order and block no other actor", async () => {
-  const store = new FaultyStore(new MemoryStore());
+  const store = new FaultyStore(new AuditedStore());
   store.fault = ({ actors }) => actors.has("script/stuck") ? "refused" : undefined;
   await using process = await Process.start(store);
   const padding = "x".repeat(RETRIES_LENGTH_MAX / 8);
@@ -94,7 +95,7 @@ Deno.test("tells to one actor that overflow the memory buffer keep their order a
 });
 
 Deno.test("a tell that fails or is rejected is reported and holds up no other; its tries can be limited", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using process = await Process.start(store);
   await process.act("sender", (ctx) => {
     for (const text of ["1", "bug", "no", "2"]) ctx.tell(Scripts, "a", note(text), { tries: 2 });
@@ -110,7 +111,7 @@ Deno.test("a tell that fails or is rejected is reported and holds up no other; i
 });
 
 Deno.test("tells to a kind that is not hosted are reported once, and delivered as sent when it is", async () => {
-  await using process = await Process.start(new MemoryStore());
+  await using process = await Process.start(new AuditedStore());
   for (const text of numbers(3)) await process.act("sender", (ctx) => ctx.tell(Others, "a", note(text)));
   await process.clock.advance(HOUR);
   assertEquals(process.failures, [
@@ -122,7 +123,7 @@ Deno.test("tells to a kind that is not hosted are reported once, and delivered a
 });
 
 Deno.test("in a cluster, tells to a kind without a host are reported, hold up no others, and wait for one", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 2 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 2 }));
   const a = await nodes.start("a", (entities) => entities.host(Scripts, () => new Scripted()));
   await nodes.run(
     a.at(Scripts, "sender").send(act((ctx) => {
@@ -141,7 +142,7 @@ Deno.test("in a cluster, tells to a kind without a host are reported, hold up no
 });
 
 Deno.test("a tell to a kind that is hosted a moment later is not reported as failed", async () => {
-  await using process = await Process.start(new MemoryStore());
+  await using process = await Process.start(new AuditedStore());
   await process.act("sender", (ctx) => ctx.tell(Others, "a", note("1")));
   await process.clock.advance(1_000);
   process.entities.host(Others, () => new Scripted());
@@ -150,7 +151,7 @@ Deno.test("a tell to a kind that is hosted a moment later is not reported as fai
 });
 
 Deno.test("a doSend or trySend that is lost is reported, and a send only to its caller", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using process = await Process.start(store);
   const a = process.entities.at(Scripts, "a");
   const sends = [() => a.doSend(note("1")), () => a.trySend(note("2")), () => assertRejects(() => a.send(note("3")))];
@@ -174,8 +175,8 @@ Deno.test("a doSend or trySend that is lost is reported, and a send only to its 
 });
 
 const STORES: [string, (clock: ManualClock) => Store][] = [
-  ["a store for one process", () => new MemoryStore()],
-  ["a shared store", (clock) => onlyShared(sharedStoreOf(new MemoryStore({ shards: 8 }), clock))],
+  ["a store for one process", () => new AuditedStore()],
+  ["a shared store", (clock) => onlyShared(sharedStoreOf(new AuditedStore({ shards: 8 }), clock))],
 ];
 
 for (const [name, newStore] of STORES) {

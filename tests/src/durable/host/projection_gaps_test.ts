@@ -1,7 +1,8 @@
 // What a first projection cannot know.
 
 import { assertEquals, assertMatch } from "@std/assert";
-import { ask, DurableMethodActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { ask, DurableMethodActor, type Entities, entity } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { hostTea, logOf } from "../stock.ts";
 
 Deno.test("a new projection warns only about actors whose earlier state was stored without events", async () => {
@@ -29,7 +30,7 @@ Deno.test("a new projection warns only about actors whose earlier state was stor
     await entities.project("table", Shelves, Count, () => {}).caughtUp();
   };
   assertEquals(await logOf(project), "");
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await logOf((entities) => hostTea(entities).take(), store);
   assertMatch(await logOf(project, store), /^warn projection-incomplete: .*\/stock\/tea/);
   assertEquals(await logOf(project, store), "");

@@ -1,7 +1,8 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
-import { Entities, MemoryStore, SqliteStore } from "../../../../src/durable/mod.ts";
+import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
 import { add, Balance, Kept, KeptAccount, live, Plain } from "../accounts.ts";
 import { engineOf, inFolder } from "../engines.ts";
@@ -12,7 +13,7 @@ needs("read", "write");
 const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
 test("a projection gets each event in order, and resumes from its cursor after a restart", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const told: unknown[] = [];
   for (const n of [1, 2]) {
     await live(store, async (entities) => {
@@ -31,7 +32,7 @@ test("a projection gets each event in order, and resumes from its cursor after a
 });
 
 test("a projection gets an actor's deletion and the events of the recreated actor", async () => {
-  await live(new MemoryStore(), async (entities) => {
+  await live(new AuditedStore(), async (entities) => {
     const types: string[] = [];
     const told = entities.project("types", Kept, Balance, (events) => {
       for (const { event } of events) types.push(event.type);
@@ -47,7 +48,7 @@ test("a projection gets an actor's deletion and the events of the recreated acto
 
 test("an event that fails a projection is reported, blocks later events, and is skipped only on request", async () => {
   const clock = new ManualClock();
-  await live(new MemoryStore(), async (entities) => {
+  await live(new AuditedStore(), async (entities) => {
     const told: number[] = [];
     const failures: unknown[] = [];
     const reader = entities.events.getReader();
@@ -73,7 +74,7 @@ test("an event that fails a projection is reported, blocks later events, and is 
 });
 
 test("project() requires a hosted kind, its state class and a unique name", async () => {
-  await live(new MemoryStore(), async (entities) => {
+  await live(new AuditedStore(), async (entities) => {
     assertThrows(() => entities.project("a", { name: "nobody" }, Balance, () => {}), TypeError, "host it first");
     assertThrows(() => entities.project("a", Plain, Balance, () => {}), TypeError, "is not an instance of Balance");
     const first = entities.project("a", Kept, Balance, () => {});
@@ -90,7 +91,7 @@ for (
   const [when, closingCall, left] of [["its batch fails", 1, [1, 2, 3]], ["it retries one by one", 2, [2, 3]]] as const
 ) {
   test(`a projection that is closed while ${when} gets the remaining events the next time`, async () => {
-    await live(new MemoryStore(), async (entities) => {
+    await live(new AuditedStore(), async (entities) => {
       for (const n of [1, 2, 3]) await entities.at(Kept, "ada").send(add(n));
       const closed = Promise.withResolvers<void>();
       let calls = 0;
@@ -109,7 +110,7 @@ for (
 }
 
 test("disposing of a projection twice does not detach its successor", async () => {
-  await live(new MemoryStore(), async (entities, clock) => {
+  await live(new AuditedStore(), async (entities, clock) => {
     const first = entities.project("totals", Kept, Balance, () => {});
     await first[Symbol.asyncDispose]();
     let count = 0;
@@ -123,7 +124,7 @@ test("disposing of a projection twice does not detach its successor", async () =
 
 for (const method of ["cursor", "history", "moveCursor"] as const) {
   test(`a projection reports that the store's ${method}() fails, and resumes`, async () => {
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     await live(store, async (entities, clock) => {
       await entities.at(Kept, "ada").send(add(1));
       const events = Array.fromAsync(entities.events);
@@ -164,7 +165,7 @@ Deno.test("compaction keeps the events of a projection that has not processed an
 });
 
 test("a projection that hangs is reported, gets a signal, and delays close() by 5 s without losing its events", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(store, async (entities, clock) => {
     const events = Array.fromAsync(entities.events);
     const batch = Promise.withResolvers<void>();
@@ -187,7 +188,7 @@ test("a projection that hangs is reported, gets a signal, and delays close() by 
 });
 
 test("a projection gets distinct ordered ids and uids for the parts of an event that a migration splits", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(store, async (entities) => {
     for (const n of [1, 2]) await entities.at(Kept, "ada").send(add(n));
   });
@@ -298,7 +299,7 @@ Deno.test("a stored projection that an import has marked to start over gets ever
   }));
 
 test("retireProjection() stops a running projection, and one with the same name starts from the beginning", async () => {
-  await live(new MemoryStore(), async (entities) => {
+  await live(new AuditedStore(), async (entities) => {
     let count = 0;
     await entities.at(Kept, "ada").send(add(1));
     for (const expected of [1, 2]) {

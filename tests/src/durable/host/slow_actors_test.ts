@@ -1,13 +1,14 @@
 import { assert, assertEquals } from "@std/assert";
 import { ask } from "../../../../mod.ts";
-import { MemoryStore, type Store } from "../../../../src/durable/mod.ts";
+import type { Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { note, Process, Scripts } from "../scripted.ts";
 import { upTo, Worker, Workers } from "../workers.ts";
 import { shortened } from "../../../support/long.ts";
 
-async function start(begun: number[], store: Store = new MemoryStore()): Promise<Process> {
+async function start(begun: number[], store: Store = new AuditedStore()): Promise<Process> {
   const process = await Process.start(store);
   process.entities.host(Workers, () => new Worker(process.clock, begun));
   return process;
@@ -24,7 +25,7 @@ async function assertOthersGoOn(process: Process): Promise<void> {
 }
 
 Deno.test("tells to a slow actor wait in the store, delay nobody else, and are read about twice", async () => {
-  const [begun, store] = [[] as number[], new FaultyStore(new MemoryStore())];
+  const [begun, store] = [[] as number[], new FaultyStore(new AuditedStore())];
   let pages = 0;
   await using process = await start(begun, store);
   store.failsRead = (method) => (pages += Number(method === "tells"), false);
@@ -43,7 +44,7 @@ Deno.test("tells to a slow actor wait in the store, delay nobody else, and are r
 Deno.test("actors that have fallen behind get their tells in order and before a later timer, despite faults", async () => {
   for (let seed = 1; seed <= shortened(3); seed++) {
     const [clock, random] = [new ManualClock(1_000), new SeededRandom(seed)];
-    const store = new FaultyStore(new MemoryStore(), clock, random);
+    const store = new FaultyStore(new AuditedStore(), clock, random);
     await using process = await Process.start(store, clock);
     const texts = upTo(1_800).map(String);
     await process.act("a", (ctx) => ctx.runLater(40, note("timer")));

@@ -9,6 +9,7 @@ import {
   StoreError,
 } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { engineOf, state, turn, Writer } from "../engines.ts";
@@ -225,7 +226,7 @@ Deno.test("an index sees a date that changes in place, and a state that a reject
 });
 
 Deno.test("a node that does not host a kind can query its index, unless a shard owner lacks the index", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
   await nodes.start("a", (entities) => hostCarts(entities));
   const web = await nodes.start("web", () => {});
   await nodes.run(Promise.all(["x", "y", "z"].map((key) => set(web, key, { customer: key }))));
@@ -240,7 +241,7 @@ Deno.test("a node that does not host a kind can query its index, unless a shard 
 });
 
 Deno.test("a query does not merge the entries of nodes with different migrations", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
   const older = await nodes.start("a", (entities) => hostCarts(entities));
   await nodes.run(Promise.all(["x", "y", "z"].map((key) => set(older, key, { customer: "ada" }))));
   const migrations: Migration[] = [{ state: (old) => ({ ...old, customer: "ADA" }) }];

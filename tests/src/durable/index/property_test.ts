@@ -1,6 +1,7 @@
 import { systemClock } from "../../../../src/clock.ts";
-import { MemoryStore, SqliteStore } from "../../../../src/durable/mod.ts";
+import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { distantStore } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { isLong } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -18,7 +19,7 @@ for (const isShared of [false, true]) {
       const time = new Nodes();
       const { clock } = time;
       const pause = () => new Promise<void>((resolve) => clock.schedule(random.below(4), resolve));
-      const store = distantStore(new MemoryStore({ shards: 4 }), (call) => call().finally(pause));
+      const store = distantStore(new AuditedStore({ shards: 4 }), (call) => call().finally(pause));
       await time.run(playIndexes({ store, clock, isShared }, random), 600_000);
     });
   });

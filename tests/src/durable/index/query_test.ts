@@ -1,8 +1,9 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
-import { Entities, MemoryStore, type Migration, StoreError } from "../../../../src/durable/mod.ts";
+import { Entities, type Migration, StoreError } from "../../../../src/durable/mod.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { sharedStoreOf } from "../engines.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { FaultyLink } from "../sharding/faulty_shared_store.ts";
@@ -27,7 +28,7 @@ Deno.test("only the indexes that a migration may change are rebuilt", async () =
     [[{}], []],
   ];
   for (const [added, kept] of table) {
-    const store = new FaultyStore(new MemoryStore());
+    const store = new FaultyStore(new AuditedStore());
     const fill = (entities: Entities) => set(entities, "a", { cents: 1 }).then(() => keysIn(entities));
     await deploy(store, fill, { indexes: INDEXES, migrations: [DOUBLE] });
     store.failsRead = (method) => method === "load";
@@ -41,7 +42,7 @@ Deno.test("only the indexes that a migration may change are rebuilt", async () =
 });
 
 Deno.test("an index that a migration keeps answers on every node during its deployment", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
   const older = await nodes.start("a", (entities) => hostCarts(entities));
   await nodes.run(Promise.all(["x", "y", "z"].map((key) => set(older, key, { customer: "ada" }))));
   await nodes.run(keysIn(older));
@@ -56,7 +57,7 @@ Deno.test("an index that a migration keeps answers on every node during its depl
 });
 
 Deno.test("a page of an index query is complete when all its entries are in one shard", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
   const entities = await nodes.start("a", (entities) => hostCarts(entities));
   const crowded = Array.from({ length: 400 }, (_, n) => `${n}`).filter((key) => shardOf(key, 8) === 0).slice(0, 20);
   await nodes.run(Promise.all([...crowded, "x", "y", "z"].map((key, cents) => set(entities, key, { cents }))));
@@ -64,7 +65,7 @@ Deno.test("a page of an index query is complete when all its entries are in one 
 });
 
 Deno.test("a node that has unknowingly lost its shard does not answer index queries from stale entries", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const { clock } = nodes;
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   const takeOver = async (options?: CartOptions) => {
@@ -81,7 +82,7 @@ Deno.test("a node that has unknowingly lost its shard does not answer index quer
 });
 
 Deno.test("a cursor of null means the first page, but a prefix of null is refused", () =>
-  deploy(new MemoryStore(), async (entities) => {
+  deploy(new AuditedStore(), async (entities) => {
     for (const key of ["a", "b"]) await set(entities, key, { customer: "ada" });
     assertEquals(await keysIn(entities, { prefix: ["ada"], after: null }), ["a", "b"]);
     assertEquals(await keysIn(entities, { before: null, reverse: true }), ["b", "a"]);

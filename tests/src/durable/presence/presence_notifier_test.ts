@@ -2,6 +2,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ask, Rejection } from "../../../../mod.ts";
 import { Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { FaultyStore } from "../faulty_store.ts";
@@ -30,7 +31,7 @@ async function run(store: Store | ((clock: ManualClock) => Store), body: (_: Pro
 }
 
 Deno.test("a restart renews the presence timeout of tabs, and an empty room leaves no presence record", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await run(store, ({ have }) => have(["ada", "bob"], 14_000));
   await run(store, async ({ clock, spy }) => {
     await clock.advance(14_000);
@@ -60,7 +61,7 @@ Deno.test("presence is restored for more than a page of rooms, even if the first
 });
 
 Deno.test("presence costs one read for a kind without tabs, and no write for an unchanged room", async () => {
-  const store = new FaultyStore(new MemoryStore());
+  const store = new FaultyStore(new AuditedStore());
   let [reads, writes] = [0, 0];
   store.failsRead = (method) => (reads += Number(method === "rowsIn"), false);
   await run(store, async ({ have, spy }) => {
@@ -72,7 +73,7 @@ Deno.test("presence costs one read for a kind without tabs, and no write for an 
 });
 
 Deno.test("a deleted room stays deleted through arrivals, departures and a restart", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await run(store, async ({ entities, have, spy }) => {
     await have(["ada"]);
     await ask(entities.at(Tables, "t")).close();
@@ -87,7 +88,7 @@ Deno.test("a deleted room stays deleted through arrivals, departures and a resta
 
 Deno.test("no presence notification is sent to an actor whose deletion is still being committed", async () => {
   const slow = (clock: ManualClock) =>
-    Object.assign(new FaultyStore(new MemoryStore(), clock, new SeededRandom(1)), { pauseMs: 300 });
+    Object.assign(new FaultyStore(new AuditedStore(), clock, new SeededRandom(1)), { pauseMs: 300 });
   await run(slow, async ({ entities, clock, have, spy, keys }) => {
     const table = ask(entities.at(Tables, "t"));
     await Promise.all([table.open(), clock.advance(2_000)]);
@@ -103,7 +104,7 @@ Deno.test("no presence notification is sent to an actor whose deletion is still 
 });
 
 Deno.test("a recreated room actor gets the presence list again", () =>
-  run(new MemoryStore(), async ({ entities, clock, have, spy }) => {
+  run(new AuditedStore(), async ({ entities, clock, have, spy }) => {
     const table = ask(entities.at(Tables, "t"));
     await have(["ada"]);
     for (const step of [table.close, table.open]) await Promise.all([step(), clock.advance(500)]);
@@ -111,7 +112,7 @@ Deno.test("a recreated room actor gets the presence list again", () =>
   }));
 
 Deno.test("a room that deletes itself when it is empty begins anew with its next visitor, however soon", () =>
-  run(new MemoryStore(), async ({ entities, have, spy, keys }) => {
+  run(new AuditedStore(), async ({ entities, have, spy, keys }) => {
     spy.act = (values, ctx) => {
       if (values.length === 0) ctx.delete();
       if (spy.lists.length === 2) report(entities, ["bob"]);
@@ -122,7 +123,7 @@ Deno.test("a room that deletes itself when it is empty begins anew with its next
 
 Deno.test("a failed presence notification is logged and retried, including the final one", async () => {
   using log = recordLog();
-  await run(new MemoryStore(), async ({ have, spy }) => {
+  await run(new AuditedStore(), async ({ have, spy }) => {
     spy.act = () => spy.lists.length % 2 === 1 && JSON.parse("");
     await have(["ada"]);
     await have([], 60_000);
@@ -132,7 +133,7 @@ Deno.test("a failed presence notification is logged and retried, including the f
 });
 
 Deno.test("a new shard owner does not confirm a presence report that the previous owner received", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   let earlier: unknown;
   await run(store, async ({ entities }) => void (earlier = await report(entities, ["ada"])));
   await run(store, async ({ entities, clock }) => {
@@ -144,7 +145,7 @@ Deno.test("a new shard owner does not confirm a presence report that the previou
 
 Deno.test("a call that waits for a failing presence notification skips the retry delay", async () => {
   using _log = recordLog();
-  await run(new MemoryStore(), async ({ entities, have, spy }) => {
+  await run(new AuditedStore(), async ({ entities, have, spy }) => {
     spy.act = () => {
       spy.act = () => {};
       report(entities, ["ada", "bob"]).then((room) => check(entities, room));
@@ -157,7 +158,7 @@ Deno.test("a call that waits for a failing presence notification skips the retry
 
 Deno.test("a missing presence handler is logged until the room is empty", async () => {
   using log = recordLog();
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await run(store, async ({ entities, clock }) => {
     await Promise.all([report(entities, ["ada"], { handler: "gone" }), clock.advance(30_000)]);
   });
@@ -183,7 +184,7 @@ Deno.test("a node that has unknowingly lost its shard does not forward its stale
 Deno.test("presence tracking stops on system shutdown, even if the entities are not closed", async () => {
   using log = recordLog();
   const system = new VirtualSystem();
-  const entities = await Entities.open(system, { store: new MemoryStore() });
+  const entities = await Entities.open(system, { store: new AuditedStore() });
   new Spy().host(entities);
   await Promise.all([report(entities, ["ada"]), system.clock.advance(1_000)]);
   await system.shutdown();

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert
 import { MemoryStore, type QueueOptions, type StepContext } from "../../../../src/durable/mod.ts";
 import { ShardDispatchers } from "../../../../src/durable/queue/shard_dispatchers.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { killEverywhere, SeededRandom } from "../../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../support/audited.ts";
 import { isLong, shortened } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";

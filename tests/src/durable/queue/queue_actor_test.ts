@@ -3,7 +3,8 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
-import { killEverywhere, ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, Jobs, live, test } from "../workflow/jobs.ts";
 import { isLong, shortened } from "../../../support/long.ts";
@@ -47,7 +48,7 @@ class World {
   readonly store: MemoryStore;
 
   constructor(forgets = true) {
-    this.store = new MemoryStore({ forgets });
+    this.store = new AuditedStore({ forgets });
   }
 
   /** One life of a process. */
@@ -418,7 +419,7 @@ test("random workflow trees whose steps fail or hang end at their timeouts and r
   for (let seed = 1; seed <= (isLong ? 300 : shortened(6)); seed++) {
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-    await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: seed % 3 > 0 }) });
+    await using entities = await Entities.open(system, { store: new AuditedStore({ forgets: seed % 3 > 0 }) });
     const [begun, taken] = [new Set<string>(), new Set<string>()];
     entities.host(Trees, async (n, { key, step, call, sleep, receive }) => {
       const random = new SeededRandom(n);

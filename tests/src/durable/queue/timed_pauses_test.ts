@@ -3,8 +3,9 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { snippetsOf } from "../../../../.tools/gate/snippets.ts";
 import { ActorSystem } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
-import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { Entities, workflow } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
@@ -101,7 +102,7 @@ Deno.test("the recipe of the manual obeys Retry-After in seconds or as a date, f
   for (const [header, seconds] of Object.entries({ ...waits, [new Date(120_000).toUTCString()]: 120 })) {
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock });
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     const requests: string[] = [];
     const fetch = (url: string) => {
       const isFirst = requests.push(`${url} ${clock.now() / 1_000}`) === 1;

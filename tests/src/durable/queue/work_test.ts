@@ -13,7 +13,8 @@ import {
 import { ADMISSIONS_PER_TURN_MAX } from "../../../../src/durable/queue/limits.ts";
 import { QUEUE_KIND } from "../../../../src/durable/queue/messages.ts";
 import { PLACE_KEPT_MAX, STEPS_MAX } from "../../../../src/durable/workflow/limits.ts";
-import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
 import { alarmOf } from "../workflow/stories.ts";

@@ -15,7 +15,8 @@ import {
   type Store,
 } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { checkHistories, killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { checkHistories, ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
 import { Cart, Carts, repairStory } from "./repairs.ts";
@@ -33,7 +34,7 @@ async function live(store: Store, act: (entities: Entities, clock: ManualClock) 
 const alone = (store: Store) =>
   live(store, (entities, clock) => repairStory(store, [entities], () => clock.advance(0.1)));
 
-Deno.test("an operator finds and repairs failing deliveries in a MemoryStore", () => alone(new MemoryStore()));
+Deno.test("an operator finds and repairs failing deliveries in a MemoryStore", () => alone(new AuditedStore()));
 
 Deno.test("an operator finds and repairs failing deliveries in SQLite", () =>
   inFolder(async (folder) => {
@@ -43,7 +44,7 @@ Deno.test("an operator finds and repairs failing deliveries in SQLite", () =>
 
 Deno.test("an operator finds and repairs failing deliveries from a node that hosts nothing", async () => {
   const sim = new Simulation({ seed: 1 });
-  const store = new MemoryStore({ shards: 8 });
+  const store = new AuditedStore({ shards: 8 });
   const nodes: Entities[] = [];
   let pause!: () => Promise<void>;
   for (const host of ["a", "b", "c"]) {
@@ -67,7 +68,7 @@ Deno.test("an operator finds and repairs failing deliveries from a node that hos
 });
 
 Deno.test("a held actor shows its stored state and events, reading writes nothing, and its timer can be dropped", async () => {
-  const memory = new MemoryStore();
+  const memory = new AuditedStore();
   await live(memory, async (entities) => {
     entities.host(Carts, () => new Cart());
     await entities.at(Carts, "ada").send({ type: "add", item: "egg" });
@@ -172,7 +173,7 @@ Deno.test("checkHistories() reports a field whose type has changed, but not a un
       Object.assign(this.state, { total: 5, items: ["a"], to: { zip: 1 }, limit: "none", note: "Hi", gone: null });
     }
   }
-  const [Tabs, store] = [entity<{ type: "fill" }>("tab"), new MemoryStore()];
+  const [Tabs, store] = [entity<{ type: "fill" }>("tab"), new AuditedStore()];
   const initial = { total: 0, items: [], to: { zip: 0 }, limit: 0, note: null, gone: "" };
   await live(store, async (entities) => {
     entities.host(Tabs, () => new Tab(initial));

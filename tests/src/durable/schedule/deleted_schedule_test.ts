@@ -5,6 +5,7 @@ import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { type Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 import { Nodes } from "../sharding/nodes.ts";
@@ -75,7 +76,7 @@ for (const isDeleted of [true, false]) {
   test(`a run that fails during close() is reported once, if its schedule ${isDeleted ? "is gone" : "exists"}`, async () => {
     using log = recordLog();
     const clock = new ManualClock();
-    const inner = onlyShared(sharedStoreOf(new MemoryStore(), clock));
+    const inner = onlyShared(sharedStoreOf(new AuditedStore(), clock));
     let isSlow = false;
     const store = interceptedStore(inner, { commit: (commit) => isSlow ? delay(clock, 100).then(commit) : commit() });
     const world = { store, clock, failures: [] };

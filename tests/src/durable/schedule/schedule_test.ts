@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { observer } from "../../../../cluster/observer/mod.ts";
-import { killEverywhere } from "../../../../cluster/testing/mod.ts";
+import { killEverywhere } from "../../../support/audited.ts";
 import { isPlain } from "../../../support/long.ts";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { Entities, type ScheduleRules, workflow } from "../../../../src/durable/mod.ts";

@@ -15,12 +15,12 @@ import {
   Entities,
   type Entity,
   entity,
-  MemoryStore,
   NotStoredError,
   SqliteStore,
   type Workflow,
   workflow,
 } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { inFolder } from "../engines.ts";
@@ -53,7 +53,7 @@ class Sum extends DurableActor<Add, Total> {
 const host = (entities: Entities) => entities.host(Sums, () => new Sum(new Total()));
 
 Deno.test("an actor on another node fails with the same errors as a local one", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using nodes = new Nodes(store);
   const a = await nodes.start("a", () => {});
   await nodes.start("b", host);
@@ -254,7 +254,7 @@ Deno.test("without a store ordinary actors are reached by key from all nodes, ea
 });
 
 Deno.test("an actor listed in `always` runs on one node, and moves as soon as that node dies", async () => {
-  for (const store of [null, new MemoryStore()]) {
+  for (const store of [null, new AuditedStore()]) {
     await using nodes = new Nodes(store);
     const log: string[] = [];
     const open = (entities: Entities, id: string) =>

@@ -8,10 +8,10 @@ import {
   type DurableContext,
   type Entities,
   entity,
-  MemoryStore,
   NotStoredError,
 } from "../../../../src/durable/mod.ts";
 import { MAILBOX_CAPACITY } from "../../../../src/limits.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Work extends Message<number> {
@@ -42,7 +42,7 @@ class Cluster extends Nodes {
   readonly runs: { key: string; n: number; node: string; signal: AbortSignal }[] = [];
 
   constructor(shards: number) {
-    super(new MemoryStore({ shards }));
+    super(new AuditedStore({ shards }));
   }
 
   host(node: string): Promise<Entities> {

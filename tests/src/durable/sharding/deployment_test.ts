@@ -6,6 +6,7 @@ import { DurableActor, type Entities, entity, MemoryStore } from "../../../../sr
 import { LAST_BATCH_MS } from "../../../../src/durable/sharding/limits.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { Delay } from "../../../../src/internal/waiting/delay.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 type Add = Message<number> & { type: "add" };
@@ -56,7 +57,7 @@ for (const how of ["closed", "killed"]) {
 }
 
 Deno.test("the shards of a newer node that dies go to another newer one, and to older ones only after that", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 16 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 16 }));
   const old = await nodes.start("old", hosting(0));
   for (const id of ["new-1", "new-2"]) await nodes.start(id, hosting(1));
   await nodes.clock.advance(1_500);
@@ -82,7 +83,7 @@ async function projecting(nodes: Nodes, id: string, { ms, seen }: { ms: number; 
 }
 
 Deno.test("a projection that hangs holds up neither a move nor the handover of a node that closes", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 4 }));
   const { entities: a } = await projecting(nodes, "a", { ms: 60_000, seen: [] });
   await nodes.run(addAll(a));
   const { entities: b } = await projecting(nodes, "b", { ms: 60_000, seen: [] });
@@ -98,7 +99,7 @@ Deno.test("a projection that hangs holds up neither a move nor the handover of a
 });
 
 Deno.test("a projection batch that finishes soon after a handover starts is not redelivered by the next owner", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 4 }));
   const seen: string[] = [];
   const { entities: a } = await projecting(nodes, "a", { ms: 200, seen });
   await nodes.run(addAll(a));
@@ -109,7 +110,7 @@ Deno.test("a projection batch that finishes soon after a handover starts is not 
 });
 
 Deno.test("caughtUp() waits for shards that are not open yet, and for those of other nodes", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
   const first = await nodes.start("first", hosting(0));
   await nodes.run(addAll(first));
   await nodes.run(first.close());
@@ -124,7 +125,7 @@ Deno.test("caughtUp() waits for shards that are not open yet, and for those of o
 });
 
 Deno.test("a node hands the shards of many kinds over as fast as those of one", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 10 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 10 }));
   const kinds = Array.from({ length: 12 }, (_, n) => entity<Add>(`kind-${n}`));
   const a = await nodes.start(
     "a",

@@ -7,10 +7,10 @@ import {
   DurableMethodActor,
   type Entities,
   entity,
-  MemoryStore,
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 /** Long enough for an idle shard to become dormant. */
@@ -40,7 +40,7 @@ function start(nodes: Nodes, id: string, onRing: () => unknown = () => {}, optio
 
 Deno.test("a call succeeds if it arrives while its idle shard is checking the store for work", async () => {
   let readsResume = Promise.resolve();
-  const store = interceptedStore(new MemoryStore({ shards: 1 }), {
+  const store = interceptedStore(new AuditedStore({ shards: 1 }), {
     async call(call, method) {
       if (method === "nextTimerAt") await readsResume;
       return await call();
@@ -57,7 +57,7 @@ Deno.test("a call succeeds if it arrives while its idle shard is checking the st
 });
 
 Deno.test("an overdue timer fires as soon as a node has taken its shard", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const first = await start(nodes, "first");
   await nodes.run(alarmOf(first).set({ delayMs: 10_000 }));
   await nodes.run(first.close());
@@ -74,7 +74,7 @@ Deno.test("a shard without unfinished workflows rebuilds an outdated index of it
   const Jobs = workflow("job", () => Promise.resolve());
   // A memory store is always indexed, so this one imitates a database after an import.
   let isIndexed = true;
-  const store = interceptedStore(new MemoryStore({ shards: 1 }), {
+  const store = interceptedStore(new AuditedStore({ shards: 1 }), {
     async call(call, method) {
       const result = await call();
       if (method === "markIndexed") isIndexed = true;
@@ -92,7 +92,7 @@ Deno.test("a shard without unfinished workflows rebuilds an outdated index of it
 });
 
 Deno.test("troubles() keeps listing a held actor while its shard is idle", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const first = await start(nodes, "first");
   await nodes.run(alarmOf(first).ring());
   await nodes.run(first.close());

@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, HandlerAbandonedError, type Message } from "../../../../mod.ts";
-import { type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { type Entities, entity } from "../../../../src/durable/mod.ts";
 import { LEASE_MS, TRIED_KEPT_MS } from "../../../../src/durable/common/limits.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Work extends Message<string> {
@@ -39,7 +40,7 @@ async function start(nodes: Nodes, stopTimeout: number): Promise<{ a: Entities; 
 }
 
 Deno.test("a singleton does not start elsewhere while a closing node drains it for longer than the lease", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const { a, running } = await start(nodes, Infinity);
   a.at(Workers, "ada").trySend({ type: "work", ms: 2 * LEASE_MS });
   a.close();
@@ -50,7 +51,7 @@ Deno.test("a singleton does not start elsewhere while a closing node drains it f
 });
 
 Deno.test("a closing node that loses the store stops the singletons that still wait for their handover", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 7 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 7 }));
   const { a, running } = await start(nodes, Infinity);
   a.at(Workers, "ada").trySend({ type: "work", ms: 2 * LEASE_MS });
   a.close();
@@ -62,7 +63,7 @@ Deno.test("a closing node that loses the store stops the singletons that still w
 });
 
 Deno.test("a handler that asks a key of its own shard holds up the handover for its stopTimeout at most", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const { a } = await start(nodes, 100);
   const stuck = a.at(Workers, "ada").send({ type: "work", ms: 10, next: "bob" });
   const queued = a.at(Workers, "ada").send({ type: "work", ms: 0 });
@@ -71,7 +72,7 @@ Deno.test("a handler that asks a key of its own shard holds up the handover for 
 });
 
 Deno.test("a message of trySend() outlasts a slow handover", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const { a, running } = await start(nodes, Infinity);
   const sender = await nodes.start("sender", () => {});
   a.at(Workers, "ada").trySend({ type: "work", ms: 2 * TRIED_KEPT_MS });

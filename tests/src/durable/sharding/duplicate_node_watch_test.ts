@@ -2,14 +2,8 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
-import {
-  DurableActor,
-  type DurableContext,
-  type Entities,
-  entity,
-  MemoryStore,
-  workflow,
-} from "../../../../src/durable/mod.ts";
+import { DurableActor, type DurableContext, type Entities, entity, workflow } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 const Exports = workflow<void, string>("export");
@@ -25,7 +19,7 @@ const REPORT = { kind: "strangers", nodes: ["web"], hasSameId: true } as const;
 
 for (const pauseMs of [1_000, 10]) {
   Deno.test(`two processes with one id are reported, and no workflow is blamed (a request every ${pauseMs} ms)`, async () => {
-    await using first = new Nodes(new MemoryStore({ shards: 2 }));
+    await using first = new Nodes(new AuditedStore({ shards: 2 }));
     await using second = new Nodes(first.store, first.clock);
     let attempts = 0;
     const host = (entities: Entities) =>
@@ -51,7 +45,7 @@ for (const pauseMs of [1_000, 10]) {
 }
 
 Deno.test("a timer that a process with the same id has set fires after that process has died", async () => {
-  await using first = new Nodes(new MemoryStore({ shards: 1 }));
+  await using first = new Nodes(new AuditedStore({ shards: 1 }));
   await using second = new Nodes(first.store, first.clock);
   const ringing: string[] = [];
   class Alarm extends DurableActor<AlarmMessage, object> {
@@ -106,7 +100,7 @@ const OTHER_NODES = {
 
 for (const [how, report] of Object.entries(OTHER_NODES)) {
   Deno.test(`caughtUp() names a node that may lack the projection, and keeps waiting (it ${how})`, async () => {
-    await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+    await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
     const host = (entities: Entities) => entities.host(Accounts, () => new Account(new Opened()));
     const [one, two] = [await nodes.start("one", host), await nodes.start("two", host)];
     await nodes.clock.advance(2_000);

@@ -2,17 +2,11 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Actor, type Message } from "../../../../mod.ts";
-import {
-  DurableActor,
-  type DurableContext,
-  type Entities,
-  entity,
-  MemoryStore,
-  workflow,
-} from "../../../../src/durable/mod.ts";
+import { DurableActor, type DurableContext, type Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 import { ReplicatedStore } from "./replicated_store.ts";
 
@@ -116,7 +110,7 @@ Deno.test("a node whose lease has run out answers nothing, though its store stil
   let isDemoted = false;
   const fail = () => Promise.reject(new Error("The standby has gone"));
   const call = <T>(call: () => Promise<T>, method: string) => isDemoted && method === "renewLease" ? fail() : call();
-  await using nodes = new Nodes(interceptedStore(new MemoryStore({ shards: 1 }), { call }));
+  await using nodes = new Nodes(interceptedStore(new AuditedStore({ shards: 1 }), { call }));
   const a = await nodes.start("a", hosting(Shops));
   const read = () => a.at(Shops, "tea").send({ type: "read" });
   await nodes.run(read());
@@ -132,7 +126,7 @@ Deno.test("a node whose lease has run out answers nothing, though its store stil
 
 Deno.test("an in-memory actor answers nothing after its node was suspended for longer than the lease", async () => {
   const clock = new ManualClock(1_000);
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }), clock);
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }), clock);
   const Rooms = entity<Message<number> & { type: "visit" }>("room");
   class Room extends Actor<Message<number> & { type: "visit" }> {
     #visits = 0;

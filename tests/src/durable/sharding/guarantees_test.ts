@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { ask, AskTimeoutError, type Clock, MessageError } from "../../../../mod.ts";
-import { DurableMethodActor, type Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { DurableMethodActor, type Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { add, Plain, PlainAccount } from "../accounts.ts";
 import { delay } from "../workflow/jobs.ts";
 import { Nodes } from "./nodes.ts";
@@ -33,7 +34,7 @@ async function partition<T>(nodes: Nodes, meanwhile: () => Promise<T>): Promise<
 for (const [offsetMs, speed] of [[DAY, 1], [-DAY, 1], [0, 0.02], [0, 3]] as const) {
   Deno.test(`A former owner neither writes nor answers (clock: ${offsetMs} ms ahead, speed ${speed}).`, async () => {
     for (const message of [add(3), add(0)]) {
-      await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+      await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
       const host = (entities: Entities) => entities.host(Plain, () => new PlainAccount());
       const old = (await nodes.start("old", host, skewed(nodes.clock, offsetMs, speed))).at(Plain, "ada");
       await nodes.run(old.send(add(1)));
@@ -46,7 +47,7 @@ for (const [offsetMs, speed] of [[DAY, 1], [-DAY, 1], [0, 0.02], [0, 3]] as cons
 }
 
 Deno.test("In a partition, a step may run on both sides, but only one of them changes the workflow.", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const [Orders, ran, late] = [workflow<void, string>("order"), [] as string[], Promise.withResolvers<string>()];
   const host = (entities: Entities, id: string) =>
     entities.host(Orders, async (_, { step }) => {
@@ -65,7 +66,7 @@ Deno.test("In a partition, a step may run on both sides, but only one of them ch
 
 for (const end of ["closes", "is killed"]) {
   Deno.test(`A message behind a long handler is lost only if its node is killed (it ${end}).`, async () => {
-    await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+    await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
     class Worker extends DurableMethodActor<{ done: number[] }> {
       async work({ ms }: { ms: number }): Promise<number[]> {
         await delay(nodes.clock, ms);

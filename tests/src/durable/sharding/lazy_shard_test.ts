@@ -5,20 +5,14 @@ import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem, type Message } from "../../../../mod.ts";
 import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
-import {
-  DurableActor,
-  type DurableContext,
-  Entities,
-  entity,
-  MemoryStore,
-  workflow,
-} from "../../../../src/durable/mod.ts";
+import { DurableActor, type DurableContext, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 import { Shard } from "../../../../src/durable/host/shard.ts";
 import { ShardedKind } from "../../../../src/durable/sharding/sharded_kind.ts";
 import { MemoryShard } from "../../../../src/durable/store/memory/shard.ts";
 import { WorkflowPlan } from "../../../../src/durable/workflow/run/plan.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "./nodes.ts";
 import { RestartingStore } from "./restarting_store.ts";
@@ -65,7 +59,7 @@ const eventsOf = (nodes: Nodes, id: string, kind: string) =>
   nodes.events.get(id)!.filter((it) => it.kind === kind).length;
 
 Deno.test("shards without work are owned, counted and handed over unopened, and a call opens one", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await useAll(nodes, "end");
   using opened = counting(WorkflowPlan.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities));
@@ -80,7 +74,7 @@ Deno.test("shards without work are owned, counted and handed over unopened, and 
 });
 
 Deno.test("a shard that is idle for a minute becomes dormant, keeps its owner and loses no timer", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   using opened = counting(WorkflowPlan.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000, keep: 200_000 }));
   const run = (key: string) => nodes.run(a.at(Jobs, key).start("end").then(() => a.at(Jobs, key).result()));
@@ -95,7 +89,7 @@ Deno.test("a shard that is idle for a minute becomes dormant, keeps its owner an
 
 Deno.test("a shard stays open while a workflow sleeps in it, or a caller waits for a result", async () => {
   for (const isStarted of [true, false]) {
-    await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+    await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
     using opened = counting(WorkflowPlan.prototype, "open");
     const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000 }));
     const job = a.at(Jobs, "a");
@@ -109,7 +103,7 @@ Deno.test("a shard stays open while a workflow sleeps in it, or a caller waits f
 
 for (const [does, work] of [["wait", "a sleeping workflow"], ["tell", "a tell without a host"]] as const) {
   Deno.test(`an idle shard with ${work} does not keep reading its rows`, async () => {
-    const store = new MemoryStore({ shards: 1 });
+    const store = new AuditedStore({ shards: 1 });
     await using nodes = new Nodes(store);
     const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000 }));
     await nodes.run(a.at(Jobs, "a").start(does));
@@ -122,7 +116,7 @@ for (const [does, work] of [["wait", "a sleeping workflow"], ["tell", "a tell wi
 }
 
 Deno.test("a shard stays open for as long as its kind keeps a journal loaded", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 300_000 }));
   await nodes.run(a.at(Jobs, "a").status());
   await nodes.clock.advance(200_000);
@@ -131,7 +125,7 @@ Deno.test("a shard stays open for as long as its kind keeps a journal loaded", a
 
 Deno.test("a shard stays open if a workflow ran in it during its idle check of the store", async () => {
   let answer: Promise<void> | undefined;
-  const store = interceptedStore(new MemoryStore({ shards: 1 }), {
+  const store = interceptedStore(new AuditedStore({ shards: 1 }), {
     call: (call, method) =>
       call().then((result) => method === "countRuns" && answer ? answer.then(() => result) : result),
   });
@@ -151,7 +145,7 @@ Deno.test("a shard stays open if a workflow ran in it during its idle check of t
 });
 
 Deno.test("a dormant shard fires its timers on time", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   const endedAt = nodes.clock.now();
   await useAll(nodes, "end", { keep: 30_500 });
   using opened = counting(WorkflowPlan.prototype, "open");
@@ -163,7 +157,7 @@ Deno.test("a dormant shard fires its timers on time", async () => {
 });
 
 Deno.test("a shard with an unfinished workflow opens immediately, so that metrics count the workflow", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await useAll(nodes, "wait");
   using opened = counting(WorkflowPlan.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities));
@@ -172,7 +166,7 @@ Deno.test("a shard with an unfinished workflow opens immediately, so that metric
 });
 
 Deno.test("a shard with a tell of an ended workflow delivers it without a caller", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await useAll(nodes, "tell");
   let notes = 0;
   class Pad extends DurableActor<Note, object> {
@@ -187,7 +181,7 @@ Deno.test("a shard with a tell of an ended workflow delivers it without a caller
 
 Deno.test("a shard opens and does its work if its initial check for pending work fails", async () => {
   let isFailing = false;
-  const store = interceptedStore(new MemoryStore({ shards: SHARDS }), {
+  const store = interceptedStore(new AuditedStore({ shards: SHARDS }), {
     call: (call, method) => isFailing && method === "countRuns" ? Promise.reject(new Error("Away")) : call(),
   });
   await using nodes = new Nodes(store);
@@ -215,7 +209,7 @@ Deno.test("a restart of the store ends the claims of dormant shards, which are t
 });
 
 Deno.test("a dormant shard that was just released rejects a caller that still references it", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await useAll(nodes, "end");
   const kinds = new Set<ShardedKind>();
   const { setHosts } = ShardedKind.prototype;
@@ -237,7 +231,7 @@ Deno.test("a dormant shard that was just released rejects a caller that still re
 Deno.test("the cost of shard placement as nodes join and leave is at most linear in the number of kinds", async () => {
   const placings = async (count: number): Promise<number> => {
     using placed = counting(ShardedKind.prototype, "setHosts");
-    const [sim, store] = [new Simulation({ seed: 1 }), new MemoryStore({ shards: SHARDS })];
+    const [sim, store] = [new Simulation({ seed: 1 }), new AuditedStore({ shards: SHARDS })];
     const start = (id: string) =>
       sim.start(id, async (process) => {
         const node = new ClusterNode(id, process.addr, process);
@@ -256,7 +250,7 @@ Deno.test("the cost of shard placement as nodes join and leave is at most linear
 
 Deno.test("a dormant shard that another node took during a pause runs no step of that node's workflow", async () => {
   using _log = recordLog();
-  const [sim, store] = [new Simulation({ seed: 1 }), new MemoryStore({ shards: 1 })];
+  const [sim, store] = [new Simulation({ seed: 1 }), new AuditedStore({ shards: 1 })];
   const ran: string[] = [];
   const Slow = workflow<void, void>("slow");
   const start = (id: string) =>
@@ -313,7 +307,7 @@ async function tallyAll(nodes: Nodes, options = {}): Promise<void> {
 }
 
 Deno.test("shards of actors are dormant until a timer or a new projection needs them", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+  await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await tallyAll(nodes);
   using opened = counting(Shard.prototype, "host");
   const a = await nodes.start("a", (entities) => hostTallies(entities));
@@ -332,7 +326,7 @@ Deno.test("shards of actors are dormant until a timer or a new projection needs 
 Deno.test("shards open at once for a projection, a new index, and the entries of a removed index", async () => {
   const indexed = { indexes: { n: ["n"] } };
   for (const [before, after, isProjected] of [[{}, {}, true], [{}, indexed, false], [indexed, {}, false]] as const) {
-    await using nodes = new Nodes(new MemoryStore({ shards: SHARDS }));
+    await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
     await tallyAll(nodes, before);
     using opened = counting(Shard.prototype, "host");
     const a = await nodes.start("a", (entities) => hostTallies(entities, after));
@@ -343,7 +337,7 @@ Deno.test("shards open at once for a projection, a new index, and the entries of
 });
 
 Deno.test("a shard stays open while an idle actor is followed", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   using opened = counting(Shard.prototype, "host");
   const a = await nodes.start("a", (entities) => hostTallies(entities));
   const reader = a.follow(Tallies, "0", Total).getReader();

@@ -1,14 +1,14 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
 import type { Shard } from "../../../../src/durable/host/shard.ts";
-import { MemoryStore } from "../../../../src/durable/mod.ts";
 import { Heartbeat } from "../../../../src/durable/sharding/heartbeat.ts";
 import { LeasedWriter, type LeasedWriterOptions } from "../../../../src/durable/sharding/leased_writer.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { sharedStoreOf } from "../engines.ts";
 
 Deno.test("After a gap in the lease, steps wait until the store has confirmed the claim", async () => {
   const clock = new ManualClock();
-  const store = sharedStoreOf(new MemoryStore(), clock);
+  const store = sharedStoreOf(new AuditedStore(), clock);
   const heartbeat = new Heartbeat(store, { self: "a", members: () => [] }, clock, () => {});
   await heartbeat.begin();
   let isConfirmed = false;

@@ -1,8 +1,9 @@
 // Several nodes in one test, which share a store and the virtual time.
 
 import { ActorSystem, type Clock } from "../../../../mod.ts";
-import { type DurableEvent, Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
+import { type DurableEvent, Entities, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyLink, type Link } from "./faulty_shared_store.ts";
 import { Network } from "./network.ts";
 import { sharedStoreOf } from "../engines.ts";
@@ -20,7 +21,7 @@ export class Nodes implements AsyncDisposable {
   readonly #links: Map<string, FaultyLink> = new Map();
 
   /** Pass `null` to run without a store. */
-  constructor(store: Store | null | undefined = new MemoryStore(), clock: ManualClock = new ManualClock(1_000)) {
+  constructor(store: Store | null | undefined = new AuditedStore(), clock: ManualClock = new ManualClock(1_000)) {
     this.clock = clock;
     this.network = new Network(clock, new SeededRandom(1));
     this.store = store ?? undefined;

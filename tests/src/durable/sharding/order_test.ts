@@ -2,10 +2,11 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
-import { DurableActor, type Entities, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
+import { DurableActor, type Entities, entity, NotStoredError } from "../../../../src/durable/mod.ts";
 import { Delay } from "../../../../src/internal/waiting/delay.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 import { ReplicatedStore } from "./replicated_store.ts";
 import { sampleOf } from "../../../support/long.ts";
@@ -34,7 +35,7 @@ async function start(nodes: Nodes): Promise<[old: Entities, next: Entities]> {
 }
 
 Deno.test("a message whose commit fails during a handover is not sent again after later ones", async () => {
-  const store = new MemoryStore({ shards: 1 });
+  const store = new AuditedStore({ shards: 1 });
   await using nodes = new Nodes(store);
   const [old, next] = await start(nodes);
   const log = next.at(Logs, "a");
@@ -49,7 +50,7 @@ Deno.test("a message whose commit fails during a handover is not sent again afte
 });
 
 Deno.test("a shard that turns out to be lost while it closes passes its messages on at once", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const [old, next] = await start(nodes);
   nodes.network.kill("old");
   await nodes.clock.advance(10);
@@ -77,7 +78,7 @@ for (const event of ["failover", "failover and close", "failed commit and close"
     for (let seed = 1; seed <= sampleOf(12); seed++) {
       const random = new SeededRandom(seed);
       const clock = new ManualClock(1_000);
-      const [database, store] = [new ReplicatedStore(clock, 1), new MemoryStore({ shards: 1 })];
+      const [database, store] = [new ReplicatedStore(clock, 1), new AuditedStore({ shards: 1 })];
       await using nodes = new Nodes(event.startsWith("failover") ? database.store : store, clock);
       const [old, next] = await start(nodes);
       const log = (event === "failover" && seed % 2 === 0 ? old : next).at(Logs, "a");

@@ -2,9 +2,10 @@
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, MailboxClosedError, type Message } from "../../../../mod.ts";
-import { type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { type Entities, entity } from "../../../../src/durable/mod.ts";
 import { TRIED_KEPT_MS } from "../../../../src/durable/common/limits.ts";
 import { TRIED_MAX } from "../../../../src/durable/sharding/limits.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Note extends Message {
@@ -26,7 +27,7 @@ function hosting(notes: number[], ready?: Promise<void>): (entities: Entities) =
 }
 
 Deno.test("send() and trySend() keep their order while a shard is first taken and then handed over", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const notes: number[] = [];
   const log = (await nodes.start("sender", () => {})).at(Logs, "ada");
   const a = await nodes.start("a", hosting(notes));

@@ -7,10 +7,10 @@ import {
   type DurableContext,
   type Entities,
   entity,
-  MemoryStore,
   OwnerLostError,
 } from "../../../../src/durable/mod.ts";
 import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
 interface SetAlarm extends Message {
@@ -42,7 +42,7 @@ function sendAll(entities: Entities, message: SetAlarm | Ring): Promise<unknown>
 }
 
 Deno.test("timers go off in a shard that returns to a node which never noticed that it had lost it", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 4 }));
   const rung = new Set<string>();
   const host = hosting((key) => rung.add(key));
   const [a] = [await nodes.start("a", host), await nodes.start("b", host)];
@@ -59,7 +59,7 @@ Deno.test("timers go off in a shard that returns to a node which never noticed t
 });
 
 Deno.test("timers go off in a shard whose release did not reach the store", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 4 }));
   const rung = new Set<string>();
   const host = hosting((key) => rung.add(key));
   await nodes.run(sendAll(await nodes.start("a", host), { type: "set" }));
@@ -73,7 +73,7 @@ Deno.test("timers go off in a shard whose release did not reach the store", asyn
 });
 
 Deno.test("an ask whose retries fail after its owner was lost rejects with OwnerLostError, not as undelivered", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 4 }));
   const a = await nodes.start("a", () => {});
   const b = await nodes.start("b", hosting(() => nodes.network.cut("a", "b", true)));
   const ask = a.at(Alarms, "ada", { idempotencyKey: "once" }).send({ type: "ring" }, { timeout: 2_000 });
@@ -82,7 +82,7 @@ Deno.test("an ask whose retries fail after its owner was lost rejects with Owner
 });
 
 Deno.test("a node does not take back a shard that it has just handed over, though messages still come to it", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 4 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 4 }));
   const host = hosting(() => {});
   await nodes.start("a", host);
   const sender = await nodes.start("sender", () => {});

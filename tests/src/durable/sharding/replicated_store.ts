@@ -1,8 +1,9 @@
 // A store with an asynchronous replica, at one address.
 
 import type { Clock } from "../../../../mod.ts";
-import { MemoryStore, type Store } from "../../../../src/durable/mod.ts";
+import type { Store } from "../../../../src/durable/mod.ts";
 import type { SharedStore } from "../../../../src/durable/store/shared_store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 
 /** Makes each call on a primary and on its replica, until the replica falls behind. */
@@ -14,8 +15,8 @@ export class ReplicatedStore {
   #isReplicating = true;
 
   constructor(clock: Clock, shards: number) {
-    this.#primary = sharedStoreOf(new MemoryStore({ shards }), clock);
-    this.#replica = sharedStoreOf(new MemoryStore({ shards }), clock);
+    this.#primary = sharedStoreOf(new AuditedStore({ shards }), clock);
+    this.#replica = sharedStoreOf(new AuditedStore({ shards }), clock);
     this.#replicaTimeline = this.#replica.renewLease("").then(({ timeline }) => timeline);
     this.#replica.endLease("");
     this.store = onlyShared(this.#address((store) => store));

@@ -1,9 +1,10 @@
 // A shared store whose server can be restarted.
 
 import type { Clock } from "../../../../mod.ts";
-import { MemoryStore, type Store } from "../../../../src/durable/mod.ts";
+import type { Store } from "../../../../src/durable/mod.ts";
 import type { SharedShard } from "../../../../src/durable/store/shared_store.ts";
 import type { Claim } from "../../../../src/durable/store/store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 
 /** Keeps all data through a restart, which only begins a new timeline. */
@@ -12,7 +13,7 @@ export class RestartingStore {
   #restarts = 0;
 
   constructor(clock: Clock, shards: number) {
-    const store = sharedStoreOf(new MemoryStore({ shards }), clock);
+    const store = sharedStoreOf(new AuditedStore({ shards }), clock);
     const [renewLease, shardAt] = [store.renewLease.bind(store), store.shard.bind(store)];
     let ownTimeline: string;
     store.renewLease = async (node) => {

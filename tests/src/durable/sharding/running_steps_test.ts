@@ -5,8 +5,9 @@ import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { durableStoresOf, type DurableView } from "../../../../src/durable/core/inspection.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
@@ -28,7 +29,7 @@ function keys(prefix: string): string[] {
 
 class Replicas extends Simulation {
   readonly attempts: { id: string; host: string; signal: AbortSignal }[] = [];
-  readonly #store = new MemoryStore({ shards: SHARDS });
+  readonly #store = new AuditedStore({ shards: SHARDS });
 
   constructor() {
     super({ seed: 7 });

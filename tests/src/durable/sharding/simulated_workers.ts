@@ -4,10 +4,17 @@ import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
-import { Entities, MemoryStore, type StrictContext, type Workflow, workflow } from "../../../../src/durable/mod.ts";
+import {
+  Entities,
+  type MemoryStore,
+  type StrictContext,
+  type Workflow,
+  workflow,
+} from "../../../../src/durable/mod.ts";
 import { assignShards } from "../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { WorkflowBacklog } from "../../../../src/durable/workflow/run/backlog.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 
 export interface Job {
   readonly ms: number;
@@ -31,11 +38,16 @@ export const upTo = (count: number): number[] => Array.from({ length: count }, (
 export class Workers extends Simulation {
   readonly attempts: { key: string; step: number; host: string; at: number }[] = [];
   readonly entities: Map<string, Entities> = new Map();
-  readonly store: MemoryStore = new MemoryStore({ shards: SHARDS });
+  readonly store: MemoryStore;
+
+  constructor(store: MemoryStore = new AuditedStore({ shards: SHARDS })) {
+    super({ seed: 7 });
+    this.store = store;
+  }
 
   /** Starts a worker with each of the options, and waits until the placement is stable. */
-  static async with(options: Record<string, Options>): Promise<Workers> {
-    const sim = new Workers({ seed: 7 });
+  static async with(options: Record<string, Options>, store?: MemoryStore): Promise<Workers> {
+    const sim = new Workers(store);
     for (const [host, own] of Object.entries(options)) await sim.add(host, own);
     await sim.advance(7_000);
     return sim;

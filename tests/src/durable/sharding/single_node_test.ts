@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, AskTimeoutError, MailboxClosedError, type Message } from "../../../../mod.ts";
-import { DurableActor, Entities, entity, MemoryStore, StoreError } from "../../../../src/durable/mod.ts";
+import { DurableActor, Entities, entity, StoreError } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 
 type Add = Message<number> & { type: "add" };
@@ -16,7 +17,7 @@ class Counter extends DurableActor<Add, { total: number }> {
 
 function setUp() {
   const clock = new ManualClock(1_000);
-  const shared = sharedStoreOf(new MemoryStore({ shards: 4 }), clock);
+  const shared = sharedStoreOf(new AuditedStore({ shards: 4 }), clock);
   const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   const open = (takeOver?: boolean) => Entities.open(system, { store: onlyShared(shared), takeOver });
   const start = async () => {
@@ -97,7 +98,7 @@ Deno.test("takeOver: false is refused while a service runs, and gives way to one
 
 Deno.test("takeOver: false is refused while other entities use a store for one process", async () => {
   await using system = new ActorSystem();
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const service = await Entities.open(system, { store });
   await assertRejects(() => Entities.open(system, { store, takeOver: false }), StoreError, "takeOver: false");
   await service.close();

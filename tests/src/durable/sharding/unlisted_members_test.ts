@@ -4,7 +4,8 @@ import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem, ask } from "../../../../mod.ts";
-import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
 class Wallet extends DurableMethodActor<{ cents: number }> {
@@ -16,14 +17,14 @@ const Wallets = entity<Wallet>("wallet");
 const CALLS = 20;
 
 class Replicas extends Simulation {
-  readonly #store = new MemoryStore({ shards: 8 });
+  readonly #store = new AuditedStore({ shards: 8 });
 
   /** The host "web" hosts nothing, and "staging" has a store of its own. */
   replica(host: string): Promise<{ entities: Entities; node: ClusterNode }> {
     return this.start(host, async (process) => {
       const node = new ClusterNode(host, process.addr, process);
       await node.join(["web:7000"]);
-      const store = process.reach(host === "staging" ? new MemoryStore({ shards: 8 }) : this.#store);
+      const store = process.reach(host === "staging" ? new AuditedStore({ shards: 8 }) : this.#store);
       const entities = await Entities.open(new ActorSystem({ clock: process.clock }), { store, node });
       if (host !== "web") entities.host(Wallets, () => new Wallet({ cents: 0 }));
       return { entities, node };

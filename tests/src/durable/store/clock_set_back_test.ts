@@ -2,9 +2,10 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { ActorSystem, systemClock } from "../../../../mod.ts";
-import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
+import { Entities } from "../../../../src/durable/mod.ts";
 import { storeTime } from "../../../../src/durable/store/store_time.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 
@@ -35,7 +36,7 @@ Deno.test("the clock of the machine is logged once when it is set back by over a
 Deno.test("the clock of a database server is logged once when it is set back, but not after a late reply", async () => {
   using log = recordLog();
   const clock = new ManualClock(10 * HOUR);
-  const store = sharedStoreOf(new MemoryStore(), clock);
+  const store = sharedStoreOf(new AuditedStore(), clock);
   const renewLease = store.renewLease.bind(store);
   let [offset, delayMs] = [0, 0];
   store.renewLease = async (node) => {

@@ -1,4 +1,5 @@
-import { MemoryStore, SqliteStore } from "../../../../src/durable/mod.ts";
+import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
 import { engineOf, inFolder } from "../engines.ts";
 import { STORE_RULES } from "./store_rules.ts";
@@ -6,7 +7,7 @@ import { STORE_RULES } from "./store_rules.ts";
 needs("read", "write");
 
 for (const [sentence, check] of STORE_RULES) {
-  Deno.test(`${sentence} (in memory)`, () => check(engineOf(new MemoryStore())));
+  Deno.test(`${sentence} (in memory)`, () => check(engineOf(new AuditedStore())));
   Deno.test(`${sentence} (in a file)`, () =>
     inFolder(async (folder) => {
       await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });

@@ -1,8 +1,9 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, type Clock } from "../../../../mod.ts";
-import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
+import { Entities } from "../../../../src/durable/mod.ts";
 import { storeTime } from "../../../../src/durable/store/store_time.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { add, Plain, PlainAccount } from "../accounts.ts";
 
 const HOUR = 3_600_000;
@@ -42,7 +43,7 @@ Deno.test("the store's time follows the wall clock forward, and runs on when tha
 Deno.test("a timer that became due during a suspend goes off within seconds, without a message", async () => {
   using machine = new Machine();
   await using system = new ActorSystem({ clock: machine.clock });
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
   entities.host(Plain, () => new PlainAccount());
   await entities.at(Plain, "ada").send({ type: "later", ms: HOUR, n: 1 });
   await machine.manual.advance(1_000);

@@ -3,7 +3,8 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { MemoryStore, type StepContext } from "../../../../src/durable/mod.ts";
-import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { at, type Code, Counters, hang, Jobs, live, type Note, test } from "./jobs.ts";
 import { engineOf } from "../engines.ts";
@@ -12,7 +13,7 @@ import { engineOf } from "../engines.ts";
 function isSeenBelow(): void {}
 
 test("a completed step is not repeated after a bug in the following code is fixed", async () => {
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   const charged: string[] = [];
   const charge = ({ idempotencyKey }: StepContext) => void charged.push(idempotencyKey);
   for (const mistake of [() => JSON.parse("oops"), () => new Promise((resolve) => setTimeout(resolve, 1))]) {
@@ -42,7 +43,7 @@ test("a completed step is not repeated after a bug in the following code is fixe
 });
 
 test("completed undos and exhausted steps are not repeated after a restart", async () => {
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   const calls: string[] = [];
   let isDown = true;
   const call = (what: string) => () => {
@@ -68,7 +69,7 @@ test("completed undos and exhausted steps are not repeated after a restart", asy
 });
 
 test("an exhausted step whose undo still fails is not retried after a restart", async () => {
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   const calls: string[] = [];
   const call = (what: string) => () => {
     calls.push(what);
@@ -105,7 +106,7 @@ test("a message that misses a receive() timeout during downtime is kept for the 
     const first = await receive("note", { timeout: 1_000 });
     return [first?.text ?? "nothing", (await receive("note")).text];
   };
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   await live(code, async (job, clock) => {
     await job.start(1);
     await clock.advance(1);
@@ -276,7 +277,7 @@ test("a step that hangs times out, is retried, and blocks no other workflow", as
 });
 
 test("a step's call to a durable actor takes effect once, even after a month of downtime", async () => {
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   let isOff = true;
   let key = "";
   const code: Code = async (_, { step }) =>
@@ -323,7 +324,7 @@ test("code that outlives its step cannot send messages through the step's at()",
 });
 
 test("a process that was stopped in the middle of a step, and was replaced meanwhile, does nothing more", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const answers: ((value: string) => void)[] = [];
   const world: string[] = [];
   const code: Code = async (_, { step }) => {
@@ -483,7 +484,7 @@ test("send() rejects once 1,000 unreceived messages wait for a workflow", async 
 });
 
 test("an undefined entry in `older` retires a version without renumbering the others", async () => {
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   const codeOf = (name: string): Code => async (_, { sleep, step }) => {
     await sleep(1_000);
     return await step(name, () => name);
@@ -526,7 +527,7 @@ test("a history of many megabytes is kept and read in parts", async () => {
 });
 
 test("the history of a workflow that has ended goes after thirty days, and its result stays", async () => {
-  const world = { store: new MemoryStore(), clock: new ManualClock() };
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
   const code: Code = async (_, { step }) => await step("ship", () => "shipped");
   await live(code, async (job, clock) => {
     await job.start(1);

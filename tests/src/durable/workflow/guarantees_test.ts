@@ -7,11 +7,11 @@ import {
   DurableMethodActor,
   Entities,
   entity,
-  MemoryStore,
   type StrictContext,
   workflow,
 } from "../../../../src/durable/mod.ts";
-import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 
 const DAY = 86_400_000;
 
@@ -29,7 +29,7 @@ Deno.test("A workflow continues after a restart, its key starts no second one, a
     await sleep(90_000);
     await step("ship", () => void ran.push("ship"));
   });
-  const [clock, store] = [new ManualClock(), new MemoryStore()];
+  const [clock, store] = [new ManualClock(), new AuditedStore()];
   for (const isFirst of [true, false, false]) {
     await using system = new ActorSystem({ clock });
     await using entities = await Entities.open(system, { store });
@@ -43,7 +43,7 @@ Deno.test("A workflow continues after a restart, its key starts no second one, a
 Deno.test("Through all tries of a step, its own `at` counts once and `entities.at` each time; then it is undone.", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock, onUnobservedFailure() {} });
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
   const totals: number[][] = [];
   const Orders = workflow("order", (_: void, { step }) =>
     step("count", async ({ at }) => {
@@ -71,7 +71,7 @@ for (const end of ["return", "rejection", "cancel", "terminate"] as const) {
     });
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock });
-    await using entities = await Entities.open(system, { store: new MemoryStore() });
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
     const events = Array.fromAsync(entities.events);
     entities.host(Orders);
     const order = entities.at(Orders, "17");

@@ -1,13 +1,13 @@
 // A kind of workflow that runs any code in virtual time.
 
-import "../../../support/check_built_ins.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
 import {
   DurableActor,
   Entities,
   type Entity,
   entity,
-  MemoryStore,
+  type MemoryStore,
   type Store,
   type Workflow,
   workflow,
@@ -56,7 +56,7 @@ interface World {
 export async function live<T>(
   code: Code,
   act: (job: ReturnType<typeof at>, clock: ManualClock, entities: Entities) => Promise<T>,
-  { store = new MemoryStore(), clock = new ManualClock(), options = {}, failures = [] }: World = {},
+  { store = new AuditedStore(), clock = new ManualClock(), options = {}, failures = [] }: World = {},
 ): Promise<T> {
   await using system = new ActorSystem({ clock, onUnobservedFailure: (failure) => void failures.push(failure) });
   await using entities = await Entities.open(system, { store });
@@ -90,13 +90,13 @@ export async function outcomeOf(code: Code, before: () => void = () => {}): Prom
       await clock.advance(3_600_000);
       const { kind, error } = await job.status();
       outcomes.add(`${kind}: ${kind === "done" ? JSON.stringify(await job.result()) : error}`);
-    }, { store: new MemoryStore({ forgets }) });
+    }, { store: new AuditedStore({ forgets }) });
   }
   return [...outcomes].join(" or ");
 }
 
 export const newWorld = (): { store: MemoryStore; clock: ManualClock } => ({
-  store: new MemoryStore(),
+  store: new AuditedStore(),
   clock: new ManualClock(),
 });
 export const delay = (clock: ManualClock, ms: number): Promise<void> =>

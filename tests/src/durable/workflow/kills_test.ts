@@ -11,7 +11,7 @@ import {
   type Workflow,
   workflow,
 } from "../../../../src/durable/mod.ts";
-import { killEverywhere } from "../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../support/audited.ts";
 import { isPlain } from "../../../support/long.ts";
 
 /** A service outside, which does nothing twice for one key. */

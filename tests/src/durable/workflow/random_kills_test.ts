@@ -10,7 +10,7 @@ import {
   type WorkflowCode,
   type WorkflowStatus,
 } from "../../../../src/durable/mod.ts";
-import { killEverywhere } from "../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../support/audited.ts";
 import { isPlain } from "../../../support/long.ts";
 import { forSeeds, type Seeded } from "../../../support/seeded.ts";
 import { sample } from "./stories.ts";

@@ -3,9 +3,10 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../mod.ts";
-import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
+import { Entities } from "../../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../../src/testing/killable_process.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { forSeeds, type Seeded } from "../../../support/seeded.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { at, type Code, hang, type Job, Jobs, test } from "./jobs.ts";
@@ -237,7 +238,7 @@ test("random workflows end done, undone or held, whatever is requested, refused 
   await forSeeds(SEEDS, async (random) => {
     const story = new Story(random);
     const { clock } = story;
-    const memory = new MemoryStore({ forgets: story.stages.flat().length < 20 && random.below(2) === 0 });
+    const memory = new AuditedStore({ forgets: story.stages.flat().length < 20 && random.below(2) === 0 });
     const store = new FaultyStore(memory, random.pick([clock, undefined]), random);
     const refusalRate = random.pick([0, 0.05, 0.3]);
     const requests = ["start", "send", "send", random.pick(["retry", "send"]), random.pick(["skip", "send"])];

@@ -1,6 +1,5 @@
 // Utilities for the scenarios of `killEverywhere`.
 
-import "../../../support/check_built_ins.ts";
 import { type Entities, workflow } from "../../../../src/durable/mod.ts";
 import { isLong, shortened } from "../../../support/long.ts";
 

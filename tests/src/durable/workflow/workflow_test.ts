@@ -5,12 +5,12 @@ import {
   type DurableContext,
   Entities,
   entity,
-  MemoryStore,
   type Workflow,
   workflow,
   type WorkflowCode,
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 
 interface Click extends Message {
   readonly type: "click";
@@ -23,7 +23,7 @@ type Code = WorkflowCode<number, unknown, Click>;
 async function live<T>(
   code: Code,
   act: (entities: Entities, clock: ManualClock) => Promise<T>,
-  { store = new MemoryStore(), clock = new ManualClock() } = {},
+  { store = new AuditedStore(), clock = new ManualClock() } = {},
 ): Promise<T> {
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store });
@@ -34,7 +34,7 @@ const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permis
 
 test("a workflow runs its steps once and in order, and returns its result to every caller", async () => {
   const done: string[] = [];
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const code: Code = async (cents, { step }) => {
     await step("reserve", () => void done.push("reserved"));
     const receipt = await step("charge", () => done.push(`${cents} paid`));
@@ -100,7 +100,7 @@ test("a step that fails is tried again with the same key, and the status says wh
 });
 
 test("sleep() and receive() survive restarts and downtime", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   const clock = new ManualClock();
   const code: Code = async (_, { step, sleep, receive }) => {
     await sleep(3_600_000);

@@ -6,6 +6,7 @@ import { CROWD, CROWDED_IDLE_MS } from "../../../../../src/durable/host/limits.t
 import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { REMOTE_ASKS_MAX } from "../../../../../src/durable/sharding/limits.ts";
 import { ManualClock, SeededRandom } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 import { note, Process, Scripts } from "../../scripted.ts";
 import { Nodes } from "../../sharding/nodes.ts";
@@ -17,7 +18,7 @@ const Jobs = workflow<void, void>("job");
 /** A process whose store takes `pauseMs` for each read and commit. */
 async function start(pauseMs: number, begun: number[] = []): Promise<Process & { store: FaultyStore }> {
   const clock = new ManualClock(1_000);
-  const store = new FaultyStore(new MemoryStore(), pauseMs > 0 ? clock : undefined, new SeededRandom(1));
+  const store = new FaultyStore(new AuditedStore(), pauseMs > 0 ? clock : undefined, new SeededRandom(1));
   const process = await Process.start(store, clock);
   process.entities.host(Workers, () => new Worker(clock, begun));
   process.entities.host(Jobs, (_, ctx) => ctx.sleep(3_600_000));
@@ -86,7 +87,7 @@ Deno.test("an ask that times out in its own slow handler does not trigger load s
 });
 
 Deno.test("callers on another node are refused when an async handler is overloaded", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const begun: number[] = [];
   await nodes.start("a", (entities) => entities.host(Workers, () => new Worker(nodes.clock, begun)));
   const caller = await nodes.start("b", () => {});

@@ -23,6 +23,7 @@ import {
   NotStoredError,
 } from "../../../../../src/durable/mod.ts";
 import { given, ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 
 interface Run extends Message<unknown> {
@@ -265,7 +266,7 @@ Deno.test("a callback in the async context of a finished turn can persist events
 
 Deno.test("a row that is changed after its handler has returned is reported once", async () => {
   for (const [forgets, n] of [[false, 300], [true, NaN]] as const) {
-    await using world = await open(new FaultyStore(new MemoryStore({ forgets })));
+    await using world = await open(new FaultyStore(new AuditedStore({ forgets })));
     await world.send(({ rows }) => rows.set(1, { n: 1 }));
     // Neither a change in time nor one of the reply is late.
     const reply = await world.send(({ rows }) => rows.read(1).then((row) => (row!.n++, row))) as { n: number };

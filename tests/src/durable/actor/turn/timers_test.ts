@@ -3,16 +3,17 @@ import { ActorFailedError } from "../../../../../mod.ts";
 import { DueTimers } from "../../../../../src/durable/host/due_timers.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
-import { ActorHeldError, MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
+import { ActorHeldError, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { engineOf, turn, Writer } from "../../engines.ts";
 import { act, note, Process, Scripts } from "../../scripted.ts";
 
 const HOUR = 3_600_000;
 
 Deno.test("timers of one type are told apart by their names, also after a restart", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   {
     await using process = await Process.start(store);
     await process.act("a", (ctx) => {
@@ -28,14 +29,14 @@ Deno.test("timers of one type are told apart by their names, also after a restar
 });
 
 Deno.test("runLater() with a negative delay fires immediately", async () => {
-  await using process = await Process.start(new MemoryStore());
+  await using process = await Process.start(new AuditedStore());
   await process.act("a", (ctx) => ctx.runLater(-HOUR, note("late")));
   await process.clock.advance(0);
   assertEquals(process.tried, ["late"]);
 });
 
 Deno.test("runLater() throws for invalid names, invalid limits and too many timers", async () => {
-  await using process = await Process.start(new MemoryStore());
+  await using process = await Process.start(new AuditedStore());
   const causeOf = async (run: Parameters<typeof act>[0]) =>
     `${(await assertRejects(() => process.act("a", run), ActorFailedError)).cause}`;
   for (const name of [7 as never, "\0", "x".repeat(201)]) {
@@ -55,7 +56,7 @@ Deno.test("runLater() throws for invalid names, invalid limits and too many time
 });
 
 Deno.test("a failing timer is reported on each try, and dropped after its last", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using process = await Process.start(store);
   await process.act("a", (ctx) => ctx.runLater(10, note("bug"), { tries: 3 }));
   await process.clock.advance(HOUR);
@@ -68,7 +69,7 @@ Deno.test("a failing timer is reported on each try, and dropped after its last",
 });
 
 Deno.test("failed commits do not use up the tries of a timer", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using process = await Process.start(store);
   await process.act("a", (ctx) => ctx.runLater(10, note("once"), { tries: 1 }));
   store.failCommits(3);
@@ -77,7 +78,7 @@ Deno.test("failed commits do not use up the tries of a timer", async () => {
 });
 
 Deno.test("a rejected timer is reported once, also when it runs ahead of a message", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   {
     await using process = await Process.start(store);
     for (const key of ["a", "b"]) await process.act(key, (ctx) => ctx.runLater(HOUR, note("no")));
@@ -92,7 +93,7 @@ Deno.test("a rejected timer is reported once, also when it runs ahead of a messa
 });
 
 Deno.test("timer failures go to a reader of entities.events instead of onUnobservedFailure", async () => {
-  await using process = await Process.start(new MemoryStore());
+  await using process = await Process.start(new AuditedStore());
   const events = process.record();
   await process.act("a", (ctx) => ctx.runLater(10, note("bug")));
   await process.clock.advance(10);
@@ -105,7 +106,7 @@ Deno.test("timer failures go to a reader of entities.events instead of onUnobser
 
 Deno.test("a failed store scan for timers or tells is reported and loses none", async () => {
   for (const broken of ["dueTimers", "nextTimerAt", "tells"]) {
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     const [first, second] = ["first", "second"].map((text) => JSON.stringify(note(text)));
     const timers = new Map([["note", { name: "note", dueAt: 9_000, text: second! }]]);
     await (await Writer.of(engineOf(store))).write(
@@ -123,7 +124,7 @@ Deno.test("a failed store scan for timers or tells is reported and loses none", 
 });
 
 Deno.test("any number of timers that fail or whose kind is not hosted keep their backoff and are not reread", async () => {
-  const store = engineOf(new MemoryStore());
+  const store = engineOf(new AuditedStore());
   // Few of these fill the room for retries.
   const text = JSON.stringify(note("x".repeat(RETRIES_LENGTH_MAX / 128)));
   const timer = (dueAt: number, text = "{}") => ({ name: "note", dueAt, text });
@@ -161,7 +162,7 @@ Deno.test("any number of timers that fail or whose kind is not hosted keep their
 
 /** Stores a timer and a tell with the text `old`, which are due in an hour. */
 async function storeWithPending(migrations: Migration[] = [], type = "note"): Promise<MemoryStore> {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await using process = await Process.start(store, undefined, { migrations });
   const message = { ...note("old"), type } as never;
   await process.act("timer", (ctx) => ctx.runLater(HOUR, message, { name: "n" }));

@@ -1,6 +1,7 @@
 // More seeds: deno test --allow-read --allow-write tests/src/durable/actor/upgrade/deployments_test.ts -- --seeds=2000
 
-import { MemoryStore, SqliteStore } from "../../../../../src/durable/mod.ts";
+import { SqliteStore } from "../../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { sampleOf } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
@@ -12,7 +13,10 @@ needs("read", "write");
 const seeds = Number(Deno.args.find((arg) => arg.startsWith("--seeds="))?.slice("--seeds=".length) ?? sampleOf(100));
 
 Deno.test("an actor that is restarted and redeployed answers like one that never was (in memory)", () =>
-  forSeeds(seeds, (random) => playDeployments({ store: new MemoryStore({ forgets: random.below(4) === 0 }) }, random)));
+  forSeeds(
+    seeds,
+    (random) => playDeployments({ store: new AuditedStore({ forgets: random.below(4) === 0 }) }, random),
+  ));
 
 Deno.test("an actor that is restarted, redeployed, compacted, exported and imported answers like one that never was", () =>
   forSeeds(Math.ceil(seeds / 20), (random) =>

@@ -12,6 +12,7 @@ import {
   MemoryStore,
 } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 
 interface Add extends Message<number> {
   readonly type: "add";
@@ -59,7 +60,7 @@ class Kept extends DurableActor<Add, Total> {
 }
 
 test("a new field has its initial value, and one that was deleted does not come back", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   class Old extends DurableActor<Add, { n?: number; deep: { x?: number } }> {
     add({ n }: Add): number {
       delete this.state.n;
@@ -77,7 +78,7 @@ test("a new field has its initial value, and one that was deleted does not come 
 });
 
 test("a renamed field is migrated, once for each state", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(store, () => new Plain({ n: 0 }), [5]);
   class Renamed extends DurableActor<Add, { cents: number }> {
     add({ n }: Add): number {
@@ -91,7 +92,7 @@ test("a renamed field is migrated, once for each state", async () => {
 });
 
 test("events that a migration renames or splits replay to the same state", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(store, () => new Kept(new Total()), [5, 7]);
   class Steps extends Total {
     counted({ times }: { times: number }): void {
@@ -125,7 +126,7 @@ test("a plain state can switch to event sourcing, and is unaffected by a changed
 });
 
 test("an unreadable event holds the actor and is named in the error, until compatible code is deployed", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(store, () => new Kept(new Total()), [5]);
   const error = await assertRejects(() => live(store, () => new Plain({ n: 0 }), [1]), ActorHeldError);
   assertEquals(error.outcome, "not-delivered");
@@ -138,7 +139,7 @@ test("an unreadable event holds the actor and is named in the error, until compa
 });
 
 test("older code throws ActorHeldError for state that newer code has written", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(store, () => new Plain({ n: 0 }), [5], { migrations: [{}] });
   const error = await assertRejects(() => live(store, () => new Plain({ n: 0 }), [1]), ActorHeldError);
   assert(error.message.includes("newer code"), error.message);

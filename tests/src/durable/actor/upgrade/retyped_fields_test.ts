@@ -3,8 +3,9 @@
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
-import { DurableActor, Entities, entity, MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
+import { DurableActor, Entities, entity, type Migration } from "../../../../../src/durable/mod.ts";
 import { checkHistories, ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { engineOf } from "../../engines.ts";
 
 const Things = entity<any>("thing" as never);
@@ -21,7 +22,7 @@ class Thing extends DurableActor<any, any> {
 
 /** A store, and the releases that use it one after the other. */
 class World {
-  readonly store = new MemoryStore();
+  readonly store = new AuditedStore();
   migrations: Migration[] = [];
 
   /** Deploys an initial state and sends the messages, by key. Returns the replies and what was reported. */

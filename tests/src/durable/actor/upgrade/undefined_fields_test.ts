@@ -2,9 +2,10 @@
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, type Message } from "../../../../../mod.ts";
-import { DurableActor, Entities, entity, MemoryStore } from "../../../../../src/durable/mod.ts";
+import { DurableActor, Entities, entity } from "../../../../../src/durable/mod.ts";
 import type { Migration, StoredFields } from "../../../../../src/durable/mod.ts";
 import { checkHistories } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { Box, Boxes, open } from "../../collection/boxes.ts";
 
 type Convert = (fields: StoredFields) => StoredFields;
@@ -28,7 +29,7 @@ class Post extends DurableActor<Put, object> {
 const Posts = entity<Put>("post");
 
 Deno.test("checkHistories finds a new field that a migration of the state leaves undefined", async () => {
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   {
     await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store });
@@ -43,7 +44,7 @@ Deno.test("checkHistories finds a new field that a migration of the state leaves
 
 Deno.test("A new field that a row migration leaves undefined is reported without holding the actor", async () => {
   for (const [rows, reported] of CASES) {
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     {
       await using box = await open(store);
       await box.run(({ rows }) => rows.set(0, STORED));

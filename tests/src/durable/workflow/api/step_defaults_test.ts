@@ -4,7 +4,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { type StepDefaults, StepGivenUpError, workflow } from "../../../../../src/durable/mod.ts";
-import { killEverywhere, ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../../support/audited.ts";
 import { at, type Code, Counters, delay, hang, Jobs, live, test } from "../jobs.ts";
 
 /** The result after an hour, or else the status and its error. */

@@ -7,6 +7,7 @@ import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.
 import { CallQueues } from "../../../../../src/durable/workflow/client/call_queues.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { upTo } from "../../workers.ts";
 
 const INPUT = "x".repeat(100_000);
@@ -101,7 +102,7 @@ Deno.test("a new workflow call does not overtake a queued one that was just admi
 });
 
 Deno.test("close() stores the large starts that are still queued", async () => {
-  const [Uploads, store] = [workflow("upload", (_: string) => Promise.resolve()), new MemoryStore()];
+  const [Uploads, store] = [workflow("upload", (_: string) => Promise.resolve()), new AuditedStore()];
   for (const timeout of [undefined, 30_000]) {
     await using system = new ActorSystem();
     const entities = await Entities.open(system, { store });

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects, as
 import { CinemaError, Rejection } from "../../../../../mod.ts";
 import { type DurableEvent, type Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
-import { checkHistories, killEverywhere } from "../../../../../src/testing/mod.ts";
+import { checkHistories } from "../../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../../support/audited.ts";
 import { at, type Code, delay, hang, type Job, Jobs, live, newWorld, test } from "../jobs.ts";
 
 const DAY = 86_400_000;

@@ -3,7 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
 import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../../src/durable/mod.ts";
-import { killEverywhere, ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { killEverywhere } from "../../../../support/audited.ts";
 import { isLong, shortened } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";

@@ -1,8 +1,8 @@
 // Code that awaits or races promises which are not those of its context.
 
 import { assertEquals } from "@std/assert";
-import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { at, type Code, Counters, type Job, live, test } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
@@ -52,7 +52,7 @@ test("code that awaits a durable actor or a workflow between steps is held, howe
         await call();
         await start(job, clock);
         assertEquals((await job.status()).kind, "held");
-      }, { store: new MemoryStore({ forgets }) });
+      }, { store: new AuditedStore({ forgets }) });
     }
   }
 });

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
-import { MemoryStore } from "../../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { type Code, delay, type Job, live, newWorld, test } from "../jobs.ts";
 
 type Context = Parameters<Code>[1];
@@ -25,7 +25,7 @@ async function observe(code: Code, act: (job: Job) => unknown = nothing) {
       await clock.advance(60_000);
       const { kind, error } = await job.status();
       return `${kind}: ${kind === "done" ? await job.result() : error}`;
-    }, { options, failures, store: new MemoryStore({ forgets }) });
+    }, { options, failures, store: new AuditedStore({ forgets }) });
     outcomes.push({ end, reports: failures.map(({ error }) => (error as Error).message).join("\n") });
   }
   assertEquals(outcomes[0], outcomes[1]);
@@ -180,7 +180,7 @@ test("after a cancel, a strict kind undoes nothing before the first try of a run
         if (!("timeout" in options)) await job.cancel();
         await clock.advance(60_000);
         assertEquals([(await job.status()).kind, log.join(", ")], ["undone", expected]);
-      }, { clock, options, store: new MemoryStore({ forgets }) });
+      }, { clock, options, store: new AuditedStore({ forgets }) });
     }
   }
 });

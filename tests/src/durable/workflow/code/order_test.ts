@@ -2,8 +2,8 @@
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
-import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { at, type Code, delay, type Job, live, newWorld, type Note, outcomeOf, test } from "../jobs.ts";
 
 type Context = Parameters<Code>[1];
@@ -44,7 +44,7 @@ function bidsOf(wait: string, how: string, forgets: boolean, strict: boolean | u
     if (how === "pause") await job.resume();
     await clock.advance(60_000);
     return await job.result();
-  }, { clock, store: new MemoryStore({ forgets }), options: { strict } });
+  }, { clock, store: new AuditedStore({ forgets }), options: { strict } });
 }
 
 for (const wait of Object.keys(WAITS)) {

@@ -4,6 +4,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { UnobservedFailure } from "../../../../../mod.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { type Code, live, test } from "../jobs.ts";
 
 const DAY = 86_400_000;
@@ -26,7 +27,7 @@ test("a call that is refused after again() is reported with the advice to move a
 
 test("a message finds a receive that a deployment has added to a pending race", async () => {
   for (const forgets of [true, false]) {
-    const world = { store: new MemoryStore({ forgets }), clock: new ManualClock(), options };
+    const world = { store: new AuditedStore({ forgets }), clock: new ManualClock(), options };
     const before: Code = (_, { race, sleep }) => race([() => sleep(DAY)]);
     const after: Code = (_, { race, sleep, receive }) => race([() => sleep(DAY), () => receive("note")]);
     await live(before, (job, clock) => job.start(1).then(() => clock.advance(10)), world);

@@ -4,7 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, type Message, Rejection } from "../../../../../mod.ts";
 import {
   Entities,
-  MemoryStore,
+  type MemoryStore,
   StepGivenUpError,
   type Workflow,
   workflow,
@@ -12,6 +12,7 @@ import {
   type WorkflowOptions,
 } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 
 interface Note extends Message {
   readonly type: "note";
@@ -26,7 +27,7 @@ const at = (entities: Entities) => entities.at(Jobs, "a");
 async function live<T>(
   code: Code,
   act: (job: Ref, clock: ManualClock, entities: Entities) => Promise<T>,
-  { store = new MemoryStore(), clock = new ManualClock(), options = {} }: {
+  { store = new AuditedStore(), clock = new ManualClock(), options = {} }: {
     readonly store?: MemoryStore;
     readonly clock?: ManualClock;
     readonly options?: WorkflowOptions<number, unknown, Note>;
@@ -51,7 +52,7 @@ async function endOf(code: Code, forgets = true): Promise<string> {
     if (kind === "held") return `held: ${error}`;
     if (kind !== "done") return `${kind}: ${error}`;
     return `done: ${JSON.stringify(await job.result())}`;
-  }, { store: new MemoryStore({ forgets }) });
+  }, { store: new AuditedStore({ forgets }) });
 }
 
 test("MemoryStore detects non-deterministic workflow code by replay, and the workflow is held", async () => {
@@ -174,7 +175,7 @@ test("changed code continues a compatible history and is held on an incompatible
     ],
   ];
   for (const [name, code, expected] of changes) {
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     const clock = new ManualClock();
     // The parcel service is down when new code is deployed.
     const down: Code = async (_, { step }) => {
@@ -197,7 +198,7 @@ test("changed code continues a compatible history and is held on an incompatible
     }, { store, clock });
     assertEquals(after, expected, name);
   }
-  const store = new MemoryStore();
+  const store = new AuditedStore();
   await live(first, async (job) => void await job.start(1), { store });
   const second: Code = async (_, { step }) => await step("other", () => "by other code");
   assertEquals(await live(second, (job) => job.result(), { store, options: { older: [first] } }), "shipped");

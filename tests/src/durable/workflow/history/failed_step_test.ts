@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
-import { MemoryStore } from "../../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { type Code, Jobs, live, test } from "../jobs.ts";
 
 const no = () => Promise.reject(new Rejection("no"));
@@ -31,7 +31,7 @@ for (const [name, [step, code]] of Object.entries(CASES)) {
         await job.start(0);
         await clock.advance(200_000);
         assertEquals([(await job.status()).kind, (await job.history())!.failedStep], ["undone", step]);
-      }, { store: new MemoryStore({ forgets }), options: { strict: true, timeout: 60_000 } });
+      }, { store: new AuditedStore({ forgets }), options: { strict: true, timeout: 60_000 } });
     }
   });
 }

@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
-import { MemoryStore, type StepContext } from "../../../../../src/durable/mod.ts";
+import type { StepContext } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { at, type Code, Counters, delay, hang, Jobs, live, test } from "../jobs.ts";
 
 /** Makes the function of a step that logs its effect, and that the original refuses if its name is in `refused`. */
@@ -42,7 +43,13 @@ test("a fork from a rejected step reruns the rejected steps with new idempotency
     const world = bank("1", "3");
     const code: Code = (_, { key, step }) =>
       Promise.all([..."01234"].map((name) => step(name, world.pay(key, name)).catch(() => "refused")));
-    assertEquals(await forked(code, "1", { store: new MemoryStore({ forgets }) }), ["a 0", "b 1", "a 2", "b 3", "a 4"]);
+    assertEquals(await forked(code, "1", { store: new AuditedStore({ forgets }) }), [
+      "a 0",
+      "b 1",
+      "a 2",
+      "b 3",
+      "a 4",
+    ]);
     assertEquals([world.ofFork, new Set(world.keys).size], [["b 1", "b 3"], 7]);
   }
 });

@@ -1,6 +1,5 @@
 // Brings a workflow into each state of its life, sends it each request, and describes what follows.
 
-import "../../../../support/check_built_ins.ts";
 import { ActorSystem, type Message, Rejection } from "../../../../../mod.ts";
 import {
   Entities,

@@ -1,9 +1,10 @@
 // Which steps leave a note that their answers may go. `store/ended_steps_rules.ts` tests what becomes of the notes.
 
 import { assertEquals } from "@std/assert";
-import { MemoryStore, type StepContext } from "../../../../../src/durable/mod.ts";
+import type { StepContext } from "../../../../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { Counters, hang, live, test } from "../jobs.ts";
 
 const DAY = 86_400_000;
@@ -12,7 +13,7 @@ const ADD = { type: "add", n: 1 } as const;
 /** How many notes there are after a day, and after the history is removed. A step that hangs is terminated. */
 async function notesOf(run: (ctx: StepContext) => unknown): Promise<number[]> {
   let notes = 0;
-  const store = interceptedStore(new MemoryStore(), {
+  const store = interceptedStore(new AuditedStore(), {
     commit: (commit, { actors }) => {
       notes += actors.get("job/a")?.answered.size ?? 0;
       return commit();

@@ -6,10 +6,10 @@ import {
   DurableMethodActor,
   type Entities,
   entity,
-  MemoryStore,
   type StrictContext,
   workflow,
 } from "../../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 
@@ -32,7 +32,7 @@ class Releases extends Nodes {
   #entities: Entities | undefined;
 
   constructor() {
-    super(new MemoryStore({ shards: 1 }));
+    super(new AuditedStore({ shards: 1 }));
   }
 
   async deploy(host: (entities: Entities) => void): Promise<Entities> {

@@ -2,10 +2,11 @@
 
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
-import { Entities, type ListOptions, MemoryStore, SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
+import { Entities, type ListOptions, SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
 import { LISTED_RUNS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { engineOf, inFolder, onlyShared, sharedStoreOf, turn, Writer } from "../../engines.ts";
 import { at, type Code, Counters, Jobs, live, newWorld, test } from "../jobs.ts";
@@ -37,7 +38,7 @@ async function keys(entities: Entities, options: ListOptions = {}): Promise<stri
 
 for (const isShared of [false, true]) {
   test(`list() follows the status, tags, pauses and failures of workflows${isShared ? ", in all shards" : ""}`, async () => {
-    const [clock, memory] = [new ManualClock(), new MemoryStore({ shards: 4 })];
+    const [clock, memory] = [new ManualClock(), new AuditedStore({ shards: 4 })];
     await live(code, async (_, clock, entities) => {
       await fill(entities, clock);
       const [waits, fails, undone, held] = await Array.fromAsync(entities.list(Jobs));
@@ -68,7 +69,7 @@ for (const isShared of [false, true]) {
 }
 
 test("list() returns each workflow once across pages, and scans by the rarest tag", async () => {
-  const memory = new MemoryStore();
+  const memory = new AuditedStore();
   const all = Array.from({ length: 2.5 * LISTED_RUNS_MAX }, (_, n) => `${`${n}`.padStart(3, "0")}\ufeff/?é😀>`);
   await (await Writer.of(engineOf(memory))).write(...all.map((key, n) => {
     const tags = JSON.stringify(['["all","yes"]', `["n","${n % 300}"]`]);
@@ -142,7 +143,7 @@ Deno.test("After an import, list() waits until a host has indexed the workflows,
 
 Deno.test("on a real clock, the since filter rejects a duration or Unix seconds", async () => {
   await using system = new ActorSystem();
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
   entities.host(Jobs, () => Promise.resolve());
   for (const since of [3_600_000, -3_600_000, 1_798_241_604]) {
     await assertRejects(() => entities.count(Jobs, { since }), TypeError, "not seconds or an age");

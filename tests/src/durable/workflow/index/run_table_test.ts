@@ -4,9 +4,10 @@ import { assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
-import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../../src/durable/mod.ts";
+import { Entities, SqliteStore, type Store } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
 import { trip, Trips } from "../../fixtures/actors.ts";
@@ -53,7 +54,7 @@ function rowsIn(path: string): unknown[] {
 
 test("a workflow updates its index row on each status change, without extra commits", async () => {
   const rows: unknown[] = [];
-  const store = interceptedStore(new MemoryStore(), {
+  const store = interceptedStore(new AuditedStore(), {
     commit: (commit, { actors }) => {
       for (const { run, events } of actors.values()) if (run !== undefined) rows.push([run.status, events.length > 0]);
       return commit();
@@ -67,7 +68,7 @@ test("a workflow updates its index row on each status change, without extra comm
 });
 
 test("after a restart, workflow counts and held workflows are known before any workflow is loaded", async () => {
-  const [store, clock] = [new MemoryStore(), new ManualClock()];
+  const [store, clock] = [new AuditedStore(), new ManualClock()];
   await fill(store, clock);
   const loading = Promise.withResolvers<void>();
   const slow = interceptedStore(store, { call: (call, name) => name === "load" ? loading.promise.then(call) : call() });
@@ -91,7 +92,7 @@ test("after a restart, workflow counts and held workflows are known before any w
 
 test("workflows that start and end while the counts are read are counted once", async () => {
   for (const isReadLate of [false, true]) {
-    const [store, clock] = [new MemoryStore(), new ManualClock()];
+    const [store, clock] = [new AuditedStore(), new ManualClock()];
     await fill(store, clock);
     const { promise: late, resolve } = Promise.withResolvers<void>();
     const slow = interceptedStore(store, {
@@ -110,7 +111,7 @@ test("workflows that start and end while the counts are read are counted once", 
 });
 
 test("workflow counts are reread after a store error", async () => {
-  const [store, clock] = [new MemoryStore(), new ManualClock()];
+  const [store, clock] = [new AuditedStore(), new ManualClock()];
   await fill(store, clock);
   const failing = interceptedStore(store, {
     call: (call, name) => name === "countRuns" && clock.now() < 10_000 ? Promise.reject(new Error("Down")) : call(),

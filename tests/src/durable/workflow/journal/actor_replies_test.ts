@@ -8,11 +8,11 @@ import {
   type Ended,
   Entities,
   entity,
-  MemoryStore,
   SqliteStore,
   workflow,
 } from "@cinema/cinema/durable";
-import { given, killEverywhere } from "@cinema/cinema/testing";
+import { given } from "@cinema/cinema/testing";
+import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { inFolder } from "../../engines.ts";
@@ -32,7 +32,7 @@ async function outcomes(entities: Entities, count: number): Promise<unknown[]> {
 }
 
 Deno.test("an actor gets the outcome of each workflow that it started once, even after its deletion, but not of a rerun", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 2 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 2 }));
   const cart = cartIn(await nodes.start("carts", hostCarts));
   const other = await nodes.start(
     "charges",
@@ -68,7 +68,7 @@ Deno.test("an actor gets the outcome of a workflow that it started once, after a
 });
 
 Deno.test("workflows that an actor starts with a reply handler enter their queue in order", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 8 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 8 }));
   const host = (entities: Entities) => {
     hostCarts(entities);
     entities.host(Charges, charge, { strict: true, queue: { limit: 1 } });
@@ -82,7 +82,7 @@ Deno.test("workflows that an actor starts with a reply handler enter their queue
 });
 
 Deno.test("a migration renames the reply handler of a workflow that was started before it", async () => {
-  await using nodes = new Nodes(new MemoryStore({ shards: 1 }));
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const old = await nodes.start("old", hostCarts);
   await nodes.run(cartIn(old).pay({ delays: [-1] }));
   await nodes.run(old.close());

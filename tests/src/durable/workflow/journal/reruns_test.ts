@@ -7,7 +7,7 @@ import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog
 import type { Store } from "../../../../../src/durable/store/store.ts";
 import type { TellRow } from "../../../../../src/durable/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
-import { killEverywhere } from "../../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { at, type Code, delay, Jobs, live, newWorld, type Note, test } from "../jobs.ts";
 import { alarmOf, sample } from "../stories.ts";
@@ -141,7 +141,7 @@ test("a replaced run that was parked begins no step", async () => {
 test("a redelivered start counts as neither a rerun nor a reuse of the key", async () => {
   for (const rerun of [undefined, "wait", "replace"] as const) {
     let runs = 0;
-    const store = new MemoryStore();
+    const store = new AuditedStore();
     await live((_, { step }) => step("work", () => ++runs), async (job, clock, entities) => {
       const reused = eventsOf(entities, "key-reused");
       const Parents = workflow("parent", (_: void, { start }) => start(Jobs, "a", 1));

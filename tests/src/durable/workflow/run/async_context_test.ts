@@ -1,8 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
-import { Entities, MemoryStore, type Workflow, workflow } from "../../../../../src/durable/mod.ts";
+import { Entities, type Workflow, workflow } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 
 const Jobs: Workflow<number, unknown> = workflow<number, unknown>("job");
 
@@ -12,7 +13,7 @@ Deno.test("a workflow and its steps do not inherit the async context of the call
   const see = () => void seen.push(user.getStore());
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock });
-  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
   let isBroken = true;
   entities.host(Jobs, async (n, { key, step, sleep }) => {
     see();

@@ -5,8 +5,9 @@ import { ClusterNode } from "../../../../../cluster/mod.ts";
 import { Simulation } from "../../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../../mod.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
-import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
+import { Entities, workflow } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { RestartingStore } from "../../sharding/restarting_store.ts";
@@ -17,7 +18,7 @@ const Imports = workflow<void, void>("import");
 /** Processes whose only step takes a minute. */
 class Importers extends Simulation implements Disposable {
   readonly #log = recordLog();
-  readonly #store = new MemoryStore({ shards: 8 });
+  readonly #store = new AuditedStore({ shards: 8 });
   /** For each attempt, how many suspects had been logged when it began. */
   readonly suspectsAtBegin: number[] = [];
 

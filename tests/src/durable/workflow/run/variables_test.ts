@@ -2,11 +2,12 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
-import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
+import { Entities } from "../../../../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { ignore } from "../../../../../src/internal/waiting/ignore.ts";
 import { KillableProcess } from "../../../../../src/testing/killable_process.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { sampleOf } from "../../../../support/long.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { forSeeds, type Seeded } from "../../../../support/seeded.ts";
@@ -107,7 +108,7 @@ type Disturbance = "undisturbed" | "on the test store" | "parked" | "killed" | "
 
 async function play(random: Seeded, how: Disturbance): Promise<void> {
   const trial = new Trial(random);
-  const store = new MemoryStore({ forgets: how === "on the test store", shards: 1 });
+  const store = new AuditedStore({ forgets: how === "on the test store", shards: 1 });
   await using nodes = new Nodes(store);
   const { clock } = nodes;
   let process!: KillableProcess;

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
-import { MemoryStore } from "../../../../../src/durable/mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { type Code, live, test } from "../jobs.ts";
 
 for (const forgets of [true, false]) {
@@ -26,7 +26,7 @@ for (const forgets of [true, false]) {
       await job.start(1);
       await clock.advance(60_000);
       await assertRejects(() => job.result(), Rejection, "No");
-    }, { options: { strict: true }, store: new MemoryStore({ forgets }), failures: [] });
+    }, { options: { strict: true }, store: new AuditedStore({ forgets }), failures: [] });
     assertEquals(effects.sort(), ["try 1: 1,2", "try 1: 3,4", "try 2: 1,2", "try 2: 3,4", "undo: 1,2", "undo: 3,4"]);
   });
 }

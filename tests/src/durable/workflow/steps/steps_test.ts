@@ -1,8 +1,8 @@
 // What a workflow says about itself, and steps with their own back-off, saved progress, and abort on cancel.
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { killEverywhere } from "../../../../../cluster/testing/mod.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
 import {
   at,
   type Code,
@@ -173,7 +173,7 @@ test("during a long back-off other branches go on, and retry() and skip() end it
         assertEquals(await job.skip(name, name), true);
       }
       assertEquals([await job.result(), seen.join("")], [["a", "b", "c", 0], "abcdabc"]);
-    }, { store: new MemoryStore({ forgets }), options: { maxSteps: 1 } });
+    }, { store: new AuditedStore({ forgets }), options: { maxSteps: 1 } });
   }
 });
 

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { type Database, MemoryStore, StepGivenUpError, workflow } from "../../../../../src/durable/mod.ts";
 import { backendOf } from "../../../../../src/durable/store/store.ts";
-import { killEverywhere, ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
 import { type Code, Jobs, live, liveAndDie } from "../jobs.ts";
 
 /** Rows that transactions add. `beforeCommit` and `afterCommit` let a test stop one at either side of its commit. */
@@ -162,7 +163,7 @@ Deno.test("retry does not repeat a transaction whose commit is under way", async
 });
 
 Deno.test("after terminate the history has exactly what has committed, and a fork does not repeat it", async () => {
-  const [books, gate, store] = [ledger(), Promise.withResolvers<void>(), new MemoryStore()];
+  const [books, gate, store] = [ledger(), Promise.withResolvers<void>(), new AuditedStore()];
   books.afterCommit = gate.promise;
   const ids: string[] = [];
   const code: Code = (_, { transaction, key }) =>
@@ -270,7 +271,7 @@ Deno.test("the transaction of a child is closed when its parent is terminated", 
 });
 
 Deno.test("a transaction's commit record is kept, without its result, only if a stale attempt may still resume", async () => {
-  const [books, gate, store, clock] = [ledger(), Promise.withResolvers<void>(), new MemoryStore(), new ManualClock()];
+  const [books, gate, store, clock] = [ledger(), Promise.withResolvers<void>(), new AuditedStore(), new ManualClock()];
   const ids = new Map<string, string>();
   let isFrozen = true;
   const code: Code = async (_, { transaction }) => {
@@ -302,7 +303,7 @@ Deno.test("replacing step() with transaction(), or the reverse, holds a running 
     (_, { transaction, receive }) => transaction("t", db, () => 1).then(() => receive("note")),
   ];
   for (const [before, after] of [codes, codes.toReversed()]) {
-    const world = { store: new MemoryStore(), clock: new ManualClock() };
+    const world = { store: new AuditedStore(), clock: new ManualClock() };
     await live(before!, (job, clock) => job.start(1).then(() => clock.settle()), world);
     await live(after!, async (job, clock) => {
       await job.send({ type: "note", text: "" });
@@ -407,7 +408,7 @@ Deno.test("a workflow that replaces another begins when its open transaction has
 });
 
 Deno.test("keep deletes the result of a transaction but not its commit record, and the key can write again", async () => {
-  const [{ db, rows }, store, ids] = [ledger(), new MemoryStore(), [] as string[]];
+  const [{ db, rows }, store, ids] = [ledger(), new AuditedStore(), [] as string[]];
   const code: Code = (_, { transaction }) =>
     transaction("t", db, (tx, { attempt, idempotencyKey }) => {
       if (attempt === 1) throw new Error("Try again");
