@@ -1,10 +1,11 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { SeededRandom } from "../../cluster/testing/mod.ts";
+import { test } from "../support/pure.ts";
 import { upTo } from "../soak/experiments.ts";
-import { hosts, settled, simulation } from "./scenes.ts";
+import { hosts, settled } from "./scenes.ts";
 import { shortened } from "../support/long.ts";
 
-simulation("a process paused for 1 to 60 s suspects no peer on resume, and rejoins within seconds", () => {
+test("a process paused for 1 to 60 s suspects no peer on resume, and rejoins within seconds", () => {
   // On a slow network an answer is nearly always under way when it is stopped.
   const network = { delayMs: [150, 240] as const };
   for (const seconds of [1, 3, 10, 60]) {
@@ -25,7 +26,7 @@ simulation("a process paused for 1 to 60 s suspects no peer on resume, and rejoi
   }
 });
 
-simulation(
+test(
   "pauses worsen a node's local health score, which recovers afterwards",
   () => {
     const sim = settled(5, 2);
@@ -41,7 +42,7 @@ simulation(
   },
 );
 
-simulation("clocks that jump an hour, forwards and back, take nobody down and leave detection as it was", () => {
+test("clocks that jump an hour, forwards and back, take nobody down and leave detection as it was", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed);
     sim.jumpClock("node-1", 3_600_000);
@@ -56,7 +57,7 @@ simulation("clocks that jump an hour, forwards and back, take nobody down and le
   }
 });
 
-simulation("a node that restarts immediately at its address is known by its new uid within a second", () => {
+test("a node that restarts immediately at its address is known by its new uid within a second", () => {
   for (const seed of upTo(shortened(20))) {
     const sim = settled(5, seed);
     const { uid } = sim.node("node-3").self;
@@ -67,7 +68,7 @@ simulation("a node that restarts immediately at its address is known by its new 
   }
 });
 
-simulation("a node that was down for long rejoins after a restart without seeds", () => {
+test("a node that was down for long rejoins after a restart without seeds", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed);
     sim.crash("node-3", { isFast: false });
@@ -77,7 +78,7 @@ simulation("a node that was down for long rejoins after a restart without seeds"
   }
 });
 
-simulation("the first seed rejoins its cluster after restarting with only itself as a seed", () => {
+test("the first seed rejoins its cluster after restarting with only itself as a seed", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(5, seed, { isFormed: false });
     sim.crash("node-1");
@@ -87,7 +88,7 @@ simulation("the first seed rejoins its cluster after restarting with only itself
   }
 });
 
-simulation("a second host with the name of a node is refused, and takes nothing from the first", () => {
+test("a second host with the name of a node is refused, and takes nothing from the first", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(4, seed);
     sim.register("node-2", "store");
@@ -103,7 +104,7 @@ simulation("a second host with the name of a node is refused, and takes nothing 
   }
 });
 
-simulation("a leaving node is marked `left` everywhere within a second, and never down", () => {
+test("a leaving node is marked `left` everywhere within a second, and never down", () => {
   for (const seed of upTo(shortened(10))) {
     const sim = settled(10, seed);
     sim.leave("node-4");
@@ -116,7 +117,7 @@ simulation("a leaving node is marked `left` everywhere within a second, and neve
   }
 });
 
-simulation("duplicate, late and reordered packets neither revive a dead node nor prevent convergence", () => {
+test("duplicate, late and reordered packets neither revive a dead node nor prevent convergence", () => {
   for (const seed of upTo(shortened(5))) {
     const sim = settled(7, seed, { network: { duplicates: 0.3, reordered: 0.3, delayMs: [0.2, 5] } });
     sim.run(120_000);
@@ -129,7 +130,7 @@ simulation("duplicate, late and reordered packets neither revive a dead node nor
   }
 });
 
-simulation("membership state stays bounded through minutes of joins, leaves and crashes", () => {
+test("membership state stays bounded through minutes of joins, leaves and crashes", () => {
   for (const seed of upTo(shortened(3))) {
     const sim = settled(10, seed);
     const random = new SeededRandom(seed);
@@ -152,7 +153,7 @@ simulation("membership state stays bounded through minutes of joins, leaves and 
   }
 });
 
-simulation("thirty nodes that start at once through one seed are one cluster within 5 s", () => {
+test("thirty nodes that start at once through one seed are one cluster within 5 s", () => {
   for (const seed of upTo(shortened(3))) {
     const sim = settled(30, seed, { isFormed: false });
     assert(sim.isConverged);

@@ -1,8 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
 import { ClusterSimulator } from "../../cluster/testing/mod.ts";
 import { configOf, PRESETS } from "../../cluster/membership/config.ts";
+import { test } from "../support/pure.ts";
 import { upTo } from "../soak/experiments.ts";
-import { hosts, settled, simulation } from "./scenes.ts";
+import { hosts, settled } from "./scenes.ts";
 import { shortened } from "../support/long.ts";
 
 const SECOND_MS = 1_000;
@@ -12,7 +13,7 @@ function wrongMarks(sim: ClusterSimulator): number {
   return sim.hosts.flatMap((host) => sim.hosts.filter((other) => sim.statusAt(host, other) !== "up")).length;
 }
 
-simulation("healthy clusters of 5 to 30 nodes have no false suspicion within a minute", () => {
+test("healthy clusters of 5 to 30 nodes have no false suspicion within a minute", () => {
   for (const nodes of [5, 10, 15, 20, 30]) {
     const sim = new ClusterSimulator({ nodes, seed: 1, traceMax: 0 });
     for (const second of upTo(60)) {
@@ -22,7 +23,7 @@ simulation("healthy clusters of 5 to 30 nodes have no false suspicion within a m
   }
 });
 
-simulation("three healthy nodes have no false suspicion when its timeout is five gossip intervals", () => {
+test("three healthy nodes have no false suspicion when its timeout is five gossip intervals", () => {
   for (const [intervalMs, suspectMs] of [[50, 250], [1_000, 5_000]] as const) {
     const config = configOf(PRESETS.lan, intervalMs, suspectMs);
     const sim = new ClusterSimulator({ nodes: 3, seed: 2, tuning: config, traceMax: 0 });
@@ -33,7 +34,7 @@ simulation("three healthy nodes have no false suspicion when its timeout is five
   }
 });
 
-simulation("a cluster converges after a flapping partition ends", () => {
+test("a cluster converges after a flapping partition ends", () => {
   for (const seed of upTo(shortened(3))) {
     for (const [cutMs, wholeMs] of [[300, 700], [8_000, 4_000], [20_000, 10_000]] as const) {
       const sim = settled(6, seed);
@@ -48,7 +49,7 @@ simulation("a cluster converges after a flapping partition ends", () => {
   }
 });
 
-simulation("a hundred nodes that start at once through three seeds are one cluster within 10 s", () => {
+test("a hundred nodes that start at once through three seeds are one cluster within 10 s", () => {
   const sim = new ClusterSimulator({ nodes: 3, seed: 1, isFormed: false, traceMax: 0 });
   for (const host of hosts(4, 100)) sim.start(host, { seeds: hosts(1, 3) });
   sim.runUntil(() => sim.isConverged, 10_000, 50);

@@ -9,11 +9,6 @@ import { sampleOf } from "../support/long.ts";
 
 export { healed, settled };
 
-/** A simulation as a test, which shows with its permissions that it is pure. */
-export function simulation(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
 /** The seeds from 1 to `count`, or in the gate the first of them. Not for medians, which need all. */
 export function seeds(count: number): number[] {
   return upTo(sampleOf(count));

@@ -5,9 +5,10 @@ import { ActorSystem, ask, LateReply, Rejection } from "../../mod.ts";
 import { type Database, DurableMethodActor, Entities, entity } from "../../src/durable/mod.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { AuditedStore } from "../support/audited.ts";
+import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { act, type Script, Scripted } from "../support/scripted.ts";
-import { at, type Code, Jobs, test } from "./durable/workflow/jobs.ts";
+import { at, type Code, Jobs } from "./durable/workflow/jobs.ts";
 
 const QUERY_MS = 2_000;
 

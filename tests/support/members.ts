@@ -16,11 +16,6 @@ import { SeededRandom } from "../../src/testing/mod.ts";
 /** The hash of the test cluster's name. */
 export const CLUSTER: number = clusterTag("test");
 
-/** Registers a test without any permissions, which shows that it does no I/O. */
-export function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
 /** The record of a member that is up; its address is made of its id. */
 export function memberOf(id: string, change: Partial<MemberRecord> = {}): MemberRecord {
   return { id, uid: 100, addr: `${id}:1`, incarnation: 0, status: "up", version: 0, ...change };

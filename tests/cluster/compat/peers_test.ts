@@ -4,6 +4,7 @@ import { FORGET_MS, REPEAT_MS } from "../../../cluster/compat/limits.ts";
 import { type PeerActor, PeerActors } from "../../../cluster/compat/peer_actors.ts";
 import { type CompatEvent, type Heard, Peers, type PeersOptions } from "../../../cluster/compat/peers.ts";
 import { Repeats } from "../../../cluster/compat/repeats.ts";
+import { test } from "../../support/pure.ts";
 import { forSeeds } from "../../support/seeded.ts";
 
 const random = { next: () => 0.5, bytes: (length: number) => new Uint8Array(length) };
@@ -54,12 +55,7 @@ const member = (id: string, status: NodeInfo["status"] = "up", addr = `${id}:700
 const reasons = (events: readonly CompatEvent[]): string[] =>
   events.map((event) => event.kind === "rejected" ? event.reason : event.kind);
 
-/** A test without io. */
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure(
+test(
   "a peer is Up while it gossips, Suspect after a time-out without it, Down after twice that, and Up when heard again",
   () => {
     const view = new View();
@@ -77,7 +73,7 @@ pure(
   },
 );
 
-pure("a peer stays Up by answering gossip, even if it never initiates any", () => {
+test("a peer stays Up by answering gossip, even if it never initiates any", () => {
   const view = new View();
   view.peers.seed("rust-1:7000", 0);
   for (let i = 0; i < 10; i++) {
@@ -87,7 +83,7 @@ pure("a peer stays Up by answering gossip, even if it never initiates any", () =
   }
 });
 
-pure("a pause of the local process does not make peers Suspect", () => {
+test("a pause of the local process does not make peers Suspect", () => {
   const view = new View();
   for (let i = 0; i < 20; i++) view.hear(`rust-${i}`);
   view.now += 60_000;
@@ -99,7 +95,7 @@ pure("a pause of the local process does not make peers Suspect", () => {
   assertEquals(view.statuses["rust-7"], "up");
 });
 
-pure("a peer that is Down is forgotten after an hour", () => {
+test("a peer that is Down is forgotten after an hour", () => {
   const view = new View({ suspectTimeoutMs: 500_000 });
   view.hear("rust-1");
   for (view.now = 0; view.now < 1_000_000 + FORGET_MS - 100_000; view.now += 100_000) view.peers.tick(view.now);
@@ -109,7 +105,7 @@ pure("a peer that is Down is forgotten after an hour", () => {
   assertEquals(view.statuses, {});
 });
 
-pure("no peer can mark anybody Suspect or Down, itself included", () => {
+test("no peer can mark anybody Suspect or Down, itself included", () => {
   const view = new View();
   view.hear("rust-1");
   view.hear("rust-2");
@@ -121,7 +117,7 @@ pure("no peer can mark anybody Suspect or Down, itself included", () => {
   assertEquals(view.statuses, { "rust-1": "up", "rust-2": "up" });
 });
 
-pure("third-party gossip cannot revive a peer that is Down", () => {
+test("third-party gossip cannot revive a peer that is Down", () => {
   const view = new View();
   view.hear("rust-2");
   view.pass(1_000);
@@ -129,7 +125,7 @@ pure("third-party gossip cannot revive a peer that is Down", () => {
   assertEquals(view.statuses, { "rust-1": "up", "rust-2": "down" });
 });
 
-pure("a gossiped member is not marked Up until it answers directly", () => {
+test("a gossiped member is not marked Up until it answers directly", () => {
   const view = new View();
   view.hear("rust-1", { members: [member("rust-2"), member("rust-3", "down")] });
   assertEquals(view.statuses, { "rust-1": "up" });
@@ -139,7 +135,7 @@ pure("a gossiped member is not marked Up until it answers directly", () => {
   assertEquals(view.statuses, { "rust-1": "up", "rust-3": "up" });
 });
 
-pure("gossiped native nodes and malformed addresses are never contacted", () => {
+test("gossiped native nodes and malformed addresses are never contacted", () => {
   const view = new View();
   const nonsense = ["", "rust-9", "rust-9:0", "rust-9:70000", "a b:1", `${"x".repeat(300)}:1`, "http://rust-9:80/"];
   const members = [member("deno-1"), member("deno-2"), member("", "up", "x:1"), member("x".repeat(256), "up", "x:1")];
@@ -148,7 +144,7 @@ pure("gossiped native nodes and malformed addresses are never contacted", () => 
   assertEquals(view.peers.due(view.now), ["rust-1:7000"]);
 });
 
-pure("a peer that claims a native node's id is rejected and reported", () => {
+test("a peer that claims a native node's id is rejected and reported", () => {
   const view = new View();
   assertEquals(reasons(view.hear("deno-2")), ['it claims to be "deno-2", a node of our own cluster']);
   assertEquals(reasons(view.hear("deno-1")), [`it claims to be "deno-1", which is this node's id`]);
@@ -161,7 +157,7 @@ pure("a peer that claims a native node's id is rejected and reported", () => {
   assertEquals([view.statuses, view.peers.lookup("bank"), view.peers.due(0)], [{}, undefined, []]);
 });
 
-pure("a Cinema-rs peer is dropped when a native node takes its id", () => {
+test("a Cinema-rs peer is dropped when a native node takes its id", () => {
   const view = new View();
   view.hear("rust-1", { actors: [at("rust-1", "store")] });
   view.own.push("rust-1");
@@ -169,21 +165,21 @@ pure("a Cinema-rs peer is dropped when a native node takes its id", () => {
   assertEquals([kinds, view.statuses, view.peers.lookup("store")], [["rejected", "status", "actor"], {}, undefined]);
 });
 
-pure("a peer id that is empty or too long is rejected", () => {
+test("a peer id that is empty or too long is rejected", () => {
   const view = new View();
   assertEquals(reasons(view.hear("")), ["its id has 0 characters, not 1 to 255"]);
   assertEquals(reasons(view.hear("x".repeat(256))), ["its id has 256 characters, not 1 to 255"]);
   assertEquals(view.statuses, {});
 });
 
-pure("a peer that advertises no address is accepted only at an address that this node dialled", () => {
+test("a peer that advertises no address is accepted only at an address that this node dialled", () => {
   const view = new View();
   assertEquals(reasons(view.hear("rust-1", { addr: "" })), ['"rust-1" did not advertise an address']);
   view.hear("rust-1", { addr: "", asked: "rust-1:7000" });
   assertEquals(view.peers.get("rust-1")?.addr, "rust-1:7000");
 });
 
-pure("a peer's gossip can register only its own actors", () => {
+test("a peer's gossip can register only its own actors", () => {
   const view = new View();
   view.hear("rust-2", { actors: [at("rust-2", "bank")] });
   const actors = [at("rust-1", "shop"), at("rust-1", "bank"), at("deno-1", "kv"), at("rust-2", "kv"), at("rust-1", "")];
@@ -195,7 +191,7 @@ pure("a peer's gossip can register only its own actors", () => {
   assertEquals([view.peers.lookup("kv"), view.peers.lookup("")], [undefined, undefined]);
 });
 
-pure(
+test(
   "a peer's actor is removed when its reply omits it or it goes Down, but not by unsolicited gossip",
   () => {
     const view = new View();
@@ -210,7 +206,7 @@ pure(
   },
 );
 
-pure("a truncated gossip reply removes no actor and is reported", () => {
+test("a truncated gossip reply removes no actor and is reported", () => {
   const view = new View();
   view.hear("rust-1", { actors: [at("rust-1", "a")] });
   const gossip = { members: [member("rust-1")], actors: [], isCut: true };
@@ -219,7 +215,7 @@ pure("a truncated gossip reply removes no actor and is reported", () => {
   assertEquals(view.peers.lookup("a")?.node, "rust-1");
 });
 
-pure("an impostor at another address cannot move a live peer or change its actors", () => {
+test("an impostor at another address cannot move a live peer or change its actors", () => {
   const view = new View();
   view.hear("rust-1", { actors: [at("rust-1", "bank")], asked: "rust-1:7000" });
   const evil = { addr: "evil:1", actors: [at("rust-1", "more")] };
@@ -232,7 +228,7 @@ pure("an impostor at another address cannot move a live peer or change its actor
   assertEquals(view.statuses, { "rust-1": "suspect" });
 });
 
-pure("a silent peer's address is updated when it answers at a new one", () => {
+test("a silent peer's address is updated when it answers at a new one", () => {
   const view = new View();
   view.hear("rust-1", { asked: "rust-1:7000" });
   assertEquals(view.peers.get("rust-1")?.moves, 0);
@@ -245,7 +241,7 @@ pure("a silent peer's address is updated when it answers at a new one", () => {
   assertEquals([view.peers.get("rust-1")?.addr, view.peers.get("rust-1")?.moves], ["new:1", 1]);
 });
 
-pure("a peer is dialled at the address that worked, and gossiped with the one it advertises", () => {
+test("a peer is dialled at the address that worked, and gossiped with the one it advertises", () => {
   const view = new View();
   view.peers.seed("seed:7000", 0);
   view.hear("rust-1", { asked: "seed:7000" });
@@ -254,7 +250,7 @@ pure("a peer is dialled at the address that worked, and gossiped with the one it
   assertEquals(view.peers.known, [member("rust-1")]);
 });
 
-pure("only peers that are Up are gossiped to others", () => {
+test("only peers that are Up are gossiped to others", () => {
   const view = new View();
   view.hear("rust-1");
   view.pass(500);
@@ -262,7 +258,7 @@ pure("only peers that are Up are gossiped to others", () => {
   assertEquals(view.peers.known, [member("rust-2")]);
 });
 
-pure(
+test(
   "a seed that is this node is dropped, and an unreachable one is retried and reported once a minute",
   () => {
     const view = new View();
@@ -283,14 +279,14 @@ pure(
   },
 );
 
-pure("a repeated peer rejection is reported once a minute", () => {
+test("a repeated peer rejection is reported once a minute", () => {
   const view = new View();
   assertEquals([view.hear("deno-2").length, view.hear("deno-2").length], [1, 0]);
   view.now = REPEAT_MS;
   assertEquals(view.hear("deno-2").length, 1);
 });
 
-pure("peers and their actors are bounded, and a new peer evicts one that is Down", () => {
+test("peers and their actors are bounded, and a new peer evicts one that is Down", () => {
   const view = new View({ peersMax: 2, actorsMax: 3 });
   const actors = (id: string) => ({ actors: ["a", "b"].map((name) => at(id, `${name}-${id}`)) });
   view.hear("rust-1", actors("rust-1"));
@@ -303,7 +299,7 @@ pure("peers and their actors are bounded, and a new peer evicts one that is Down
   assertEquals(view.statuses, { "rust-1": "up", "rust-3": "up" });
 });
 
-pure("only a bounded number of addresses is contacted when a peer gossips thousands", () => {
+test("only a bounded number of addresses is contacted when a peer gossips thousands", () => {
   const view = new View();
   const members = Array.from({ length: 4_000 }, (_, i) => member(`x-${i}`));
   assertEquals(reasons(view.hear("rust-1", { members })), [

@@ -1,13 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { CATCH_UP_MAX_MS, Fetches, RETRY_MS, type Wanted } from "../../../cluster/directory/fetches.ts";
-
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
+import { test } from "../../support/pure.ts";
 
 const WANTED: readonly Wanted[] = [{ id: "a", uid: 1, version: 3 }, { id: "b", uid: 2, version: 5 }];
 
-pure("a directory fetch is due for retry after RETRY_MS until it is stopped", () => {
+test("a directory fetch is due for retry after RETRY_MS until it is stopped", () => {
   const fetches = new Fetches();
   assertEquals([fetches.nextAt, fetches.due(1e9), fetches.has("a")], [Infinity, [], false]);
   fetches.start("a", 100);
@@ -20,7 +17,7 @@ pure("a directory fetch is due for retry after RETRY_MS until it is stopped", ()
   assertEquals([fetches.has("a"), fetches.due(200 + RETRY_MS)], [false, ["b"]]);
 });
 
-pure("a joining node has caught up once it has seen every directory version that its seed listed", () => {
+test("a joining node has caught up once it has seen every directory version that its seed listed", () => {
   const fetches = new Fetches();
   const known = new Set<string>();
   const hasCaughtUp = (now: number) => fetches.hasCaughtUp(({ id, version }) => known.has(`${id}${version}`), now);
@@ -37,7 +34,7 @@ pure("a joining node has caught up once it has seen every directory version that
   assertEquals([hasCaughtUp(40), hasCaughtUp(40), fetches.nextAt], [true, false, Infinity]);
 });
 
-pure("a joining node waits at most CATCH_UP_MAX_MS for directories, and not after a cancelled join", () => {
+test("a joining node waits at most CATCH_UP_MAX_MS for directories, and not after a cancelled join", () => {
   const fetches = new Fetches();
   fetches.join(true);
   fetches.synced(WANTED, 10);
@@ -52,7 +49,7 @@ pure("a joining node waits at most CATCH_UP_MAX_MS for directories, and not afte
   assertEquals(fetches.hasCaughtUp(() => false, 10), true);
 });
 
-pure(
+test(
   "each seed reply adds directories for a joining node to fetch, without extending its deadline",
   () => {
     const fetches = new Fetches();
@@ -68,7 +65,7 @@ pure(
   },
 );
 
-pure("only entries that get closer to the wanted version prolong a join", () => {
+test("only entries that get closer to the wanted version prolong a join", () => {
   const fetches = new Fetches();
   const endAfter = (id: string, version: number, now: number) => (fetches.reached(id, version, now), fetches.nextAt);
   fetches.join(true);
@@ -81,7 +78,7 @@ pure("only entries that get closer to the wanted version prolong a join", () => 
   assertEquals(endAfter("b", 3, 300), 300 + CATCH_UP_MAX_MS);
 });
 
-pure("pages grow again after a pause of any length, and ever more rarely while larger ones are lost", () => {
+test("pages grow again after a pause of any length, and ever more rarely while larger ones are lost", () => {
   const fetches = new Fetches();
   function pagesUntilGrowth(retries: number): number {
     for (let n = 0; n <= retries; n++) fetches.start("a", 0);

@@ -1,7 +1,7 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { ActiveTime } from "../../../cluster/membership/active_time.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { pure } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 /** A time that starts when the clock says 1,000, with a lag of 250 ms, and what it has noticed. */
 function make(): { time: ActiveTime; fired: string[]; lost: number[]; at(outside: number): void } {
@@ -15,7 +15,7 @@ function make(): { time: ActiveTime; fired: string[]; lost: number[]; at(outside
   return { time, fired, lost, at };
 }
 
-pure("ActiveTime runs timers when due, and ties in scheduling order", () => {
+test("ActiveTime runs timers when due, and ties in scheduling order", () => {
   const { time, fired, at } = make();
   for (const [name, ms] of [["late", 200], ["a", 100], ["b", 100]] as const) {
     time.schedule(ms, () => fired.push(`${name} ${time.now}`));
@@ -28,7 +28,7 @@ pure("ActiveTime runs timers when due, and ties in scheduling order", () => {
   assertEquals(fired, ["a 100", "b 100", "late 200"]);
 });
 
-pure("ActiveTime.nextAt is the next due time on the external clock, or Infinity without timers", () => {
+test("ActiveTime.nextAt is the next due time on the external clock, or Infinity without timers", () => {
   const { time, at } = make();
   assertEquals(time.nextAt, Infinity);
   const soon = time.schedule(100, () => {});
@@ -40,7 +40,7 @@ pure("ActiveTime.nextAt is the next due time on the external clock, or Infinity 
   assertEquals(time.nextAt, 1_300);
 });
 
-pure("ActiveTime skips a timer that is cancelled by another due at the same time", () => {
+test("ActiveTime skips a timer that is cancelled by another due at the same time", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => other.cancel());
   const other = time.schedule(100, () => fired.push("other"));
@@ -48,35 +48,35 @@ pure("ActiveTime skips a timer that is cancelled by another due at the same time
   assertEquals(fired, []);
 });
 
-pure("ActiveTime runs a zero-delay timer set by another timer in the same pass", () => {
+test("ActiveTime runs a zero-delay timer set by another timer in the same pass", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => time.schedule(0, () => fired.push("second")));
   at(1_100);
   assertEquals(fired, ["second"]);
 });
 
-pure("ActiveTime counts a slightly late wake-up in full", () => {
+test("ActiveTime counts a slightly late wake-up in full", () => {
   const { time, lost, at } = make();
   time.schedule(100, () => {});
   at(1_350);
   assertEquals([time.now, lost], [350, []]);
 });
 
-pure("ActiveTime does not treat a long wait for a timer as lag", () => {
+test("ActiveTime does not treat a long wait for a timer as lag", () => {
   const { time, lost, at } = make();
   time.schedule(60_000, () => {});
   at(61_000);
   assertEquals([time.now, lost], [60_000, []]);
 });
 
-pure("ActiveTime caps a very late wake-up at the lag limit and reports the rest as lost", () => {
+test("ActiveTime caps a very late wake-up at the lag limit and reports the rest as lost", () => {
   const { time, lost, at } = make();
   time.schedule(100, () => {});
   at(61_000);
   assertEquals([time.now, lost], [250, [59_750]]);
 });
 
-pure("ActiveTime does not fire distant timers when the clock jumps an hour ahead", () => {
+test("ActiveTime does not fire distant timers when the clock jumps an hour ahead", () => {
   const { time, fired, at } = make();
   for (const ms of [500, 1_000, 30_000]) time.schedule(ms, () => fired.push(String(ms)));
   at(1_000 + 3_600_000);
@@ -84,7 +84,7 @@ pure("ActiveTime does not fire distant timers when the clock jumps an hour ahead
   assertEquals(time.nextAt, 1_000 + 3_600_000 + 250);
 });
 
-pure("ActiveTime stays monotonic when the clock jumps back", () => {
+test("ActiveTime stays monotonic when the clock jumps back", () => {
   const { time, fired, lost, at } = make();
   time.schedule(100, () => fired.push("timer"));
   at(1_050);
@@ -96,7 +96,7 @@ pure("ActiveTime stays monotonic when the clock jumps back", () => {
   assertEquals([fired, lost], [["timer"], []]);
 });
 
-pure("ActiveTime briefly defers overdue timers after a stall, so that pending packets are read first", () => {
+test("ActiveTime briefly defers overdue timers after a stall, so that pending packets are read first", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => fired.push("overdue"));
   time.schedule(120, () => fired.push("second"));
@@ -107,7 +107,7 @@ pure("ActiveTime briefly defers overdue timers after a stall, so that pending pa
   assertEquals(fired, ["overdue", "second"]);
 });
 
-pure("a ActiveTime timer set after a stall does not wait for the deferred timers", () => {
+test("a ActiveTime timer set after a stall does not wait for the deferred timers", () => {
   const { time, fired, at } = make();
   time.schedule(100, () => fired.push("overdue"));
   at(61_000);
@@ -116,7 +116,7 @@ pure("a ActiveTime timer set after a stall does not wait for the deferred timers
   assertEquals(fired, ["new"]);
 });
 
-pure("a cancelled ActiveTime timer stays cancelled after a stall", () => {
+test("a cancelled ActiveTime timer stays cancelled after a stall", () => {
   const { time, fired, at } = make();
   const timer = time.schedule(100, () => fired.push("overdue"));
   timer.cancel();
@@ -126,7 +126,7 @@ pure("a cancelled ActiveTime timer stays cancelled after a stall", () => {
   assertEquals(fired, ["next"]);
 });
 
-pure("ActiveTime eventually fires a timer even if every wake-up is late", () => {
+test("ActiveTime eventually fires a timer even if every wake-up is late", () => {
   const { time, fired, at } = make();
   time.schedule(2_000, () => fired.push("timer"));
   let wakes = 0;
@@ -134,7 +134,7 @@ pure("ActiveTime eventually fires a timer even if every wake-up is late", () => 
   assertEquals(fired, ["timer"]);
 });
 
-pure("a ActiveTime timer is due exactly at nextAt, despite floating-point rounding", () => {
+test("a ActiveTime timer is due exactly at nextAt, despite floating-point rounding", () => {
   const random = new SeededRandom(1);
   for (let round = 0; round < 1_000; round++) {
     const time = new ActiveTime(random.next() * 1e6, 250, () => {});

@@ -2,7 +2,8 @@ import { assert, assertEquals } from "@std/assert";
 import { AntiEntropy, syncScale } from "../../../cluster/membership/anti_entropy.ts";
 import type { Body } from "../../../cluster/membership/messages.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { memberOf, pure, Seen, updateOf } from "../../support/members.ts";
+import { memberOf, Seen, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 interface Sent {
   readonly addr: string;
@@ -25,12 +26,12 @@ function idsOf(sent: Sent | undefined): string[] {
   return sent.body.records.map(({ id }) => id).sort();
 }
 
-pure("syncScale() is 1 up to 32 nodes and grows logarithmically after that", () => {
+test("syncScale() is 1 up to 32 nodes and grows logarithmically after that", () => {
   const cases = [[1, 1], [32, 1], [33, 2], [64, 2], [65, 3], [128, 3], [1_000, 6]] as const;
   for (const [members, expected] of cases) assertEquals(syncScale(members), expected, String(members));
 });
 
-pure("AntiEntropy.sync sends its digest alone to a member that is up", () => {
+test("AntiEntropy.sync sends its digest alone to a member that is up", () => {
   const { view, sync, sent } = make(["b", "c"]);
   view.apply(updateOf("c", { status: "suspect", from: "b" }));
   for (let i = 0; i < 20; i++) sync.sync();
@@ -38,13 +39,13 @@ pure("AntiEntropy.sync sends its digest alone to a member that is up", () => {
   assertEquals(sent[0]!.body, { kind: "digest", digest: view.digest, isJoin: false });
 });
 
-pure("AntiEntropy.sync sends nothing when no member is up", () => {
+test("AntiEntropy.sync sends nothing when no member is up", () => {
   const { sync, sent } = make();
   sync.sync();
   assertEquals(sent, []);
 });
 
-pure("AntiEntropy.answer is silent where the digests agree, and sends its state where they differ", () => {
+test("AntiEntropy.answer is silent where the digests agree, and sends its state where they differ", () => {
   const { view, sync, sent } = make(["b", "c"]);
   sync.answer(memberOf("b"), view.digest);
   assertEquals(sent, []);
@@ -54,7 +55,7 @@ pure("AntiEntropy.answer is silent where the digests agree, and sends its state 
   assertEquals(sent.length, 2);
 });
 
-pure("AntiEntropy.compare merges newer records and sends back only what the peer lacks", () => {
+test("AntiEntropy.compare merges newer records and sends back only what the peer lacks", () => {
   const { view, sync, sent } = make(["b", "c", "d", "e", "f"]);
   view.apply(updateOf("d", { incarnation: 2 }));
   view.apply(updateOf("e", { version: 5 }));
@@ -74,14 +75,14 @@ pure("AntiEntropy.compare merges newer records and sends back only what the peer
   assertEquals(sent[0]!.body.wantsReply, false, "the exchange comes to an end");
 });
 
-pure("AntiEntropy.compare does not reply if no reply was requested or the peer lacks nothing", () => {
+test("AntiEntropy.compare does not reply if no reply was requested or the peer lacks nothing", () => {
   const { view, sync, sent } = make(["b"]);
   sync.compare(memberOf("b"), [], false);
   sync.compare(memberOf("b"), [view.self, ...view.list.values()], true);
   assertEquals(sent, []);
 });
 
-pure("AntiEntropy.compare only suspects a member that a peer reports down, so it can refute", () => {
+test("AntiEntropy.compare only suspects a member that a peer reports down, so it can refute", () => {
   for (const status of ["suspect", "down"] as const) {
     const { view, sync } = make(["b", "c"]);
     sync.compare(memberOf("b"), [memberOf("c", { status })], false);
@@ -95,13 +96,13 @@ pure("AntiEntropy.compare only suspects a member that a peer reports down, so it
   assertEquals(view.statusOf("c"), "down", "but not for ever");
 });
 
-pure("AntiEntropy.compare accepts `left` directly, and any status of an unknown member", () => {
+test("AntiEntropy.compare accepts `left` directly, and any status of an unknown member", () => {
   const { view, sync } = make(["b", "c"]);
   sync.compare(memberOf("b"), [memberOf("c", { status: "left" }), memberOf("d", { status: "down" })], false);
   assertEquals([view.statusOf("c"), view.statusOf("d")], ["left", "down"]);
 });
 
-pure("AntiEntropy.compare on a new node does not gossip the state that it has just received", () => {
+test("AntiEntropy.compare on a new node does not gossip the state that it has just received", () => {
   const records = [memberOf("b"), memberOf("c"), memberOf("d")];
   const fresh = make(["b"]);
   fresh.sync.compare(memberOf("b"), records, false);
@@ -111,7 +112,7 @@ pure("AntiEntropy.compare on a new node does not gossip the state that it has ju
   assertEquals(old.view.updates.about("c")?.id, "c");
 });
 
-pure("AntiEntropy.reconnect contacts down members and non-member seeds, but not itself", () => {
+test("AntiEntropy.reconnect contacts down members and non-member seeds, but not itself", () => {
   const { view, sync, sent } = make(["b", "c", "d"]);
   view.apply(updateOf("c", { status: "down" }));
   view.apply(updateOf("d", { status: "left" }));
@@ -123,7 +124,7 @@ pure("AntiEntropy.reconnect contacts down members and non-member seeds, but not 
   assertEquals(sent[0]!.body, { kind: "digest", digest: view.digest, isJoin: false });
 });
 
-pure("AntiEntropy.reconnect contacts four down members per round and eventually all", () => {
+test("AntiEntropy.reconnect contacts four down members per round and eventually all", () => {
   const ids = Array.from({ length: 10 }, (_, i) => `n${i}`);
   const { view, sync, sent } = make();
   for (const id of ids) view.apply(updateOf(id, { status: "down" }));
@@ -132,7 +133,7 @@ pure("AntiEntropy.reconnect contacts four down members per round and eventually 
   assertEquals(new Set(sent.map(({ addr }) => addr)).size, 10);
 });
 
-pure("AntiEntropy.reconnect sends nothing when no member or seed is missing", () => {
+test("AntiEntropy.reconnect sends nothing when no member or seed is missing", () => {
   const { sync, sent } = make(["b"]);
   sync.seeds = ["a:1", "b:1"];
   sync.reconnect();

@@ -2,9 +2,9 @@ import { assert, assertAlmostEquals, assertEquals, assertStringIncludes, assertT
 import { checkConfig, configOf, type MembershipConfig, PRESETS } from "../../../cluster/membership/config.ts";
 import { suspicionBounds } from "../../../cluster/membership/suspicion.ts";
 import { CinemaError } from "../../../mod.ts";
-import { pure } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
-pure("suspicionBounds() for the lan preset gives 4 s up to 10 members, then grows logarithmically", () => {
+test("suspicionBounds() for the lan preset gives 4 s up to 10 members, then grows logarithmically", () => {
   const cases = [[1, 4, 24], [2, 4, 24], [10, 4, 24], [32, 6, 36], [100, 8, 48], [1_000, 12, 72]] as const;
   for (const [members, min, max] of cases) {
     const { minMs, maxMs } = suspicionBounds(PRESETS.lan, members);
@@ -15,19 +15,19 @@ pure("suspicionBounds() for the lan preset gives 4 s up to 10 members, then grow
   }
 });
 
-pure("suspicionBounds() expects no confirmations in a cluster too small to give them", () => {
+test("suspicionBounds() expects no confirmations in a cluster too small to give them", () => {
   const confirmations = (members: number) => suspicionBounds(PRESETS.lan, members).confirmations;
   assertEquals([1, 2, 3, 4, 5, 100].map(confirmations), [0, 0, 0, 2, 2, 2]);
   assertEquals(suspicionBounds({ ...PRESETS.lan, suspicionMult: 5 }, 4).confirmations, 0);
   assertEquals(suspicionBounds({ ...PRESETS.lan, suspicionMult: 1 }, 100).confirmations, 0);
 });
 
-pure("suspicionBounds() uses a fixed suspicionMs instead of the formula", () => {
+test("suspicionBounds() uses a fixed suspicionMs instead of the formula", () => {
   const bounds = suspicionBounds({ ...PRESETS.lan, suspicionMs: 100 }, 1_000);
   assertEquals(bounds, { minMs: 100, maxMs: 100, confirmations: 0 });
 });
 
-pure("all presets pass checkConfig, and lan has memberlist's figures", () => {
+test("all presets pass checkConfig, and lan has memberlist's figures", () => {
   for (const preset of Object.values(PRESETS)) assertEquals(checkConfig(preset), preset);
   const { probeIntervalMs, probeTimeoutMs, indirectProbes, suspicionMult, suspicionMaxMult, healthMax } = PRESETS.lan;
   assertEquals([probeIntervalMs, probeTimeoutMs, indirectProbes], [1_000, 500, 3]);
@@ -37,7 +37,7 @@ pure("all presets pass checkConfig, and lan has memberlist's figures", () => {
   assertEquals([syncIntervalMs, packetBytesMax], [30_000, 1_400]);
 });
 
-pure("checkConfig() names a setting that is not a number, is negative or is a zero interval", () => {
+test("checkConfig() names a setting that is not a number, is negative or is a zero interval", () => {
   const base = PRESETS.lan;
   for (const value of [NaN, -1, "5", null]) {
     const config = { ...base, gossipNodes: value } as MembershipConfig;
@@ -51,7 +51,7 @@ pure("checkConfig() names a setting that is not a number, is negative or is a ze
   assertEquals(checkConfig({ ...base, healthMax: 0, indirectProbes: 0 }).healthMax, 0);
 });
 
-pure("checkConfig() throws if probeTimeoutMs exceeds probeIntervalMs", () => {
+test("checkConfig() throws if probeTimeoutMs exceeds probeIntervalMs", () => {
   assertThrows(
     () => checkConfig({ ...PRESETS.lan, probeTimeoutMs: 1_001 }),
     CinemaError,
@@ -59,7 +59,7 @@ pure("checkConfig() throws if probeTimeoutMs exceeds probeIntervalMs", () => {
   );
 });
 
-pure("configOf() builds a valid configuration from Cinema-rs's interval and suspect timeout", () => {
+test("configOf() builds a valid configuration from Cinema-rs's interval and suspect timeout", () => {
   for (const [interval, suspect] of [[50, 100], [100, 5_000], [1, 1], [1_000, 60_000]] as const) {
     const config = checkConfig(configOf(PRESETS.local, interval, suspect));
     assertEquals([config.gossipIntervalMs, config.suspicionMs], [interval, suspect]);

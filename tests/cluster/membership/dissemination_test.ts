@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import { Dissemination, retransmitLimit } from "../../../cluster/membership/gossip.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { pure } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 function make(names: readonly string[], bytes = 10, max = 1_000): Dissemination<string> {
   const news = new Dissemination<string>(max);
@@ -9,13 +9,13 @@ function make(names: readonly string[], bytes = 10, max = 1_000): Dissemination<
   return news;
 }
 
-pure("retransmitLimit is mult * ceil(log10(n + 1)), exact also at powers of ten", () => {
+test("retransmitLimit is mult * ceil(log10(n + 1)), exact also at powers of ten", () => {
   const cases = [[1, 4], [9, 4], [10, 8], [32, 8], [99, 8], [100, 12], [999, 12], [1_000, 16], [9_999, 16]] as const;
   for (const [members, expected] of cases) assertEquals(retransmitLimit(4, members), expected, String(members));
   assertEquals(retransmitLimit(2, 10), 4);
 });
 
-pure("Dissemination.take fills a packet to its limit, using smaller updates where a large one does not fit", () => {
+test("Dissemination.take fills a packet to its limit, using smaller updates where a large one does not fit", () => {
   const news = make(["a", "b", "c"]);
   assertEquals(news.take(29, 9), ["c", "b"]);
   assertEquals(news.take(30, 9).length, 3);
@@ -26,7 +26,7 @@ pure("Dissemination.take fills a packet to its limit, using smaller updates wher
   assertEquals(mixed.take(-1, 9), []);
 });
 
-pure("Dissemination.take never exceeds the limit, whatever the sizes", () => {
+test("Dissemination.take never exceeds the limit, whatever the sizes", () => {
   const random = new SeededRandom(3);
   const sizes = new Map<string, number>();
   const news = new Dissemination<string>(1_000);
@@ -44,7 +44,7 @@ pure("Dissemination.take never exceeds the limit, whatever the sizes", () => {
   }
 });
 
-pure("Dissemination.take sends what was sent least often first, and of those the newest", () => {
+test("Dissemination.take sends what was sent least often first, and of those the newest", () => {
   const news = make(["old", "new"]);
   assertEquals(news.take(10, 9), ["new"]);
   assertEquals(news.take(10, 9), ["old"]);
@@ -53,7 +53,7 @@ pure("Dissemination.take sends what was sent least often first, and of those the
   assertEquals(news.take(30, 9).length, 3);
 });
 
-pure("Dissemination sends each update exactly as often as its retransmit limit", () => {
+test("Dissemination sends each update exactly as often as its retransmit limit", () => {
   const news = make(["a", "b", "c"]);
   const count = new Map<string, number>();
   for (let packet = 0; packet < 100; packet++) {
@@ -63,7 +63,7 @@ pure("Dissemination sends each update exactly as often as its retransmit limit",
   assertEquals([news.size, news.take(1_000, 8)], [0, []]);
 });
 
-pure("Dissemination.add replaces an older update on the same subject and resets its retransmit count", () => {
+test("Dissemination.add replaces an older update on the same subject and resets its retransmit count", () => {
   const news = make(["a"]);
   news.take(10, 2);
   news.add({ about: "a", value: "a again", bytes: 10 });
@@ -71,13 +71,13 @@ pure("Dissemination.add replaces an older update on the same subject and resets 
   assertEquals([news.take(10, 2), news.take(10, 2), news.take(10, 2)], [["a again"], ["a again"], []]);
 });
 
-pure("Dissemination.delete stops an update from being sent", () => {
+test("Dissemination.delete stops an update from being sent", () => {
   const news = make(["a", "b"]);
   news.delete("a");
   assertEquals([news.about("a"), news.take(100, 9)], [undefined, ["b"]]);
 });
 
-pure("Dissemination evicts the oldest updates when it is full", () => {
+test("Dissemination evicts the oldest updates when it is full", () => {
   const news = make(Array.from({ length: 50 }, (_, i) => `n${i}`), 10, 3);
   assertEquals([news.size, news.take(100, 9)], [3, ["n49", "n48", "n47"]]);
 });

@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { type Addressee, Gossip } from "../../../cluster/membership/gossip.ts";
-import { memberOf, pure, Seen, updateOf } from "../../support/members.ts";
+import { memberOf, Seen, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 /** The gossip of a node "a" with members whom nobody needs to hear of any more, and when it sent to whom. */
 function make(ids: readonly string[]): { view: Seen; gossip: Gossip; sent: string[] } {
@@ -18,7 +19,7 @@ function make(ids: readonly string[]): { view: Seen; gossip: Gossip; sent: strin
   return { view, gossip, sent };
 }
 
-pure("Gossip schedules nothing without updates or while it is off", () => {
+test("Gossip schedules nothing without updates or while it is off", () => {
   const { view, gossip, sent } = make(["b"]);
   gossip.soon();
   assertEquals(view.time.nextAt, Infinity);
@@ -29,7 +30,7 @@ pure("Gossip schedules nothing without updates or while it is off", () => {
   assertEquals([view.time.nextAt, sent], [Infinity, []]);
 });
 
-pure("Gossip sends to three members per interval until no updates remain", () => {
+test("Gossip sends to three members per interval until no updates remain", () => {
   const { view, gossip, sent } = make(["b", "c", "d", "e", "f"]);
   view.declare({ version: 1 });
   gossip.soon();
@@ -41,7 +42,7 @@ pure("Gossip sends to three members per interval until no updates remain", () =>
   assertEquals([sent.length, view.updates.size, view.time.nextAt], [4, 0, Infinity]);
 });
 
-pure("Gossip.hurry() moves the next round to within 10 ms", () => {
+test("Gossip.hurry() moves the next round to within 10 ms", () => {
   const { view, gossip, sent } = make(["b"]);
   view.declare({ version: 1 });
   gossip.soon();
@@ -55,7 +56,7 @@ pure("Gossip.hurry() moves the next round to within 10 ms", () => {
   assertEquals(sent, ["b at 60", "b at 260"]);
 });
 
-pure("Gossip.updatesFor puts a correction about the recipient first, without duplicating it", () => {
+test("Gossip.updatesFor puts a correction about the recipient first, without duplicating it", () => {
   const { view, gossip } = make(["b", "c"]);
   const first = (to: Addressee) => gossip.updatesFor(to, view.list.get("b")).map(({ id, status }) => `${id} ${status}`);
   assertEquals(first(view.list.get("b")!), []);
@@ -68,7 +69,7 @@ pure("Gossip.updatesFor puts a correction about the recipient first, without dup
   assertEquals(first(memberOf("b", { uid: 5 })), ["b up"], "an older start of it, with a higher uid");
 });
 
-pure("Gossip.updatesFor sets isPortClosed for a member that was declared down for a closed port", () => {
+test("Gossip.updatesFor sets isPortClosed for a member that was declared down for a closed port", () => {
   const { view, gossip } = make(["b", "c"]);
   view.suspect("b", false);
   view.suspect("b", true);
@@ -80,7 +81,7 @@ pure("Gossip.updatesFor sets isPortClosed for a member that was declared down fo
   assertEquals(gossip.updatesFor(memberOf("c"), view.list.get("c"))[0]?.isPortClosed, false);
 });
 
-pure("closed-port reports from different nodes are gossiped as separate updates", () => {
+test("closed-port reports from different nodes are gossiped as separate updates", () => {
   const { view } = make(["b", "c", "d", "e"]);
   view.suspect("b", false);
   view.suspect("b", true);
@@ -98,7 +99,7 @@ pure("closed-port reports from different nodes are gossiped as separate updates"
   );
 });
 
-pure("a refuted suspicion is no longer gossiped", () => {
+test("a refuted suspicion is no longer gossiped", () => {
   const { view } = make(["b", "c", "d", "e"]);
   view.suspect("b", false);
   for (const from of ["c", "d"]) view.apply(updateOf("b", { status: "suspect", from }));
@@ -107,7 +108,7 @@ pure("a refuted suspicion is no longer gossiped", () => {
   assertEquals(news, ["b up 1"]);
 });
 
-pure("a gossip update larger than the packet limit is sent alone", () => {
+test("a gossip update larger than the packet limit is sent alone", () => {
   const view = new Seen({ packetBytesMax: 300 });
   const long = "x".repeat(250);
   view.apply(updateOf(long));
@@ -117,7 +118,7 @@ pure("a gossip update larger than the packet limit is sent alone", () => {
   assertEquals(view.updates.size, 0);
 });
 
-pure("Gossip reaches every member within 100 rounds", () => {
+test("Gossip reaches every member within 100 rounds", () => {
   const { view, gossip, sent } = make(["b", "c", "d", "e", "f", "g", "h", "i"]);
   for (let version = 1; version <= 100; version++) {
     view.declare({ version });

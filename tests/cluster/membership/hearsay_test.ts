@@ -2,7 +2,8 @@ import { assertEquals } from "@std/assert";
 import { AntiEntropy } from "../../../cluster/membership/anti_entropy.ts";
 import type { Body } from "../../../cluster/membership/messages.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { Lone, memberOf, pure, Seen, updateOf } from "../../support/members.ts";
+import { Lone, memberOf, Seen, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 /** A view with members who are up. */
 function viewOf(...ids: string[]): Seen {
@@ -12,7 +13,7 @@ function viewOf(...ids: string[]): Seen {
   return view;
 }
 
-pure("a member reported down by others is only suspected for half the minimum suspicion timeout", () => {
+test("a member reported down by others is only suspected for half the minimum suspicion timeout", () => {
   const view = viewOf("b", "c", "d", "e");
   view.hear(updateOf("b", { status: "down", from: "c" }));
   view.hear(updateOf("b", { status: "down", from: "d" }));
@@ -25,7 +26,7 @@ pure("a member reported down by others is only suspected for half the minimum su
   assertEquals(view.heard(), ["b down"]);
 });
 
-pure("a member that refutes a second-hand down report in time is never marked down", () => {
+test("a member that refutes a second-hand down report in time is never marked down", () => {
   const view = viewOf("b", "c", "d", "e");
   view.hear(updateOf("b", { status: "down", from: "c" }));
   view.apply(updateOf("b", { incarnation: 1 }));
@@ -34,7 +35,7 @@ pure("a member that refutes a second-hand down report in time is never marked do
   assertEquals(view.heard(), ["b suspect", "b up"]);
 });
 
-pure("further down reports confirm a suspicion and shorten it to the minimum timeout", () => {
+test("further down reports confirm a suspicion and shorten it to the minimum timeout", () => {
   for (const [witnesses, expected] of [[["c"], "suspect"], [["c", "d", "e"], "down"]] as const) {
     const view = viewOf("b", "c", "d", "e");
     for (const from of witnesses) view.hear(updateOf("b", { status: "down", from }));
@@ -43,7 +44,7 @@ pure("further down reports confirm a suspicion and shorten it to the minimum tim
   }
 });
 
-pure("a gossiped leave or confirmed closed port takes effect immediately", () => {
+test("a gossiped leave or confirmed closed port takes effect immediately", () => {
   const view = viewOf("b", "c", "d");
   view.hear(updateOf("b", { status: "left" }));
   view.hear(updateOf("c", { status: "down", from: "d", isPortClosed: true }));
@@ -52,7 +53,7 @@ pure("a gossiped leave or confirmed closed port takes effect immediately", () =>
   assertEquals(view.updateAbout(view.list.get("d")!), updateOf("d", { from: "a" }));
 });
 
-pure("a down report for a node's earlier process with a higher uid does not affect the live one", () => {
+test("a down report for a node's earlier process with a higher uid does not affect the live one", () => {
   const view = viewOf("b");
   for (const status of ["down", "left"] as const) view.hear(updateOf("b", { uid: 900, status }));
   assertEquals([view.heard(), view.statusOf("b")], [[], "up"]);
@@ -67,7 +68,7 @@ pure("a down report for a node's earlier process with a higher uid does not affe
   assertEquals(view.list.get("b")?.uid, 900);
 });
 
-pure("one confirmation is enough for a suspicion when two of four nodes are unresponsive", () => {
+test("one confirmation is enough for a suspicion when two of four nodes are unresponsive", () => {
   const view = viewOf("b", "c", "d");
   view.suspect("b", false);
   view.apply(updateOf("b", { status: "suspect", from: "d" }));
@@ -85,7 +86,7 @@ pure("one confirmation is enough for a suspicion when two of four nodes are unre
   assertEquals(["b", "c", "d"].map((id) => alone.statusOf(id)), ["down", "down", "down"]);
 });
 
-pure("a node that gossips a stale record is sent the current one", () => {
+test("a node that gossips a stale record is sent the current one", () => {
   const lone = Lone.with(["b", "c", "d"]);
   lone.gossip(memberOf("c"), updateOf("d", { incarnation: 3 }));
   const done = lone.gossip(memberOf("b"), updateOf("d", { status: "suspect", incarnation: 2, from: "b" }));
@@ -95,7 +96,7 @@ pure("a node that gossips a stale record is sent the current one", () => {
   assertEquals(lone.gossip(memberOf("b"), updateOf("d", { incarnation: 3 })).to("b:1"), []);
 });
 
-pure("AntiEntropy.recheck sends its digest only if the view is unchanged since the last check", () => {
+test("AntiEntropy.recheck sends its digest only if the view is unchanged since the last check", () => {
   const view = viewOf("b");
   const sent: Body[] = [];
   const sync = new AntiEntropy({
@@ -115,7 +116,7 @@ pure("AntiEntropy.recheck sends its digest only if the view is unchanged since t
   assertEquals(sent[1], { kind: "digest", digest: view.digest, isJoin: false });
 });
 
-pure("an echo of this node's closed-port report does not count as its own observation", () => {
+test("an echo of this node's closed-port report does not count as its own observation", () => {
   const view = viewOf("b", "c", "d");
   view.hear(updateOf("b", { status: "suspect", from: "a", isPortClosed: true }));
   view.hear(updateOf("b", { status: "suspect", from: "c", isPortClosed: true }));

@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { MemberRecord } from "../../../cluster/membership/member.ts";
-import { Lone, Machines, memberOf, pure, updateOf } from "../../support/members.ts";
+import { Lone, Machines, memberOf, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 /** Nothing spreads by itself: neither rounds of gossip nor probes nor comparisons. */
 const SILENT = { gossipNodes: 0, probeIntervalMs: Infinity, syncIntervalMs: Infinity, reconnectIntervalMs: Infinity };
@@ -24,7 +25,7 @@ function greeted(lone: Lone, records: readonly MemberRecord[]): string[] {
   return lone.hear(records[0]!, answer, [updateOf("m2"), updateOf("m3")]).ofKind("gossip").map(({ addr }) => addr);
 }
 
-pure("nodes that join in a chain learn of all members without waiting for gossip", () => {
+test("nodes that join in a chain learn of all members without waiting for gossip", () => {
   const machines = new Machines(SILENT);
   const ids = ["a", "b", "c", "d", "e", "f", "g"];
   for (const [i, id] of ids.entries()) {
@@ -36,7 +37,7 @@ pure("nodes that join in a chain learn of all members without waiting for gossip
   for (const id of ids) assertEquals(machines.viewOf(id), all);
 });
 
-pure("a node that joins a small cluster announces itself once to each live member except its seed", () => {
+test("a node that joins a small cluster announces itself once to each live member except its seed", () => {
   const lone = joining();
   const records = [...membersOf(3), memberOf("m4", { status: "down" }), memberOf("m5", { status: "left" })];
   assertEquals(greeted(lone, records), ["m2:1", "m3:1"]);
@@ -45,12 +46,12 @@ pure("a node that joins a small cluster announces itself once to each live membe
   assertEquals(greeted(lone, records), ["m2:1", "m3:1"]);
 });
 
-pure("a node that joins a large cluster relies on gossip to announce itself", () => {
+test("a node that joins a large cluster relies on gossip to announce itself", () => {
   assertEquals(greeted(joining(), membersOf(64)).length, 63);
   assertEquals(greeted(joining(), membersOf(65)), []);
 });
 
-pure("a state sync outside a join sends no announcements", () => {
+test("a state sync outside a join sends no announcements", () => {
   const lone = new Lone(SILENT);
   lone.swim.start(0);
   assertEquals(greeted(lone, membersOf(3)), []);

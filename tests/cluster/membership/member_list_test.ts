@@ -2,7 +2,8 @@ import { assert, assertEquals, assertLess, assertNotEquals } from "@std/assert";
 import { isAlive, STATUSES } from "../../../cluster/membership/member.ts";
 import { MemberList } from "../../../cluster/membership/member_list.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { memberOf, pure } from "../../support/members.ts";
+import { memberOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 function make(count: number, seed = 1, downMax = 1_000): MemberList {
   const list = new MemberList(new SeededRandom(seed), downMax);
@@ -12,7 +13,7 @@ function make(count: number, seed = 1, downMax = 1_000): MemberList {
 
 const ids = (records: readonly { id: string }[]) => records.map(({ id }) => id).sort();
 
-pure("MemberList.nextTarget returns each member once per round and reshuffles between rounds", () => {
+test("MemberList.nextTarget returns each member once per round and reshuffles between rounds", () => {
   const list = make(20);
   const round = () => Array.from({ length: 20 }, () => list.nextTarget()!.id);
   const [first, second] = [round(), round()];
@@ -21,7 +22,7 @@ pure("MemberList.nextTarget returns each member once per round and reshuffles be
   assertNotEquals(first, second);
 });
 
-pure("MemberList.nextTarget skips nobody when members come and go in the middle of a round", () => {
+test("MemberList.nextTarget skips nobody when members come and go in the middle of a round", () => {
   const random = new SeededRandom(5);
   for (let seed = 1; seed <= 50; seed++) {
     const list = make(10, seed);
@@ -36,7 +37,7 @@ pure("MemberList.nextTarget skips nobody when members come and go in the middle 
   }
 });
 
-pure("MemberList.nextTarget returns undefined when no member is alive", () => {
+test("MemberList.nextTarget returns undefined when no member is alive", () => {
   const list = make(0);
   assertEquals(list.nextTarget(), undefined);
   list.set(memberOf("b", { status: "down" }));
@@ -46,7 +47,7 @@ pure("MemberList.nextTarget returns undefined when no member is alive", () => {
   assertEquals(list.nextTarget()?.id, "d");
 });
 
-pure("MemberList.pick finds every live member that matches the filter, even if only one does", () => {
+test("MemberList.pick finds every live member that matches the filter, even if only one does", () => {
   for (let seed = 1; seed <= 100; seed++) {
     const list = make(3, seed);
     list.set(memberOf("gone", { status: "down" }));
@@ -58,7 +59,7 @@ pure("MemberList.pick finds every live member that matches the filter, even if o
   assertEquals(make(3).pick(0, isAlive), []);
 });
 
-pure("MemberList.pick is fair: each member is picked about as often", () => {
+test("MemberList.pick is fair: each member is picked about as often", () => {
   const list = make(10);
   const count = new Map<string, number>();
   for (let i = 0; i < 5_000; i++) {
@@ -70,7 +71,7 @@ pure("MemberList.pick is fair: each member is picked about as often", () => {
   for (const [id, times] of count) assertLess(Math.abs(times - 1_500), 160, id);
 });
 
-pure("MemberList.digest is the same for the same living members, whatever their order and history", () => {
+test("MemberList.digest is the same for the same living members, whatever their order and history", () => {
   const random = new SeededRandom(9);
   for (let seed = 1; seed <= 50; seed++) {
     const list = make(0, seed);
@@ -85,7 +86,7 @@ pure("MemberList.digest is the same for the same living members, whatever their 
   }
 });
 
-pure("MemberList.digest covers the uid, incarnation and version of live members only", () => {
+test("MemberList.digest covers the uid, incarnation and version of live members only", () => {
   const list = make(3);
   const before = list.digest;
   list.set(memberOf("gone", { status: "down" }));
@@ -99,7 +100,7 @@ pure("MemberList.digest covers the uid, incarnation and version of live members 
   }
 });
 
-pure("MemberList keeps a bounded number of departed members and evicts the oldest", () => {
+test("MemberList keeps a bounded number of departed members and evicts the oldest", () => {
   const list = make(5, 1, 2);
   for (const id of ["n1", "n2", "n3"]) list.set(memberOf(id, { status: "down" }));
   assertEquals([list.size, list.alive], [4, 2]);
@@ -111,7 +112,7 @@ pure("MemberList keeps a bounded number of departed members and evicts the oldes
   assertEquals(ids([...list.values()]), ["n0", "n2", "n3", "n4"]);
 });
 
-pure("MemberList.aliveAt returns only a live member at the address", () => {
+test("MemberList.aliveAt returns only a live member at the address", () => {
   const list = make(2);
   list.set(memberOf("gone", { addr: "x:1", status: "down" }));
   assertEquals(list.aliveAt("x:1"), undefined);
@@ -119,13 +120,13 @@ pure("MemberList.aliveAt returns only a live member at the address", () => {
   assertEquals(list.aliveAt("x:1")?.id, "next");
 });
 
-pure("MemberList.down lists those who are down, but not those who have left", () => {
+test("MemberList.down lists those who are down, but not those who have left", () => {
   const list = make(1);
   for (const status of STATUSES) list.set(memberOf(status, { status }));
   assertEquals(ids(list.down()), ["down"]);
 });
 
-pure("MemberList.nextTarget returns no member twice in a round in which a new member joins", () => {
+test("MemberList.nextTarget returns no member twice in a round in which a new member joins", () => {
   for (let seed = 1; seed <= 50; seed++) {
     const list = make(10, seed);
     const targets = Array.from({ length: 5 }, () => list.nextTarget()!.id);
@@ -135,7 +136,7 @@ pure("MemberList.nextTarget returns no member twice in a round in which a new me
   }
 });
 
-pure("MemberList evicts departed members in order of departure", () => {
+test("MemberList evicts departed members in order of departure", () => {
   const list = make(5, 1, 2);
   for (const id of ["n3", "n2", "n1"]) list.set(memberOf(id, { status: "down" }));
   assertEquals(ids(list.down()), ["n1", "n2"]);

@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertFalse, assertStrictEquals } from "@std/assert";
 import { isAlive, type MemberRecord, overrides, STATUSES, withVersion } from "../../../cluster/membership/member.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { memberOf, pure, Seen, updateOf } from "../../support/members.ts";
+import { memberOf, Seen, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 /** All records of one id with few uids, incarnations and versions: small, so that ties are frequent. */
 function everyRecord(): MemberRecord[] {
@@ -25,7 +26,7 @@ function randomRecord(random: SeededRandom): MemberRecord {
   return memberOf("b", { uid, incarnation, version, status: STATUSES[below(4)]! });
 }
 
-pure("overrides() ranks member records by uid, then incarnation, then worse status", () => {
+test("overrides() ranks member records by uid, then incarnation, then worse status", () => {
   const base = memberOf("b", { incarnation: 5, status: "suspect" });
   const cases: [Partial<MemberRecord>, boolean][] = [
     [{}, false],
@@ -43,14 +44,14 @@ pure("overrides() ranks member records by uid, then incarnation, then worse stat
   }
 });
 
-pure("overrides: a member that is down or has left is revived only by a higher incarnation", () => {
+test("overrides: a member that is down or has left is revived only by a higher incarnation", () => {
   for (const status of ["down", "left"] as const) {
     assertFalse(overrides(memberOf("b"), memberOf("b", { status })), status);
     assert(overrides(memberOf("b", { incarnation: 1 }), memberOf("b", { status })), status);
   }
 });
 
-pure("overrides is a strict order: of two different records exactly one is higher, and it is transitive", () => {
+test("overrides is a strict order: of two different records exactly one is higher, and it is transitive", () => {
   const records = everyRecord();
   for (const a of records) {
     assertFalse(overrides(a, a));
@@ -63,7 +64,7 @@ pure("overrides is a strict order: of two different records exactly one is highe
   }
 });
 
-pure("merging records commutes, associates and is idempotent, versions included", () => {
+test("merging records commutes, associates and is idempotent, versions included", () => {
   const random = new SeededRandom(1);
   for (let i = 0; i < 5_000; i++) {
     const [a, b, c] = [randomRecord(random), randomRecord(random), randomRecord(random)];
@@ -73,7 +74,7 @@ pure("merging records commutes, associates and is idempotent, versions included"
   }
 });
 
-pure("two views that get the same updates in different orders, some twice, end equal", () => {
+test("two views that get the same updates in different orders, some twice, end equal", () => {
   const random = new SeededRandom(7);
   for (let round = 0; round < 200; round++) {
     const updates = Array.from({ length: 12 }, () => ({ ...randomRecord(random), from: "c", isPortClosed: false }));
@@ -86,7 +87,7 @@ pure("two views that get the same updates in different orders, some twice, end e
   }
 });
 
-pure("withVersion takes the higher version of the same uid and incarnation", () => {
+test("withVersion takes the higher version of the same uid and incarnation", () => {
   const known = memberOf("b", { version: 3 });
   assertEquals(withVersion(known, memberOf("b", { version: 5 })).version, 5);
   assertStrictEquals(withVersion(known, memberOf("b", { version: 2 })), known);
@@ -94,6 +95,6 @@ pure("withVersion takes the higher version of the same uid and incarnation", () 
   assertStrictEquals(withVersion(known, memberOf("b", { version: 9, incarnation: 1 })), known);
 });
 
-pure("isAlive() is true for up and suspect, and false for down and left", () => {
+test("isAlive() is true for up and suspect, and false for down and left", () => {
   assertEquals(STATUSES.map((status) => isAlive(updateOf("b", { status }))), [true, true, false, false]);
 });

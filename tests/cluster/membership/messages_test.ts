@@ -1,20 +1,21 @@
 import { assertEquals, assertGreaterOrEqual, assertLess, assertNotEquals } from "@std/assert";
 import { type Body, bytesOf, clusterTag, fnv1a, isBulk } from "../../../cluster/membership/messages.ts";
 import { ClusterCodec } from "../../../cluster/wire/cluster_codec.ts";
-import { CLUSTER, memberOf, pure, updateOf } from "../../support/members.ts";
+import { CLUSTER, memberOf, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
-pure("fnv1a gives the published hashes of FNV-1a with 32 bits", () => {
+test("fnv1a gives the published hashes of FNV-1a with 32 bits", () => {
   assertEquals(["", "a", "foobar"].map(fnv1a), [0x811c9dc5, 0xe40c292c, 0xbf9cf968]);
 });
 
-pure("clusterTag differs between clusters, and is an unsigned 32-bit integer", () => {
+test("clusterTag differs between clusters, and is an unsigned 32-bit integer", () => {
   const tags = Array.from({ length: 1_000 }, (_, i) => clusterTag(`cluster-${i}`));
   assertEquals(new Set(tags).size, 1_000);
   for (const tag of tags) assertEquals(tag, tag >>> 0);
   assertNotEquals(clusterTag(""), clusterTag("a"));
 });
 
-pure("bytesOf() is a close upper bound on an update's encoded size, including non-ASCII ids", () => {
+test("bytesOf() is a close upper bound on an update's encoded size, including non-ASCII ids", () => {
   const codec = new ClusterCodec();
   const size = (updates: ReturnType<typeof updateOf>[]) =>
     codec.encodePacket({ cluster: CLUSTER, sender: memberOf("a"), body: { kind: "gossip" }, updates }).length;
@@ -30,7 +31,7 @@ pure("bytesOf() is a close upper bound on an update's encoded size, including no
   }
 });
 
-pure("isBulk() is true only for digest, state and refusal packets", () => {
+test("isBulk() is true only for digest, state and refusal packets", () => {
   const target = { id: "b", uid: 1 };
   const bodies: Body[] = [
     { kind: "ping", sequence: 1, target },

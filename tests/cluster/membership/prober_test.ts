@@ -2,7 +2,8 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { type MembershipConfig, PRESETS } from "../../../cluster/membership/config.ts";
 import type { Body } from "../../../cluster/membership/messages.ts";
 import { Prober } from "../../../cluster/membership/prober.ts";
-import { memberOf, pure, Seen, updateOf } from "../../support/members.ts";
+import { memberOf, Seen, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 interface Sent {
   readonly to: string;
@@ -40,7 +41,7 @@ function probe({ view, prober, sent }: ReturnType<typeof make>, id: string): num
   throw new Error("it was never probed");
 }
 
-pure("Prober pings the next member, and an answer in time keeps it up", () => {
+test("Prober pings the next member, and an answer in time keeps it up", () => {
   const { view, prober, sent } = make(["b"]);
   prober.probe();
   const [ping] = sent();
@@ -50,14 +51,14 @@ pure("Prober pings the next member, and an answer in time keeps it up", () => {
   assertEquals([view.statusOf("b"), sent()], ["up", []]);
 });
 
-pure("Prober does nothing without members", () => {
+test("Prober does nothing without members", () => {
   const { view, prober, sent } = make([]);
   prober.probe();
   view.pass(10_000);
   assertEquals([sent(), view.awareness.score], [[], 0]);
 });
 
-pure("Prober sends ping-req to three other healthy members after the probe timeout", () => {
+test("Prober sends ping-req to three other healthy members after the probe timeout", () => {
   const made = make(["b", "c", "d", "e", "f", "g"]);
   made.view.apply(updateOf("f", { status: "suspect", from: "c" }));
   made.view.apply(updateOf("g", { status: "down" }));
@@ -72,7 +73,7 @@ pure("Prober sends ping-req to three other healthy members after the probe timeo
   }
 });
 
-pure("Prober pings a silent member once more over a new connection, and an answer to that keeps it up", () => {
+test("Prober pings a silent member once more over a new connection, and an answer to that keeps it up", () => {
   const made = make(["b", "c"]);
   const sequence = probe(made, "b");
   made.view.pass(499);
@@ -84,7 +85,7 @@ pure("Prober pings a silent member once more over a new connection, and an answe
   assertEquals([made.view.statusOf("b"), made.fresh()], ["up", []]);
 });
 
-pure("an indirect probe retries over a new connection before sending a nack", () => {
+test("an indirect probe retries over a new connection before sending a nack", () => {
   const { view, prober, sent, fresh } = make(["b", "c"]);
   prober.pingFor(memberOf("c"), 77, { id: "b", uid: 100, addr: "b:1" });
   const [ping] = sent();
@@ -95,7 +96,7 @@ pure("an indirect probe retries over a new connection before sending a nack", ()
   assertEquals(sent(), [{ to: "c", body: { kind: "ack", sequence: 77 } }]);
 });
 
-pure("Prober always finds a relay for an indirect probe in a cluster of three", () => {
+test("Prober always finds a relay for an indirect probe in a cluster of three", () => {
   for (let round = 0; round < 50; round++) {
     const made = make(["b", "c"], {});
     for (let i = 0; i < round; i++) made.view.list.pick(1, () => true);
@@ -105,7 +106,7 @@ pure("Prober always finds a relay for an indirect probe in a cluster of three", 
   }
 });
 
-pure("Prober suspects a member after the interval, and not a moment before", () => {
+test("Prober suspects a member after the interval, and not a moment before", () => {
   const made = make(["b", "c"]);
   probe(made, "b");
   made.view.pass(999);
@@ -114,7 +115,7 @@ pure("Prober suspects a member after the interval, and not a moment before", () 
   assertEquals(made.view.statusOf("b"), "suspect");
 });
 
-pure("Prober accepts an indirect ack only from a member that it asked", () => {
+test("Prober accepts an indirect ack only from a member that it asked", () => {
   const made = make(["b", "c", "d"], { indirectProbes: 1 });
   for (const [who, expected] of [["helper", "up"], ["stranger", "suspect"]] as const) {
     const sequence = probe(made, "b");
@@ -127,7 +128,7 @@ pure("Prober accepts an indirect ack only from a member that it asked", () => {
   }
 });
 
-pure("Prober ignores an ack with the wrong uid or sequence number", () => {
+test("Prober ignores an ack with the wrong uid or sequence number", () => {
   const made = make(["b", "c"]);
   const sequence = probe(made, "b");
   made.prober.acked(sequence, memberOf("b", { uid: 101 }));
@@ -137,7 +138,7 @@ pure("Prober ignores an ack with the wrong uid or sequence number", () => {
   assertEquals(made.view.statusOf("b"), "suspect");
 });
 
-pure("Prober accepts an ack with any uid from a member whose uid is unknown", () => {
+test("Prober accepts an ack with any uid from a member whose uid is unknown", () => {
   const made = make(["c"]);
   made.view.apply(updateOf("b", { uid: 0 }));
   const sequence = probe(made, "b");
@@ -148,7 +149,7 @@ pure("Prober accepts an ack with any uid from a member whose uid is unknown", ()
   assertEquals([made.view.statusOf("b"), made.view.awareness.score], ["up", 0]);
 });
 
-pure("Prober does not suspect a node that restarted during the probe", () => {
+test("Prober does not suspect a node that restarted during the probe", () => {
   const made = make(["b", "c"]);
   probe(made, "b");
   made.view.apply(updateOf("b", { uid: 200 }));
@@ -156,7 +157,7 @@ pure("Prober does not suspect a node that restarted during the probe", () => {
   assertEquals([made.view.statusOf("b"), made.view.awareness.score], ["up", 0]);
 });
 
-pure("a failed probe worsens the local health score only for missing nacks", () => {
+test("a failed probe worsens the local health score only for missing nacks", () => {
   const made = make(["b", "c", "d", "e"]);
   for (const [silent, expected] of [[0, 0], [1, 1], [3, 4]] as const) {
     made.view.apply(updateOf("b", { incarnation: expected + 1 }));
@@ -172,7 +173,7 @@ pure("a failed probe worsens the local health score only for missing nacks", () 
   }
 });
 
-pure("Prober ignores duplicate and unsolicited nacks", () => {
+test("Prober ignores duplicate and unsolicited nacks", () => {
   const made = make(["b", "c", "d", "e"], { indirectProbes: 2 });
   const sequence = probe(made, "b");
   made.view.pass(500);
@@ -183,7 +184,7 @@ pure("Prober ignores duplicate and unsolicited nacks", () => {
   assertEquals(made.view.awareness.score, 1);
 });
 
-pure("a failed probe without relays worsens local health, and a successful probe improves it", () => {
+test("a failed probe without relays worsens local health, and a successful probe improves it", () => {
   const made = make(["b"]);
   probe(made, "b");
   made.view.pass(1_000);
@@ -194,7 +195,7 @@ pure("a failed probe without relays worsens local health, and a successful probe
   assertEquals(made.view.awareness.score, 0, "once for each probe");
 });
 
-pure("a node of poor health gives its probes more time; with healthMax 0 it never does", () => {
+test("a node of poor health gives its probes more time; with healthMax 0 it never does", () => {
   for (const [healthMax, expected] of [[8, "up"], [0, "suspect"]] as const) {
     const made = make(["b", "c"], { healthMax });
     made.view.awareness.apply(2);
@@ -205,7 +206,7 @@ pure("a node of poor health gives its probes more time; with healthMax 0 it neve
   }
 });
 
-pure("Prober.pingFor forwards the target's ack to the requester and sends no nack", () => {
+test("Prober.pingFor forwards the target's ack to the requester and sends no nack", () => {
   const { view, prober, sent } = make(["b", "c"]);
   prober.pingFor(memberOf("c"), 77, { id: "b", uid: 100, addr: "b:1" });
   const [ping] = sent();
@@ -221,7 +222,7 @@ pure("Prober.pingFor forwards the target's ack to the requester and sends no nac
   assertEquals(sent(), []);
 });
 
-pure("Prober.pingFor sends a nack before the requester's timeout if the target is silent", () => {
+test("Prober.pingFor sends a nack before the requester's timeout if the target is silent", () => {
   const { view, prober, sent } = make(["b", "c"]);
   prober.pingFor(memberOf("c"), 77, { id: "b", uid: 100, addr: "b:1" });
   sent();
@@ -231,7 +232,7 @@ pure("Prober.pingFor sends a nack before the requester's timeout if the target i
   assertEquals([sent(), view.statusOf("b"), view.awareness.score], [[], "up", 0], "it draws no conclusion of its own");
 });
 
-pure("Prober.pingFor for a target that nobody knows is harmless", () => {
+test("Prober.pingFor for a target that nobody knows is harmless", () => {
   const { view, prober, sent } = make(["c"]);
   prober.pingFor(memberOf("c"), 1, { id: "nobody", uid: 5, addr: "x:1" });
   assertEquals(sent().map(({ to }) => to), ["nobody"]);
@@ -240,7 +241,7 @@ pure("Prober.pingFor for a target that nobody knows is harmless", () => {
   assertEquals([view.statusOf("nobody"), view.list.size, view.events.length], [undefined, 1, 2]);
 });
 
-pure(
+test(
   "Prober bounds concurrent indirect pings and silently drops the oldest",
   () => {
     const { view, prober, sent } = make(["c"]);
@@ -252,7 +253,7 @@ pure(
   },
 );
 
-pure("a hung member delays no other probe: each has a time-out of its own", () => {
+test("a hung member delays no other probe: each has a time-out of its own", () => {
   const made = make(["b", "c", "d"]);
   for (let i = 0; i < 3; i++) made.prober.probe();
   const pings = made.sent();
@@ -265,7 +266,7 @@ pure("a hung member delays no other probe: each has a time-out of its own", () =
   assertGreater(made.view.time.nextAt, 1_000);
 });
 
-pure("Prober does not send ping-req to a suspect member", () => {
+test("Prober does not send ping-req to a suspect member", () => {
   for (let seed = 0; seed < 20; seed++) {
     const made = make(["b", "c", "d"], { indirectProbes: 1 });
     for (let i = 0; i < seed; i++) made.view.list.pick(1, () => true);
@@ -277,7 +278,7 @@ pure("Prober does not send ping-req to a suspect member", () => {
   }
 });
 
-pure("Prober.roundTripOf is how long the last answer of a member took, and undefined before the first", () => {
+test("Prober.roundTripOf is how long the last answer of a member took, and undefined before the first", () => {
   const made = make(["b", "c"]);
   const { view, prober } = made;
   const tripOf = (id: string) => prober.roundTripOf(view.list.get(id)!);
@@ -296,7 +297,7 @@ pure("Prober.roundTripOf is how long the last answer of a member took, and undef
   assertEquals(tripOf("b"), 7);
 });
 
-pure("Prober.roundTripOf measures direct acks, even late ones, but not relayed acks", () => {
+test("Prober.roundTripOf measures direct acks, even late ones, but not relayed acks", () => {
   const made = make(["b", "c"]);
   const { view, prober, sent } = made;
   const helped = probe(made, "b");
@@ -318,7 +319,7 @@ pure("Prober.roundTripOf measures direct acks, even late ones, but not relayed a
   assertEquals(prober.roundTripOf(memberOf("b")), 700);
 });
 
-pure("Prober.roundTripOf is undefined for a departed or restarted member", () => {
+test("Prober.roundTripOf is undefined for a departed or restarted member", () => {
   const made = make(["b", "c"]);
   const { view, prober } = made;
   prober.acked(probe(made, "b"), memberOf("b"));
@@ -333,7 +334,7 @@ pure("Prober.roundTripOf is undefined for a departed or restarted member", () =>
   assertEquals(prober.roundTripOf(memberOf("b")), undefined);
 });
 
-pure("a member with a closed port is probed immediately, without worsening local health", () => {
+test("a member with a closed port is probed immediately, without worsening local health", () => {
   const { view, prober, sent } = make(["b", "c", "d", "e"]);
   prober.portClosed(view.list.get("b")!);
   prober.portClosed(view.list.get("b")!);

@@ -2,7 +2,8 @@ import { assert, assertEquals } from "@std/assert";
 import { MemberList } from "../../../cluster/membership/member_list.ts";
 import { Reconnects } from "../../../cluster/membership/anti_entropy.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { memberOf, pure } from "../../support/members.ts";
+import { memberOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 /** A list in which members are lost at certain times. */
 function make(lost: Record<string, number>, ended: string[] = []): { list: MemberList; reconnects: Reconnects } {
@@ -21,7 +22,7 @@ function alone(count: number): Record<string, number> {
   return Object.fromEntries(Array.from({ length: count }, (_, i) => [`dead-${i}`, i * 60_000]));
 }
 
-pure("Reconnects.next always includes one of the most recently lost members", () => {
+test("Reconnects.next always includes one of the most recently lost members", () => {
   const { reconnects } = make({ ...alone(1_000), b: 1e9, c: 1e9 + 5_000 });
   for (let round = 0; round < 20; round++) {
     const addrs = reconnects.next([]);
@@ -30,7 +31,7 @@ pure("Reconnects.next always includes one of the most recently lost members", ()
   }
 });
 
-pure("Reconnects.next always includes a member of a group lost together, despite later single failures", () => {
+test("Reconnects.next always includes a member of a group lost together, despite later single failures", () => {
   const { reconnects } = make({ b: 0, c: 5_000, ...alone(50), last: 1e9 });
   for (let round = 0; round < 20; round++) {
     const addrs = reconnects.next([]);
@@ -38,7 +39,7 @@ pure("Reconnects.next always includes a member of a group lost together, despite
   }
 });
 
-pure("Reconnects.next always tries a seed, and all others in turn", () => {
+test("Reconnects.next always tries a seed, and all others in turn", () => {
   const { reconnects } = make(alone(40));
   const tried = new Set<string>();
   for (let round = 0; round < 20; round++) {
@@ -49,14 +50,14 @@ pure("Reconnects.next always tries a seed, and all others in turn", () => {
   assertEquals(tried.size, 41);
 });
 
-pure("Reconnects.next skips reused addresses and members that have left", () => {
+test("Reconnects.next skips reused addresses and members that have left", () => {
   const { list, reconnects } = make({ old: 0, gone: 0 });
   list.set(memberOf("new", { addr: "old:1" }));
   list.set(memberOf("gone", { status: "left" }));
   assertEquals(reconnects.next([]), []);
 });
 
-pure(
+test(
   "Reconnects.next prefers silent members to those whose process is known to have ended",
   () => {
     const ended = Array.from({ length: 100 }, (_, i) => `ended-${i}`);

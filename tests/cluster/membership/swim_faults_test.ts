@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
-import { CLUSTER, Lone, Machines, memberOf, pure, updateOf } from "../../support/members.ts";
+import { CLUSTER, Lone, Machines, memberOf, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 const names = (count: number) => Array.from({ length: count }, (_, i) => `n${i}`);
 
@@ -19,14 +20,14 @@ function believed(machines: Machines, status: string): Set<string> {
   return new Set(all.filter((member) => member.status === status).map(({ id }) => id));
 }
 
-pure("twenty healthy nodes that run for ten minutes suspect nobody, and agree", () => {
+test("twenty healthy nodes that run for ten minutes suspect nobody, and agree", () => {
   const machines = Machines.of(names(20));
   machines.run(600_000);
   assertEquals(machines.heard(/suspect|down/), []);
   assertEquals(new Set([...machines.nodes.values()].map(({ digest }) => digest)).size, 1);
 });
 
-pure("a forged frame that declares every node down is refuted everywhere", () => {
+test("a forged frame that declares every node down is refuted everywhere", () => {
   const machines = Machines.of(["a", "b", "c", "d"]);
   const updates = ["a", "b", "c"].map((id) => updateOf(id, { status: "down", from: "evil" }));
   const sender = memberOf("evil", { status: "left" });
@@ -45,7 +46,7 @@ pure("a forged frame that declares every node down is refuted everywhere", () =>
   }
 });
 
-pure("an update with an incarnation too high to refute is rejected, and its subject stays up", () => {
+test("an update with an incarnation too high to refute is rejected, and its subject stays up", () => {
   const machines = Machines.of(["a", "b", "c"]);
   const updates = [
     updateOf("a", { status: "down", incarnation: 2 ** 40 }),
@@ -61,7 +62,7 @@ pure("an update with an incarnation too high to refute is rejected, and its subj
   for (const id of machines.nodes.keys()) assertEquals(machines.viewOf(id), "a up, b up, c up");
 });
 
-pure("a member wrongly marked down by one node is informed on its next packet and recovers", () => {
+test("a member wrongly marked down by one node is informed on its next packet and recovers", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "down", isPortClosed: true }));
   for (const kind of ["ack", "nack"] as const) {
@@ -73,7 +74,7 @@ pure("a member wrongly marked down by one node is informed on its next packet an
   assertEquals(lone.gossip(memberOf("b", { incarnation: 1 })).to("b:1"), [], "there is nothing to say then");
 });
 
-pure("a node that restarts undetected with a lower uid regains its id", () => {
+test("a node that restarts undetected with a lower uid regains its id", () => {
   for (const uid of [5, 5_000]) {
     const machines = Machines.of(["a", "b", "c", "d"]);
     machines.start("b", { uid });
@@ -91,7 +92,7 @@ pure("a node that restarts undetected with a lower uid regains its id", () => {
   }
 });
 
-pure("a node paused during its probes suspects no member when it resumes", () => {
+test("a node paused during its probes suspects no member when it resumes", () => {
   for (let pauseAt = 3_000; pauseAt < 5_000; pauseAt += 50) {
     const machines = Machines.of(["a", "b", "c", "d", "e"]);
     machines.run(pauseAt);
@@ -107,7 +108,7 @@ pure("a node paused during its probes suspects no member when it resumes", () =>
   }
 });
 
-pure("after a local pause, a pending refutation is read before the suspicion expires", () => {
+test("after a local pause, a pending refutation is read before the suspicion expires", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
   lone.run(3_990);
@@ -119,7 +120,7 @@ pure("after a local pause, a pending refutation is read before the suspicion exp
   assertEquals(lone.statusOf("b"), "up");
 });
 
-pure("a clock that jumps ahead or back ends no suspicion and starts none", () => {
+test("a clock that jumps ahead or back ends no suspicion and starts none", () => {
   for (const jump of [3_600_000, -3_600_000]) {
     const lone = Lone.with(["b", "c", "d"]);
     lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
@@ -131,7 +132,7 @@ pure("a clock that jumps ahead or back ends no suspicion and starts none", () =>
   }
 });
 
-pure("two sides of a partition mark each other down and merge again without a restart", () => {
+test("two sides of a partition mark each other down and merge again without a restart", () => {
   const machines = Machines.of(["a", "b", "c", "d", "e", "f"]);
   const side = (id: string) => id < "d";
   machines.passes = (from, to) => side(from) === side(to);
@@ -143,14 +144,14 @@ pure("two sides of a partition mark each other down and merge again without a re
   for (const id of machines.nodes.keys()) assertEquals(machines.viewOf(id), "a up, b up, c up, d up, e up, f up");
 });
 
-pure("two nodes that cannot reach each other are never marked down while others reach both", () => {
+test("two nodes that cannot reach each other are never marked down while others reach both", () => {
   const machines = Machines.of(["a", "b", "c", "d"]);
   machines.passes = (from, to) => !(from + to === "ab" || from + to === "ba");
   machines.run(120_000);
   assertEquals(machines.heard(/down/), []);
 });
 
-pure("a hung member does not delay the detection of a dead one", () => {
+test("a hung member does not delay the detection of a dead one", () => {
   const machines = Machines.of(["a", "b", "c", "d", "e", "f"]);
   machines.paused.add("b");
   machines.nodes.delete("c");
@@ -158,7 +159,7 @@ pure("a hung member does not delay the detection of a dead one", () => {
   for (const id of ["a", "d", "e", "f"]) assertEquals(machines.viewOf(id), "a up, b down, c down, d up, e up, f up");
 });
 
-pure("a lost connection makes a member suspect but not down", () => {
+test("a lost connection makes a member suspect but not down", () => {
   const machines = Machines.of(["a", "b", "c"]);
   machines.perform("a", (now, swim) => swim.connectionLost("b:1", now));
   assertEquals(machines.heard(/./), ["a: b suspect"]);
@@ -167,7 +168,7 @@ pure("a lost connection makes a member suspect but not down", () => {
   assertEquals(machines.heard(/down/), []);
 });
 
-pure(
+test(
   "a closed port only triggers a ping to a member that is up, and an unknown address is ignored",
   () => {
     const lone = Lone.with(["b"]);
@@ -179,7 +180,7 @@ pure(
   },
 );
 
-pure("in a two-node cluster, two refused connections 200 ms apart mark the peer down", () => {
+test("in a two-node cluster, two refused connections 200 ms apart mark the peer down", () => {
   const lone = Lone.with(["b"]);
   lone.swim.connectionLost("b:1", 0);
   lone.swim.portClosed("b:1", 0);
@@ -190,7 +191,7 @@ pure("in a two-node cluster, two refused connections 200 ms apart mark the peer 
   assertEquals(lone.statusOf("b"), "down");
 });
 
-pure("a closed port must be confirmed by min(2, n - 2) distinct members before a node is marked down", () => {
+test("a closed port must be confirmed by min(2, n - 2) distinct members before a node is marked down", () => {
   const refused = (from: string) => updateOf("b", { status: "suspect", from, isPortClosed: true });
   const lone = Lone.with(["b", "c", "d", "e"]);
   for (const from of ["c", "d", "e"]) lone.gossip(memberOf(from), refused(from));
@@ -216,7 +217,7 @@ pure("a closed port must be confirmed by min(2, n - 2) distinct members before a
   }
 });
 
-pure("a killed process is suspect everywhere within 100 ms and down within 1 s, with 3 to 12 nodes", () => {
+test("a killed process is suspect everywhere within 100 ms and down within 1 s, with 3 to 12 nodes", () => {
   for (let count = 3; count <= 12; count++) {
     const machines = Machines.of(names(count));
     const at = machines.now;
@@ -232,7 +233,7 @@ pure("a killed process is suspect everywhere within 100 ms and down within 1 s, 
   }
 });
 
-pure("a killed process whose connections only some nodes had is down within 1 s for all", () => {
+test("a killed process whose connections only some nodes had is down within 1 s for all", () => {
   const machines = Machines.of(names(12));
   machines.nodes.delete("n1");
   for (const id of ["n2", "n3", "n4"]) {
@@ -245,7 +246,7 @@ pure("a killed process whose connections only some nodes had is down within 1 s 
   }
 });
 
-pure("with the Lifeguard extensions off, a silent member is detected within plain SWIM's timeouts", () => {
+test("with the Lifeguard extensions off, a silent member is detected within plain SWIM's timeouts", () => {
   const machines = Machines.of(["a", "b", "c"], { healthMax: 0, suspicionMaxMult: 1 });
   machines.nodes.delete("b");
   machines.run(8_000);
@@ -253,7 +254,7 @@ pure("with the Lifeguard extensions off, a silent member is detected within plai
   assertEquals(machines.nodes.get("a")!.health, 0);
 });
 
-pure("gossiped members beyond membersMax are rejected, and known members are kept", () => {
+test("gossiped members beyond membersMax are rejected, and known members are kept", () => {
   const lone = Lone.with(["b", "c"], { membersMax: 2 });
   const done = lone.gossip(memberOf("b"), ...names(100).map((id) => updateOf(id)));
   assertEquals(done.heard.length, 100);
@@ -261,7 +262,7 @@ pure("gossiped members beyond membersMax are rejected, and known members are kep
   assertEquals(lone.swim.members.length, 2);
 });
 
-pure("slow members cause at most one new probe connection per second and requester", () => {
+test("slow members cause at most one new probe connection per second and requester", () => {
   const ids = ["b", "c", "d", "e", "f"];
   const lone = Lone.with(ids);
   const late: { at: number; id: string; sequence: number }[] = [];

@@ -1,10 +1,11 @@
 import { assert, assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
 import { bytesOf, clusterTag } from "../../../cluster/membership/messages.ts";
-import { Lone, Machines, memberOf, pure, updateOf } from "../../support/members.ts";
+import { Lone, Machines, memberOf, updateOf } from "../../support/members.ts";
+import { test } from "../../support/pure.ts";
 
 const PING = { kind: "ping", sequence: 9, target: { id: "a", uid: 100 } } as const;
 
-pure("Swim acks a ping addressed to it, and replies with its identity to a wrong id or uid", () => {
+test("Swim acks a ping addressed to it, and replies with its identity to a wrong id or uid", () => {
   const lone = Lone.with(["b"]);
   const kindOf = (id: string, uid: number) =>
     lone.hear(memberOf("b"), { ...PING, target: { id, uid } }).to("b:1")[0]?.body.kind;
@@ -17,19 +18,19 @@ pure("Swim acks a ping addressed to it, and replies with its identity to a wrong
   assertEquals(lone.hear(memberOf("b"), PING).ofKind("ack")[0]?.body.sequence, 9);
 });
 
-pure("Swim adds the sender of a packet as a member", () => {
+test("Swim adds the sender of a packet as a member", () => {
   const lone = new Lone();
   lone.hear(memberOf("b", { version: 2 }), PING);
   assertEquals(lone.swim.members, [memberOf("b", { version: 2 })]);
 });
 
-pure("Swim does nothing by itself before it is started", () => {
+test("Swim does nothing by itself before it is started", () => {
   const lone = new Lone();
   lone.swim.add(memberOf("b"), 0);
   assertEquals([lone.swim.nextAt, lone.run(60_000).sends], [Infinity, []]);
 });
 
-pure("Swim probes each of n members within n intervals, and suspects those that are silent", () => {
+test("Swim probes each of n members within n intervals, and suspects those that are silent", () => {
   const lone = Lone.with(["b", "c", "d"]);
   const answers = (addr: string, { body }: { body: { kind: string; sequence?: number } }) => {
     if (body.kind !== "ping" || addr === "b:1") return;
@@ -40,7 +41,7 @@ pure("Swim probes each of n members within n intervals, and suspects those that 
   assertEquals(["b", "c", "d"].map((id) => lone.statusOf(id)), ["suspect", "up", "up"]);
 });
 
-pure("Swim keeps the updates of every packet within packetBytesMax", () => {
+test("Swim keeps the updates of every packet within packetBytesMax", () => {
   const lone = Lone.with([], { packetBytesMax: 400 });
   for (let i = 0; i < 50; i++) lone.swim.add(memberOf(`member-${i}`, i % 3 === 0 ? { status: "suspect" } : {}), 0);
   const { sends } = lone.run(3_000);
@@ -51,7 +52,7 @@ pure("Swim keeps the updates of every packet within packetBytesMax", () => {
   assert(sends.some(({ packet }) => packet.updates.length > 2));
 });
 
-pure("Swim gossips each update up to its retransmit limit and then stops", () => {
+test("Swim gossips each update up to its retransmit limit and then stops", () => {
   const lone = Lone.with(["b", "c", "d"], { probeIntervalMs: Infinity, syncIntervalMs: Infinity });
   lone.run(10_000);
   lone.gossip(memberOf("b"), updateOf("e"));
@@ -61,7 +62,7 @@ pure("Swim gossips each update up to its retransmit limit and then stops", () =>
   assertEquals(lone.run(60_000).ofKind("gossip"), []);
 });
 
-pure("Swim's reply to a suspected or down member starts with that member's status", () => {
+test("Swim's reply to a suspected or down member starts with that member's status", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
   lone.run(20_000);
@@ -69,7 +70,7 @@ pure("Swim's reply to a suspected or down member starts with that member's statu
   assertEquals(done.to("b:1")[0]?.updates.map(({ id, status }) => `${id} ${status}`)[0], "b down");
 });
 
-pure("Swim answers a suspicion of itself at once, unless it has stopped refuting", () => {
+test("Swim answers a suspicion of itself at once, unless it has stopped refuting", () => {
   const lone = Lone.with(["b"]);
   const answers = [0, 1, 2, 3].map((incarnation) => {
     const { sends } = lone.gossip(memberOf("b"), updateOf("a", { status: "suspect", from: "b", incarnation }));
@@ -79,13 +80,13 @@ pure("Swim answers a suspicion of itself at once, unless it has stopped refuting
   assertEquals(answers, [[1], [2], [3], []]);
 });
 
-pure("Swim.join requests the full state from every seed except itself", () => {
+test("Swim.join requests the full state from every seed except itself", () => {
   const lone = new Lone();
   const sent = lone.swim.join(["a:1", "s1:1", "s2:1"], 0).filter((effect) => effect.kind === "send");
   assertEquals(sent.map(({ addr, isBulk }) => [addr, isBulk]), [["s1:1", true], ["s2:1", true]]);
 });
 
-pure("an unreachable seed is retried periodically and indefinitely", () => {
+test("an unreachable seed is retried periodically and indefinitely", () => {
   const lone = new Lone();
   lone.swim.start(0);
   lone.swim.join(["s:1"], 0);
@@ -95,7 +96,7 @@ pure("an unreachable seed is retried periodically and indefinitely", () => {
   assertEquals(lone.swim.members, []);
 });
 
-pure("a joining node learns all members, and they learn of it", () => {
+test("a joining node learns all members, and they learn of it", () => {
   const machines = Machines.of(["a", "b", "c"]);
   machines.start("d", { seeds: ["b:1"] });
   machines.run(1_000);
@@ -104,7 +105,7 @@ pure("a joining node learns all members, and they learn of it", () => {
   assertEquals(machines.heard(/down|suspect|conflict|rejected/), []);
 });
 
-pure("Swim refuses a packet of another cluster, takes nothing from it, and says which cluster it is", () => {
+test("Swim refuses a packet of another cluster, takes nothing from it, and says which cluster it is", () => {
   const lone = Lone.with(["b"]);
   const stranger = memberOf("x");
   const done = lone.hear(stranger, { kind: "digest", digest: 0, isJoin: true }, [
@@ -117,7 +118,7 @@ pure("Swim refuses a packet of another cluster, takes nothing from it, and says 
   assertEquals([lone.statusOf("x"), lone.statusOf("b")], [undefined, "up"]);
 });
 
-pure("a Swim refusal carries no updates, and a received refusal is reported but not answered", () => {
+test("a Swim refusal carries no updates, and a received refusal is reported but not answered", () => {
   const lone = Lone.with(["b"]);
   lone.gossip(memberOf("b"), updateOf("c", { status: "suspect" }));
   const done = lone.hear(memberOf("c"), { kind: "gossip" }, [], clusterTag("other"));
@@ -126,7 +127,7 @@ pure("a Swim refusal carries no updates, and a received refusal is reported but 
   assertEquals([answer.heard, answer.sends], [["refused cluster"], []]);
 });
 
-pure("a join is refused with id-taken if a live node at another address has the id", () => {
+test("a join is refused with id-taken if a live node at another address has the id", () => {
   const lone = Lone.with(["b"]);
   const join = { kind: "digest", digest: 0, isJoin: true } as const;
   for (const id of ["b", "a"]) {
@@ -140,7 +141,7 @@ pure("a join is refused with id-taken if a live node at another address has the 
   assertEquals([lone.swim.member("b")?.addr, lone.swim.self.uid], ["b:1", 100]);
 });
 
-pure("a node may take the id of one that is gone, and start anew at its own address", () => {
+test("a node may take the id of one that is gone, and start anew at its own address", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { status: "left" }));
   const join = { kind: "digest", digest: 0, isJoin: true } as const;
@@ -150,7 +151,7 @@ pure("a node may take the id of one that is gone, and start anew at its own addr
   assertEquals([lone.statusOf("c"), lone.swim.member("c")?.uid], ["up", 300]);
 });
 
-pure("every packet from a node with a duplicate id is refused, even with a higher uid", () => {
+test("every packet from a node with a duplicate id is refused, even with a higher uid", () => {
   const lone = Lone.with(["b"]);
   const second = memberOf("b", { uid: 200, addr: "elsewhere:1" });
   for (const body of [{ kind: "gossip" }, { kind: "ping", sequence: 1, target: lone.swim.self }] as const) {
@@ -160,13 +161,13 @@ pure("every packet from a node with a duplicate id is refused, even with a highe
   assertEquals([lone.statusOf("b"), lone.swim.member("b")?.addr], ["up", "b:1"]);
 });
 
-pure("when partitions merge, gossip gives a duplicate node id to the higher uid", () => {
+test("when partitions merge, gossip gives a duplicate node id to the higher uid", () => {
   const lone = Lone.with(["b", "c"]);
   lone.gossip(memberOf("c"), updateOf("b", { uid: 200, addr: "elsewhere:1" }));
   assertEquals([lone.statusOf("b"), lone.swim.member("b")?.addr], ["up", "elsewhere:1"]);
 });
 
-pure("Swim.leave says goodbye to every member, and then does nothing any more", () => {
+test("Swim.leave says goodbye to every member, and then does nothing any more", () => {
   const ids = Array.from({ length: 40 }, (_, i) => `n${i}`);
   const lone = Lone.with(ids);
   const effects = lone.swim.leave(0).filter((effect) => effect.kind === "send");
@@ -179,7 +180,7 @@ pure("Swim.leave says goodbye to every member, and then does nothing any more", 
   assertEquals(lone.gossip(memberOf("n1"), updateOf("a", { status: "down" })).sends, []);
 });
 
-pure("a node that leaves is marked `left` everywhere, never suspected, and stays so", () => {
+test("a node that leaves is marked `left` everywhere, never suspected, and stays so", () => {
   const machines = Machines.of(["a", "b", "c", "d"]);
   machines.perform("b", (now, swim) => swim.leave(now));
   machines.run(5);
@@ -189,7 +190,7 @@ pure("a node that leaves is marked `left` everywhere, never suspected, and stays
   assertEquals(machines.heard(/ (suspect|down)/), []);
 });
 
-pure("a node that left can rejoin after a restart with any uid", () => {
+test("a node that left can rejoin after a restart with any uid", () => {
   for (const uid of [7, 7_000]) {
     const machines = Machines.of(["a", "b", "c"]);
     machines.perform("b", (now, swim) => swim.leave(now));
@@ -200,21 +201,21 @@ pure("a node that left can rejoin after a restart with any uid", () => {
   }
 });
 
-pure("a version from setVersion() reaches every node within a few gossip rounds", () => {
+test("a version from setVersion() reaches every node within a few gossip rounds", () => {
   const machines = Machines.of(["a", "b", "c", "d", "e"]);
   machines.perform("c", (now, swim) => swim.setVersion(42, now));
   machines.run(1_500);
   for (const id of ["a", "b", "d", "e"]) assertEquals(machines.nodes.get(id)!.member("c")?.version, 42);
 });
 
-pure("a join request gets the full state even if the digests match", () => {
+test("a join request gets the full state even if the digests match", () => {
   const lone = Lone.with(["b"]);
   const { digest } = lone.swim;
   const ask = (isJoin: boolean) => lone.hear(memberOf("b"), { kind: "digest", digest, isJoin }).ofKind("state").length;
   assertEquals([ask(false), ask(true)], [0, 1]);
 });
 
-pure("a node that has left neither probes nor gossips, even when it is still woken on time", () => {
+test("a node that has left neither probes nor gossips, even when it is still woken on time", () => {
   const lone = Lone.with(["b", "c"]);
   lone.swim.leave(0);
   for (let i = 0; i < 300; i++) {
@@ -223,7 +224,7 @@ pure("a node that has left neither probes nor gossips, even when it is still wok
   }
 });
 
-pure("Swim accepts a very high incarnation only from the member itself", () => {
+test("Swim accepts a very high incarnation only from the member itself", () => {
   const lone = Lone.with(["c"]);
   const far = { incarnation: 5_000_000 };
   assertEquals(lone.gossip(memberOf("c"), updateOf("b", far)).heard.length, 1);
@@ -232,7 +233,7 @@ pure("Swim accepts a very high incarnation only from the member itself", () => {
   assertEquals(lone.statusOf("b"), "up");
 });
 
-pure("a closed-port report is gossiped immediately, even for an old suspicion", () => {
+test("a closed-port report is gossiped immediately, even for an old suspicion", () => {
   const lone = Lone.with(["b", "c", "d", "e"], { probeIntervalMs: 1e6 });
   lone.gossip(memberOf("c"), updateOf("b", { status: "suspect", from: "c" }));
   lone.run(3_500);

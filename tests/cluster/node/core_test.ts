@@ -5,6 +5,7 @@ import { PRESETS } from "../../../cluster/membership/config.ts";
 import { clusterTag } from "../../../cluster/membership/messages.ts";
 import { ClusterCodec, type ClusterMessage } from "../../../cluster/wire/cluster_codec.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
+import { test } from "../../support/pure.ts";
 
 /** Nodes whose messages arrive at once, in one order. */
 class Nodes {
@@ -103,11 +104,7 @@ class Nodes {
   }
 }
 
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure("Core.advance returns the probe packets that fall due", () => {
+test("Core.advance returns the probe packets that fall due", () => {
   const nodes = new Nodes("a", "b");
   nodes.join();
   nodes.sent.length = 0;
@@ -116,7 +113,7 @@ pure("Core.advance returns the probe packets that fall due", () => {
   assert(kinds.includes("ping") && kinds.includes("ack"), kinds.join());
 });
 
-pure("Core finds the actors of other nodes and reports why they were removed", () => {
+test("Core finds the actors of other nodes and reports why they were removed", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("b", (core) => core.register("store", "Store", false, nodes.now));
@@ -134,7 +131,7 @@ pure("Core finds the actors of other nodes and reports why they were removed", (
   assertEquals(nodes.get("b").unregister("store", "", nodes.now), []);
 });
 
-pure("Core retries a directory request until it is answered", () => {
+test("Core retries a directory request until it is answered", () => {
   const nodes = new Nodes("a", "b");
   nodes.join();
   const requests = () =>
@@ -171,7 +168,7 @@ function newcomer(): { nodes: Nodes; join(): void; told(): string[] } {
   };
 }
 
-pure("Core emits caught-up once it has the actors of every member that the seed listed", () => {
+test("Core emits caught-up once it has the actors of every member that the seed listed", () => {
   const { nodes, join, told } = newcomer();
   join();
   assertEquals(told(), ["synced", "actor of a on a", "actor of b on b", "actor of c on c", "caught-up"]);
@@ -184,7 +181,7 @@ pure("Core emits caught-up once it has the actors of every member that the seed 
   assertEquals(told().slice(-2), ["synced", "caught-up"]);
 });
 
-pure("Core waits at most CATCH_UP_MAX_MS for the actors of a member that does not answer", () => {
+test("Core waits at most CATCH_UP_MAX_MS for the actors of a member that does not answer", () => {
   const { nodes, join, told } = newcomer();
   nodes.deaf.add("b");
   // Nobody can tell of this one.
@@ -200,7 +197,7 @@ pure("Core waits at most CATCH_UP_MAX_MS for the actors of a member that does no
   assertEquals(told().slice(5), ["late on b"]);
 });
 
-pure("a joining Core does not wait for the old actors of a member that has restarted", () => {
+test("a joining Core does not wait for the old actors of a member that has restarted", () => {
   const { nodes, join, told } = newcomer();
   nodes.deaf.add("b");
   join();
@@ -211,7 +208,7 @@ pure("a joining Core does not wait for the old actors of a member that has resta
   assertEquals([nodes.get("d").member("b")?.uid, told().at(-1)], [uid, "caught-up"]);
 });
 
-pure(
+test(
   "Core stops waiting for a member's actors when it leaves or the join is cancelled",
   () => {
     const { nodes, join, told } = newcomer();
@@ -229,7 +226,7 @@ pure(
   },
 );
 
-pure("Core removes the actors of a down node and finds its new ones after a restart", () => {
+test("Core removes the actors of a down node and finds its new ones after a restart", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("b", (core) => core.register("store", "Store", false, nodes.now));
@@ -248,7 +245,7 @@ pure("Core removes the actors of a down node and finds its new ones after a rest
   assertEquals([...nodes.get("a").entries()].map(({ name, uid }) => [name, uid]), [["shop", fresh.self.uid]]);
 });
 
-pure("Core accepts only requested directory pages from a member's known uid", () => {
+test("Core accepts only requested directory pages from a member's known uid", () => {
   const nodes = new Nodes("a", "b");
   nodes.join();
   const change = { name: "bank", actorType: "Bank", entryUid: 7, reason: "" };
@@ -275,7 +272,7 @@ pure("Core accepts only requested directory pages from a member's known uid", ()
   assertEquals(nodes.get("a").lookup("bank", ""), undefined);
 });
 
-pure("Core agrees on one owner of a name, and notifies the loser once", () => {
+test("Core agrees on one owner of a name, and notifies the loser once", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.do("a", (core) => core.register("leader", "A", false, 0));
   nodes.do("b", (core) => core.register("leader", "B", false, 0));
@@ -300,7 +297,7 @@ pure("Core agrees on one owner of a name, and notifies the loser once", () => {
 });
 
 for (const wakes of [false, true]) {
-  pure(
+  test(
     `Core reports no lost name conflict against a hung node, ${
       wakes ? "until it wakes" : "and owns the names once it is down"
     }`,
@@ -322,7 +319,7 @@ for (const wakes of [false, true]) {
   );
 }
 
-pure("Core places the keys of a group in the same way on every node", () => {
+test("Core places the keys of a group in the same way on every node", () => {
   const nodes = new Nodes("a", "b", "c");
   for (const id of ["a", "b", "c"]) nodes.do(id, (core) => core.register("worker", "W", true, 0));
   nodes.join();
@@ -337,7 +334,7 @@ pure("Core places the keys of a group in the same way on every node", () => {
   assertEquals(nodes.kinds("a", "name-lost"), []);
 });
 
-pure("Core.register throws and changes nothing for an invalid name or beyond maxEntries", () => {
+test("Core.register throws and changes nothing for an invalid name or beyond maxEntries", () => {
   const nodes = new Nodes();
   const core = nodes.create("a", 1, 1, 1);
   assertThrows(() => core.register("", "A", false, 0), TypeError);
@@ -349,7 +346,7 @@ pure("Core.register throws and changes nothing for an invalid name or beyond max
   assertEquals([again, core.self.version], [[], 1]);
 });
 
-pure("Core.configure keeps the node, its members and its actors", () => {
+test("Core.configure keeps the node, its members and its actors", () => {
   const nodes = new Nodes("a", "b");
   const core = nodes.get("a");
   core.register("store", "Store", false, 0);
@@ -360,7 +357,7 @@ pure("Core.configure keeps the node, its members and its actors", () => {
   assertEquals(core.lookup("store", "")?.node, "a");
 });
 
-pure("Core.leave notifies every member and then schedules nothing", () => {
+test("Core.leave notifies every member and then schedules nothing", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("c", (core) => core.leave(nodes.now));
@@ -370,7 +367,7 @@ pure("Core.leave notifies every member and then schedules nothing", () => {
   assertEquals(nodes.get("a").member("c")?.status, "left");
 });
 
-pure("Core fetches the names of an unreachable node through a third node, and agrees on their owners", () => {
+test("Core fetches the names of an unreachable node through a third node, and agrees on their owners", () => {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.parted.add("a b");
@@ -392,7 +389,7 @@ pure("Core fetches the names of an unreachable node through a third node, and ag
   assertEquals(nodes.kinds("a", "gone"), ["of b gone: failed"]);
 });
 
-pure(
+test(
   "Core accepts relayed entries only if it requested them, and not beyond the owner's version",
   () => {
     const nodes = new Nodes("a", "b", "c");
@@ -419,7 +416,7 @@ pure(
   },
 );
 
-pure("Core fetches a large directory over a link that drops large packets", () => {
+test("Core fetches a large directory over a link that drops large packets", () => {
   const nodes = new Nodes("a", "b");
   for (let i = 0; i < 90; i++) nodes.do("b", (core) => core.register(`a long name of an actor ${i}`, "B", false, 0));
   nodes.narrow.set("b", 1_150);
@@ -430,7 +427,7 @@ pure("Core fetches a large directory over a link that drops large packets", () =
   assert(nodes.sent.some(({ isFresh }) => isFresh), "what is stuck must not stop what is asked again");
 });
 
-pure("Core.forget takes a member that is gone out of the lists of all nodes, and it may come back", () => {
+test("Core.forget takes a member that is gone out of the lists of all nodes, and it may come back", () => {
   const nodes = new Nodes("a", "b", "c", "d");
   nodes.join();
   const listed = () => ["a", "b", "c"].map((id) => nodes.get(id).members.map((member) => member.id).sort().join(""));
@@ -455,7 +452,7 @@ pure("Core.forget takes a member that is gone out of the lists of all nodes, and
   assertEquals(listed(), ["bcde", "acde", "abde"]);
 });
 
-pure("Core forgets members that have been gone for forgetAfterMs, on all nodes and for good", () => {
+test("Core forgets members that have been gone for forgetAfterMs, on all nodes and for good", () => {
   const nodes = new Nodes();
   nodes.config = { ...PRESETS.lan, forgetAfterMs: 120_000 };
   for (const [i, id] of ["a", "b", "c"].entries()) nodes.create(id, 100 + i);

@@ -1,13 +1,10 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { Access, type ObserverRequestInfo } from "../../../cluster/observer/access.ts";
 import { routeOf } from "../../../cluster/observer/routes.ts";
+import { test } from "../../support/pure.ts";
 
 const TOKEN = "0123456789abcdef";
 const HERE: ObserverRequestInfo = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1" } };
-
-function pure(name: string, fn: () => void | Promise<void>): void {
-  Deno.test({ name, permissions: "none", fn });
-}
 
 interface Asked {
   readonly url?: string;
@@ -32,7 +29,7 @@ async function status(access: Access, asked: Asked): Promise<number> {
 
 const from = (hostname: string): Asked => ({ info: { remoteAddr: { hostname } } });
 
-pure("without a token, Access allows loopback requests under any loopback host name", async () => {
+test("without a token, Access allows loopback requests under any loopback host name", async () => {
   const access = new Access(undefined);
   for (const host of ["localhost", "localhost:8000", "127.0.0.1:8000", "[::1]:8000"]) {
     assertEquals(await status(access, { url: `http://${host}/state`, headers: { host } }), 0, host);
@@ -42,7 +39,7 @@ pure("without a token, Access allows loopback requests under any loopback host n
   }
 });
 
-pure("without a token, Access refuses other machines, and requests with no remote address", async () => {
+test("without a token, Access refuses other machines, and requests with no remote address", async () => {
   const access = new Access(undefined);
   for (const hostname of ["10.0.0.1", "0.0.0.0", "::ffff:10.0.0.1", "192.168.1.2", "localhost"]) {
     assertEquals(await status(access, from(hostname)), 403, hostname);
@@ -53,7 +50,7 @@ pure("without a token, Access refuses other machines, and requests with no remot
   assertMatch(await (await ask(access, { info: undefined }))!.text(), /\(request, info\) => page\(request, info\)/);
 });
 
-pure("without a token, Access refuses requests with a foreign Host, as after DNS rebinding", async () => {
+test("without a token, Access refuses requests with a foreign Host, as after DNS rebinding", async () => {
   const access = new Access(undefined);
   for (const host of ["evil.example", "evil.example:8000", "localhost.evil.example", "127.0.0.1.evil.example"]) {
     assertEquals(await status(access, { url: `http://${host}/state` }), 403, host);
@@ -61,7 +58,7 @@ pure("without a token, Access refuses requests with a foreign Host, as after DNS
   }
 });
 
-pure("without a token, Access refuses requests with proxy headers", async () => {
+test("without a token, Access refuses requests with proxy headers", async () => {
   const access = new Access(undefined);
   const standard = [
     "X-Forwarded-For",
@@ -87,7 +84,7 @@ pure("without a token, Access refuses requests with proxy headers", async () => 
   }
 });
 
-pure("Access refuses cross-site frames and subresources but allows navigation", async () => {
+test("Access refuses cross-site frames and subresources but allows navigation", async () => {
   const document = { "sec-fetch-mode": "navigate", "sec-fetch-dest": "document" };
   const frame = { "sec-fetch-mode": "navigate", "sec-fetch-dest": "iframe" };
   const script = { "sec-fetch-mode": "no-cors", "sec-fetch-dest": "script" };
@@ -104,7 +101,7 @@ pure("Access refuses cross-site frames and subresources but allows navigation", 
   }
 });
 
-pure("Access allows a valid bearer token from any address", async () => {
+test("Access allows a valid bearer token from any address", async () => {
   const access = new Access(TOKEN);
   for (const authorization of [`Bearer ${TOKEN}`, `bearer ${TOKEN}`, `Bearer  ${TOKEN}`]) {
     const url = "https://example.com/admin/state";
@@ -112,7 +109,7 @@ pure("Access allows a valid bearer token from any address", async () => {
   }
 });
 
-pure("Access answers a missing or wrong token with 401, even on loopback, without leaking it", async () => {
+test("Access answers a missing or wrong token with 401, even on loopback, without leaking it", async () => {
   const access = new Access(TOKEN);
   const wrong = [
     {},
@@ -134,7 +131,7 @@ pure("Access answers a missing or wrong token with 401, even on loopback, withou
   }
 });
 
-pure(
+test(
   "Access refuses each of 1,000 similar wrong tokens",
   async () => {
     const access = new Access(TOKEN);
@@ -150,7 +147,7 @@ function cookieOf(response: Response): [string, string] {
   return [all.slice(0, all.indexOf(";")), all.slice(all.indexOf(";") + 2)];
 }
 
-pure("Access exchanges a token in the URL for a cookie scoped to the page", async () => {
+test("Access exchanges a token in the URL for a cookie scoped to the page", async () => {
   const access = new Access(TOKEN);
   const response = await ask(access, { url: `http://localhost:8000/admin/observer/?token=${TOKEN}`, info: undefined });
   assertEquals([response?.status, response?.headers.get("location")], [303, "./"]);
@@ -169,7 +166,7 @@ pure("Access exchanges a token in the URL for a cookie scoped to the page", asyn
   assertEquals(await status(new Access(`${TOKEN}0`), { headers: { cookie } }), 401);
 });
 
-pure("Access marks its cookie Secure for HTTPS, including behind a proxy", async () => {
+test("Access marks its cookie Secure for HTTPS, including behind a proxy", async () => {
   const access = new Access(TOKEN);
   const attributesOf = async (asked: Asked) => cookieOf((await ask(access, asked))!)[1];
   const secure = "Path=/; HttpOnly; SameSite=Strict; Secure";
@@ -180,7 +177,7 @@ pure("Access marks its cookie Secure for HTTPS, including behind a proxy", async
   }
 });
 
-pure("Access allows neither an open redirect nor cookie injection through the path", async () => {
+test("Access allows neither an open redirect nor cookie injection through the path", async () => {
   const access = new Access(TOKEN);
   const leads = async (path: string) => {
     const response = await ask(access, { url: `http://localhost${path}?token=${TOKEN}` });
@@ -193,7 +190,7 @@ pure("Access allows neither an open redirect nor cookie injection through the pa
   assertEquals(await leads("/a;Domain=evil.example/"), ["./", "Path=/"]);
 });
 
-pure(
+test(
   "Access uses a meta refresh after a cross-site link, since a redirect would omit the cookie",
   async () => {
     const access = new Access(TOKEN);
@@ -207,7 +204,7 @@ pure(
   },
 );
 
-pure("Access uses a meta refresh for browsers on plain HTTP, which send no Sec-Fetch headers", async () => {
+test("Access uses a meta refresh for browsers on plain HTTP, which send no Sec-Fetch headers", async () => {
   const access = new Access(TOKEN);
   const url = `http://10.0.0.5:8000/?token=${TOKEN}`;
   const browser = await ask(access, { url, headers: { accept: "text/html,application/xhtml+xml,*/*;q=0.8" } });
@@ -215,14 +212,14 @@ pure("Access uses a meta refresh for browsers on plain HTTP, which send no Sec-F
   assertEquals((await ask(access, { url, headers: { accept: "*/*" } }))?.status, 303);
 });
 
-pure("Access accepts a URL token with a plus sign, encoded or not", async () => {
+test("Access accepts a URL token with a plus sign, encoded or not", async () => {
   const token = "abc+def/0123456789+=";
   const access = new Access(token);
   assertEquals(await status(access, { url: `http://localhost/?token=${token}` }), 303);
   assertEquals(await status(access, { url: `http://localhost/?token=${encodeURIComponent(token)}` }), 303);
 });
 
-pure("new Access() throws for a token that is too short, too long or invalid in a header", () => {
+test("new Access() throws for a token that is too short, too long or invalid in a header", () => {
   const short = "Cannot use a token of 15 characters: its length must be 16 to 1000";
   assertThrows(() => new Access("x".repeat(15)), RangeError, short);
   assertThrows(() => new Access(""), RangeError);

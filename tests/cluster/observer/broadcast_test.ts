@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Broadcast } from "../../../cluster/observer/broadcast.ts";
 import { STREAMS_MAX, STUCK_MS } from "../../../cluster/observer/limits.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { test } from "../../support/pure.ts";
 
 /** A broadcast of numbers in virtual time, and when somebody looked. */
 function make(next?: (n: number) => string) {
@@ -24,11 +25,7 @@ async function read(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<st
 
 const state = (n: number | string) => `event: state\ndata: ${n}\n\n`;
 
-function pure(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure("Broadcast sends a state immediately and then every second, computed once for all readers", async () => {
+test("Broadcast sends a state immediately and then every second, computed once for all readers", async () => {
   const { broadcast, clock, watched, made } = make();
   assertEquals(broadcast.latest, undefined);
   const [one, two] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
@@ -45,7 +42,7 @@ pure("Broadcast sends a state immediately and then every second, computed once f
   await two.cancel();
 });
 
-pure("Broadcast computes no state and holds no timer without readers", async () => {
+test("Broadcast computes no state and holds no timer without readers", async () => {
   const { broadcast, clock, watched, made } = make();
   await clock.advance(10_000);
   const reader = broadcast.open()!.getReader();
@@ -57,7 +54,7 @@ pure("Broadcast computes no state and holds no timer without readers", async () 
   await next.cancel();
 });
 
-pure("Broadcast skips to the newest state for a slow reader", async () => {
+test("Broadcast skips to the newest state for a slow reader", async () => {
   const { broadcast, clock } = make();
   const [slow, fast] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
   assertEquals([await read(slow), await read(fast)].length, 2);
@@ -72,7 +69,7 @@ pure("Broadcast skips to the newest state for a slow reader", async () => {
   await fast.cancel();
 });
 
-pure("Broadcast drops a stalled reader and keeps a slow one", async () => {
+test("Broadcast drops a stalled reader and keeps a slow one", async () => {
   const { broadcast, clock, watched } = make();
   const gone = broadcast.open()!;
   const slow = broadcast.open()!.getReader();
@@ -89,7 +86,7 @@ pure("Broadcast drops a stalled reader and keeps a slow one", async () => {
   assertEquals(watched, [true, false]);
 });
 
-pure("Broadcast stops after dropping its only reader, and tolerates a late cancel", async () => {
+test("Broadcast stops after dropping its only reader, and tolerates a late cancel", async () => {
   const { broadcast, clock, watched, made } = make();
   const gone = broadcast.open()!;
   await clock.advance(STUCK_MS + 10_000);
@@ -100,7 +97,7 @@ pure("Broadcast stops after dropping its only reader, and tolerates a late cance
   assertEquals([watched, made(), before], [[true, false], before, STUCK_MS / 1_000]);
 });
 
-pure("Broadcast allows at most STREAMS_MAX streams, and a cancel frees a slot", async () => {
+test("Broadcast allows at most STREAMS_MAX streams, and a cancel frees a slot", async () => {
   const { broadcast } = make();
   const streams = Array.from({ length: STREAMS_MAX }, () => broadcast.open()!);
   assertEquals(broadcast.open(), undefined);
@@ -110,7 +107,7 @@ pure("Broadcast allows at most STREAMS_MAX streams, and a cancel frees a slot", 
   for (const stream of streams) await stream.cancel();
 });
 
-pure("Broadcast.end sends the final state and the reason to every reader, then closes the streams", async () => {
+test("Broadcast.end sends the final state and the reason to every reader, then closes the streams", async () => {
   const { broadcast, clock, watched } = make();
   const [slow, fast] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
   await read(fast);
@@ -124,7 +121,7 @@ pure("Broadcast.end sends the final state and the reason to every reader, then c
   assertEquals([watched, broadcast.latest], [[true, false], undefined]);
 });
 
-pure(
+test(
   "Broadcast errors its streams if computing the state throws, and new streams still work",
   async () => {
     const { broadcast, clock, watched } = make((n) => {
@@ -143,7 +140,7 @@ pure(
   },
 );
 
-pure(
+test(
   "a full Broadcast evicts its oldest stream for a new one once that is old enough",
   async () => {
     const { broadcast, clock } = make();

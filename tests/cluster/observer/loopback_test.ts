@@ -1,9 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { isLoopbackAddress, isLoopbackName } from "../../../cluster/observer/loopback.ts";
-
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
+import { test } from "../../support/pure.ts";
 
 const HERE = ["127.0.0.1", "127.255.0.9", "::1", "::ffff:127.0.0.1", "::FFFF:127.1.2.3", "::ffff:7f00:1"];
 const ELSEWHERE = [
@@ -25,12 +22,12 @@ const ELSEWHERE = [
   "2001:db8::127.0.0.1",
 ];
 
-pure("isLoopbackAddress() accepts every form of loopback address and nothing else", () => {
+test("isLoopbackAddress() accepts every form of loopback address and nothing else", () => {
   assertEquals(HERE.filter((address) => !isLoopbackAddress(address)), []);
   assertEquals(ELSEWHERE.filter(isLoopbackAddress), []);
 });
 
-pure("isLoopbackName() refuses names that DNS could point at this machine", () => {
+test("isLoopbackName() refuses names that DNS could point at this machine", () => {
   assertEquals(
     ["localhost", "LocalHost", "127.0.0.1", "127.9.9.9", "[::1]"].filter((name) => !isLoopbackName(name)),
     [],

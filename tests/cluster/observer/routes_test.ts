@@ -1,9 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { isMountPoint, routeOf } from "../../../cluster/observer/routes.ts";
-
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
+import { test } from "../../support/pure.ts";
 
 /** The directory and the segment of a URL, as one text with a bar between them. */
 function split(url: string): string | undefined {
@@ -11,7 +8,7 @@ function split(url: string): string | undefined {
   return route && `${route.directory}|${route.segment}`;
 }
 
-pure("routeOf looks only at the end of a path, so that any prefix will do", () => {
+test("routeOf looks only at the end of a path, so that any prefix will do", () => {
   assertEquals(split("http://localhost/"), "/|");
   assertEquals(split("http://localhost"), "/|");
   assertEquals(split("http://localhost/state?a=/b"), "/|state");
@@ -19,13 +16,13 @@ pure("routeOf looks only at the end of a path, so that any prefix will do", () =
   assertEquals(split("http://localhost//evil.example"), "//|evil.example");
 });
 
-pure("routeOf() resolves dot segments in the path", () => {
+test("routeOf() resolves dot segments in the path", () => {
   assertEquals(split("http://localhost/a/../../etc/passwd"), "/etc/|passwd");
   assertEquals(split("http://localhost/a/%2e%2e/state"), "/|state");
   assertEquals(split("http://localhost/..%2fetc%2fpasswd"), "/|..%2fetc%2fpasswd");
 });
 
-pure("routeOf() returns undefined for a request without a valid URL", () => {
+test("routeOf() returns undefined for a request without a valid URL", () => {
   assertEquals([split(""), split("http://a b/"), split("/state")], [undefined, undefined, undefined]);
   const broken = {
     get url(): string {
@@ -35,7 +32,7 @@ pure("routeOf() returns undefined for a request without a valid URL", () => {
   assertEquals(routeOf(broken as Request), undefined);
 });
 
-pure("isMountPoint() accepts only plain path segments", () => {
+test("isMountPoint() accepts only plain path segments", () => {
   assertEquals(["observer", "my-observer_2"].filter((segment) => !isMountPoint(segment)), []);
   assertEquals(["", "favicon.ico", "a%2fb", "..%2f", "javascript:x", "a;b"].filter(isMountPoint), []);
 });

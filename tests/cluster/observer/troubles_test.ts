@@ -6,17 +6,14 @@ import { runInNewContext } from "node:vm";
 import { DEAD_LETTERS_MAX, FAILED_ACTORS_MAX, FAILURES_MAX } from "../../../cluster/observer/limits.ts";
 import { Troubles } from "../../../cluster/observer/troubles.ts";
 import type { AnyAddr, AnyMessage } from "../../../mod.ts";
-
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
+import { test } from "../../support/pure.ts";
 
 const at = (id: string): AnyAddr => ({ id }) as AnyAddr;
 const unused = (): never => {
   throw new Error("it has not ended");
 };
 
-pure("the observer records a dead letter's target, type and reason, but never its content", () => {
+test("the observer records a dead letter's target, type and reason, but never its content", () => {
   const troubles = new Troubles(unused);
   const message = { type: "login", password: "secret" } as AnyMessage;
   troubles.heard({ kind: "dead-letter", addr: at("/a"), message, reason: "closed" });
@@ -26,7 +23,7 @@ pure("the observer records a dead letter's target, type and reason, but never it
   assert(!JSON.stringify(troubles.deadLetters.list()).includes("secret"));
 });
 
-pure("the observer records each failure as text, and the latest for each actor", () => {
+test("the observer records each failure as text, and the latest for each actor", () => {
   const troubles = new Troubles(unused);
   for (const [id, error] of [["/a", "one"], ["/b", "two"], ["/a", "three"]] as const) {
     troubles.heard({ kind: "failed", addr: at(id), error: new Error(error) });
@@ -40,14 +37,14 @@ pure("the observer records each failure as text, and the latest for each actor",
   assertEquals(troubles.lastFailureOf("/c"), undefined);
 });
 
-pure("the observer's failure log counts restarts and ignores blocked events", () => {
+test("the observer's failure log counts restarts and ignores blocked events", () => {
   const troubles = new Troubles(unused);
   troubles.heard({ kind: "restarted", addr: at("/a") });
   troubles.heard({ kind: "blocked", from: undefined, to: at("/a"), waitedMs: 5_000 });
   assertEquals([troubles.restarts, troubles.failures.total, troubles.deadLetters.total], [1, 0, 0]);
 });
 
-pure("the observer's failure log never throws for an unreadable error or message", () => {
+test("the observer's failure log never throws for an unreadable error or message", () => {
   const troubles = new Troubles(unused);
   const hostile = {
     get type(): string {
@@ -62,7 +59,7 @@ pure("the observer's failure log never throws for an unreadable error or message
   assertEquals(troubles.failures.list().map(({ error }) => error), ["(the thrown value cannot be shown)"]);
 });
 
-pure("the observer's failure log keeps a bounded number of entries and counts all", () => {
+test("the observer's failure log keeps a bounded number of entries and counts all", () => {
   const troubles = new Troubles(unused);
   const count = FAILED_ACTORS_MAX + 1;
   const long = "x".repeat(10_000);
@@ -81,7 +78,7 @@ pure("the observer's failure log keeps a bounded number of entries and counts al
   assertEquals(troubles.lastFailureOf("/2")?.error.slice(0, 2), "2 ");
 });
 
-pure("the observer's failure log calls its callback when the system ends", () => {
+test("the observer's failure log calls its callback when the system ends", () => {
   let ends = 0;
   const troubles = new Troubles(() => ends++);
   troubles.closed();

@@ -1,10 +1,11 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
+import { test } from "../../support/pure.ts";
 import { upTo } from "../../soak/experiments.ts";
-import { hosts, seeds, settled, simulation } from "../scenes.ts";
+import { hosts, seeds, settled } from "../scenes.ts";
 
 const MINUTE_MS = 60_000;
 
-simulation("a firewall that forgets all connections makes nobody suspect, whatever number of nodes there is", () => {
+test("a firewall that forgets all connections makes nobody suspect, whatever number of nodes there is", () => {
   for (const nodes of [2, 3, 10, 30]) {
     for (const seed of seeds(nodes === 30 ? 1 : 5)) {
       const sim = settled(nodes, seed);
@@ -16,7 +17,7 @@ simulation("a firewall that forgets all connections makes nobody suspect, whatev
   }
 });
 
-simulation("names that are registered after a firewall silently drops all connections are found within 5 s", () => {
+test("names that are registered after a firewall silently drops all connections are found within 5 s", () => {
   for (const seed of seeds(20)) {
     const sim = settled(3, seed);
     sim.forgetConnections(sim.hosts, sim.hosts);
@@ -25,7 +26,7 @@ simulation("names that are registered after a firewall silently drops all connec
   }
 });
 
-simulation("a partition heals within 5 s, ten of ten times, beside 300 members that have died", () => {
+test("a partition heals within 5 s, ten of ten times, beside 300 members that have died", () => {
   const sim = settled(4, 1, { traceMax: 0 });
   for (const batch of upTo(3)) {
     const pods = upTo(100).map((i) => `pod-${batch}-${i}`);
@@ -43,7 +44,7 @@ simulation("a partition heals within 5 s, ten of ten times, beside 300 members t
   }
 });
 
-simulation("a dead node is marked down within a second when a new node takes its address", () => {
+test("a dead node is marked down within a second when a new node takes its address", () => {
   for (const isFast of [true, false]) {
     for (const seed of seeds(10)) {
       const sim = settled(5, seed);
@@ -57,7 +58,7 @@ simulation("a dead node is marked down within a second when a new node takes its
   }
 });
 
-simulation("a node without inbound connections reports that once, does not flap, and recovers within 10 s", () => {
+test("a node without inbound connections reports that once, does not flap, and recovers within 10 s", () => {
   for (const seed of seeds(5)) {
     const sim = settled(4, seed);
     const others = hosts(1, 3);
@@ -74,7 +75,7 @@ simulation("a node without inbound connections reports that once, does not flap,
   }
 });
 
-simulation(
+test(
   "two nodes that do not reach each other hear of each other's names from a third, and agree on owners",
   () => {
     for (const seed of seeds(10)) {
@@ -93,7 +94,7 @@ simulation(
   },
 );
 
-simulation("a thousand names get through where packets of more than 1,200 bytes vanish", () => {
+test("a thousand names get through where packets of more than 1,200 bytes vanish", () => {
   for (const seed of seeds(3)) {
     const sim = settled(3, seed);
     for (const way of [[["node-3"], hosts(1, 2)], [hosts(1, 2), ["node-3"]]] as const) {

@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { configOf, PRESETS } from "../../../cluster/membership/config.ts";
+import { test } from "../../support/pure.ts";
 import { detection, quantile, upTo } from "../../soak/experiments.ts";
-import { hosts, settled, simulation } from "../scenes.ts";
+import { hosts, settled } from "../scenes.ts";
 
 /** After how many ms the nodes of many clusters say so of a victim. */
 function all(
@@ -13,7 +14,7 @@ function all(
   return upTo(seeds).flatMap((seed) => detection(nodes, seed, ...more)[status]);
 }
 
-simulation("probes detect a vanished host in a median of 7 s with the lan preset, or 11 s among 100 nodes", () => {
+test("probes detect a vanished host in a median of 7 s with the lan preset, or 11 s among 100 nodes", () => {
   for (
     const [nodes, seeds, limitMs] of [[2, 40, 7_000], [3, 40, 7_000], [5, 40, 7_000], [10, 40, 7_000], [
       100,
@@ -27,7 +28,7 @@ simulation("probes detect a vanished host in a median of 7 s with the lan preset
   }
 });
 
-simulation("200 ms probes and 1 s suspicions detect a vanished host in a median of 1.5 s", () => {
+test("200 ms probes and 1 s suspicions detect a vanished host in a median of 1.5 s", () => {
   for (const nodes of [3, 5, 10]) {
     const times = all("down", nodes, 40, false, { probeIntervalMs: 200, probeTimeoutMs: 100, suspicionMs: 1_000 });
     assertLessOrEqual(quantile(times, 0.5), 1_500, `${nodes} nodes, median`);
@@ -35,27 +36,27 @@ simulation("200 ms probes and 1 s suspicions detect a vanished host in a median 
   }
 });
 
-simulation("with Cinema-rs settings of 50 and 100 ms, a silent node among three is suspect within 309 ms", () => {
+test("with Cinema-rs settings of 50 and 100 ms, a silent node among three is suspect within 309 ms", () => {
   const times = all("suspect", 3, 25, false, configOf(PRESETS.lan, 50, 100));
   assertLessOrEqual(Math.max(...times), 309);
   assertLessOrEqual(Math.max(...all("down", 3, 25, false, configOf(PRESETS.lan, 50, 100))), 409);
 });
 
-simulation("a killed process is suspect everywhere within 100 ms and down within 1 s, with 2 to 12 nodes", () => {
+test("a killed process is suspect everywhere within 100 ms and down within 1 s, with 2 to 12 nodes", () => {
   for (let nodes = 2; nodes <= 12; nodes++) {
     assertLess(Math.max(...all("suspect", nodes, 6, true)), 100, `${nodes} nodes`);
     assertLess(Math.max(...all("down", nodes, 6, true)), 1_000, `${nodes} nodes`);
   }
 });
 
-simulation("a hung peer changes nobody else's detection time by more than a tenth", () => {
+test("a hung peer changes nobody else's detection time by more than a tenth", () => {
   for (const nodes of [3, 4, 5, 10]) {
     const [without, withIt] = [0, 1].map((hung) => quantile(all("down", nodes, 100, false, {}, hung), 0.5));
     assertLess(withIt! / without!, 1.1, `${nodes} nodes`);
   }
 });
 
-simulation("the survivors converge when most of a cluster vanishes simultaneously", () => {
+test("the survivors converge when most of a cluster vanishes simultaneously", () => {
   for (const seed of upTo(5)) {
     const sim = settled(10, seed);
     for (const host of hosts(1, 6)) sim.crash(host, { isFast: false });
@@ -64,7 +65,7 @@ simulation("the survivors converge when most of a cluster vanishes simultaneousl
   }
 });
 
-simulation("a dead process is detected despite packet loss", () => {
+test("a dead process is detected despite packet loss", () => {
   for (const seed of upTo(10)) {
     const sim = settled(8, seed, { network: { loss: 0.1 } });
     sim.crash("node-5");
@@ -75,7 +76,7 @@ simulation("a dead process is detected despite packet loss", () => {
   }
 });
 
-simulation("a hundred processes that die at once are down within 10 s for the few who are left", () => {
+test("a hundred processes that die at once are down within 10 s for the few who are left", () => {
   for (const seed of upTo(1)) {
     const sim = settled(104, seed);
     for (const host of hosts(5, 104)) sim.crash(host);

@@ -1,14 +1,15 @@
 import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
 import type { SimulatedEvent } from "../../../cluster/testing/mod.ts";
+import { test } from "../../support/pure.ts";
 import { dissemination, idleLoad, quantile, upTo } from "../../soak/experiments.ts";
-import { hosts, seeds, settled, simulation } from "../scenes.ts";
+import { hosts, seeds, settled } from "../scenes.ts";
 
-simulation("an update reaches all of 100 nodes within 1.4 s at p99 with the lan preset", () => {
+test("an update reaches all of 100 nodes within 1.4 s at p99 with the lan preset", () => {
   const times = upTo(6).map((seed) => dissemination(100, seed, 0, 30_000));
   assertLessOrEqual(quantile(times, 0.99), 1_400);
 });
 
-simulation("an update reaches all nodes within one sync interval, for any size, loss and delay", () => {
+test("an update reaches all nodes within one sync interval, for any size, loss and delay", () => {
   for (const nodes of [2, 3, 5, 10, 50]) {
     for (const loss of [0, 0.1, 0.25, 0.5]) {
       for (const delayMs of [[2, 4], [50, 100]] as const) {
@@ -21,18 +22,18 @@ simulation("an update reaches all nodes within one sync interval, for any size, 
   }
 });
 
-simulation("an idle node's traffic is small, and about the same with 100 nodes as with 10", () => {
+test("an idle node's traffic is small, and about the same with 100 nodes as with 10", () => {
   const [ten, hundred] = [idleLoad(10, 1), idleLoad(100, 1)];
   assertLess(Math.abs(hundred / ten - 1), 0.25);
   assertLess(hundred, 3 * 1_024);
 });
 
-simulation("unchanged directory entries add almost no idle traffic", () => {
+test("unchanged directory entries add almost no idle traffic", () => {
   const [none, many] = [idleLoad(5, 1), idleLoad(5, 1, 20_000)];
   assertLess(many / none, 1.05);
 });
 
-simulation("a name registered on both sides of a partition gets one owner, and the loser is notified once", () => {
+test("a name registered on both sides of a partition gets one owner, and the loser is notified once", () => {
   for (const seed of seeds(10)) {
     const sim = settled(6, seed);
     const fault = sim.partition(hosts(1, 3), hosts(4, 6));
@@ -56,7 +57,7 @@ simulation("a name registered on both sides of a partition gets one owner, and t
   }
 });
 
-simulation("a rapidly changing directory converges soon after the changes stop", () => {
+test("a rapidly changing directory converges soon after the changes stop", () => {
   for (const seed of seeds(5)) {
     const sim = settled(6, seed, { network: { loss: 0.05, delayMs: [1, 20] } });
     for (let i = 0; i < 200; i++) {
@@ -70,7 +71,7 @@ simulation("a rapidly changing directory converges soon after the changes stop",
   }
 });
 
-simulation("watchers hear once that an actor has appeared and once that it is gone with its node", () => {
+test("watchers hear once that an actor has appeared and once that it is gone with its node", () => {
   const sim = settled(5, 3);
   sim.register("node-5", "store");
   sim.run(3_000);

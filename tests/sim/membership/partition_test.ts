@@ -1,10 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
 import { SeededRandom } from "../../../cluster/testing/mod.ts";
-import { healed, hosts, seeds, settled, simulation } from "../scenes.ts";
+import { test } from "../../support/pure.ts";
+import { healed, hosts, seeds, settled } from "../scenes.ts";
 
 const MINUTE_MS = 60_000;
 
-simulation("two halves of a cluster agree within 30 s of healing, however long they were apart", () => {
+test("two halves of a cluster agree within 30 s of healing, however long they were apart", () => {
   for (const cutMs of [500, 3_000, 10_000, 2 * MINUTE_MS, 3_600_000]) {
     for (const seed of seeds(3)) healed(4, seed, cutMs, (sim) => [sim.partition(hosts(1, 2), hosts(3, 4))]);
   }
@@ -14,7 +15,7 @@ simulation("two halves of a cluster agree within 30 s of healing, however long t
   }
 });
 
-simulation("each side of a partition marks only the other side down", () => {
+test("each side of a partition marks only the other side down", () => {
   const sim = settled(6, 1);
   sim.partition(hosts(1, 3), hosts(4, 6));
   sim.run(MINUTE_MS);
@@ -23,7 +24,7 @@ simulation("each side of a partition marks only the other side down", () => {
   assertEquals(seen("node-6"), ["down", "down", "down", "up", "up", "up"]);
 });
 
-simulation("a three-way partition heals", () => {
+test("a three-way partition heals", () => {
   for (const seed of seeds(3)) {
     healed(9, seed, 2 * MINUTE_MS, (sim) => [
       sim.partition(hosts(1, 3), hosts(4, 9)),
@@ -32,7 +33,7 @@ simulation("a three-way partition heals", () => {
   }
 });
 
-simulation("a broken link between two nodes marks neither down while others reach both", () => {
+test("a broken link between two nodes marks neither down while others reach both", () => {
   for (const nodes of [4, 10]) {
     for (const seed of seeds(5)) {
       const sim = settled(nodes, seed);
@@ -46,13 +47,13 @@ simulation("a broken link between two nodes marks neither down while others reac
   }
 });
 
-simulation("a single isolated node rejoins, and no other node is marked down", () => {
+test("a single isolated node rejoins, and no other node is marked down", () => {
   for (const seed of seeds(10)) {
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(["node-1"], hosts(2, 10))]);
   }
 });
 
-simulation("a one-way partition heals without healthy nodes being marked down", () => {
+test("a one-way partition heals without healthy nodes being marked down", () => {
   for (const seed of seeds(5)) {
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(hosts(2, 10), ["node-1"], { isOneWay: true })]);
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(["node-1"], hosts(2, 10), { isOneWay: true })]);
@@ -60,7 +61,7 @@ simulation("a one-way partition heals without healthy nodes being marked down", 
   }
 });
 
-simulation("a one-way link failure between two nodes marks neither down", () => {
+test("a one-way link failure between two nodes marks neither down", () => {
   for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     sim.partition(["node-1"], ["node-2"], { isOneWay: true });
@@ -69,7 +70,7 @@ simulation("a one-way link failure between two nodes marks neither down", () => 
   }
 });
 
-simulation(
+test(
   "overlapping partitions, with a bridge or in a ring, leave everybody up who can be reached through others",
   () => {
     for (const seed of seeds(5)) {
@@ -89,7 +90,7 @@ simulation(
   },
 );
 
-simulation("joins, leaves and restarts during a partition converge after it heals", () => {
+test("joins, leaves and restarts during a partition converge after it heals", () => {
   for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     // Whoever starts later is in a half as well.
@@ -110,7 +111,7 @@ simulation("joins, leaves and restarts during a partition converge after it heal
   }
 });
 
-simulation("joiners get in while half of the cluster is lost", () => {
+test("joiners get in while half of the cluster is lost", () => {
   for (const seed of seeds(3)) {
     const sim = settled(6, seed);
     for (const host of hosts(4, 6)) sim.crash(host, { isFast: false });
@@ -120,7 +121,7 @@ simulation("joiners get in while half of the cluster is lost", () => {
   }
 });
 
-simulation("links that are clogged one by one and released in another order leave one view (swizzle-clog)", () => {
+test("links that are clogged one by one and released in another order leave one view (swizzle-clog)", () => {
   for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     const random = new SeededRandom(seed);
@@ -136,7 +137,7 @@ simulation("links that are clogged one by one and released in another order leav
   }
 });
 
-simulation("a link that stalls and then delivers in a burst marks no node down", () => {
+test("a link that stalls and then delivers in a burst marks no node down", () => {
   for (const seed of seeds(10)) {
     const sim = settled(6, seed);
     for (let i = 0; i < 5; i++) {

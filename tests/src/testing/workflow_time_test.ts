@@ -4,9 +4,10 @@ import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";
+import { test } from "../../support/pure.ts";
 import { inFolder } from "../durable/engines.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
-import { at, type Code, Counters, live, test } from "../durable/workflow/jobs.ts";
+import { at, type Code, Counters, live } from "../durable/workflow/jobs.ts";
 import { needs } from "../../support/permissions.ts";
 import { shortened } from "../../support/long.ts";
 

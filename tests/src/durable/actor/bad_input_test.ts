@@ -18,9 +18,8 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { add, Kept, live, Plain, PlainAccount } from "../accounts.ts";
-
-const test = (name: string, fn: () => Promise<void> | void) => Deno.test({ name, permissions: "none", fn });
 
 test("ambiguous kind names and keys throw, and the error for overlong ones states the limit", () =>
   live(new AuditedStore(), async (entities) => {

@@ -12,10 +12,10 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { add, live, Plain } from "../accounts.ts";
 import { FaultyStore } from "../faulty_store.ts";
 
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 const NO_JITTER = { next: () => 0, bytes: (length: number) => new Uint8Array(length) };
 
 interface Step<T extends string> extends Message<readonly string[]> {

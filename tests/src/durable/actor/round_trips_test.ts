@@ -5,8 +5,9 @@ import { ask } from "../../../../mod.ts";
 import { DurableMethodActor, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { at, type Code, Jobs, live, test } from "../workflow/jobs.ts";
+import { at, type Code, Jobs, live } from "../workflow/jobs.ts";
 
 const oneStep: Code = (_, { step }) => step("work", () => {});
 

@@ -6,7 +6,8 @@ import { EventLoop } from "../../../../src/durable/host/event_loop.ts";
 import { Entities, StoreError } from "../../../../src/durable/mod.ts";
 import { LAG_TICK_MS } from "../../../../src/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
-import { at, Jobs, test } from "../workflow/jobs.ts";
+import { test } from "../../../support/pure.ts";
+import { at, Jobs } from "../workflow/jobs.ts";
 
 // The timer that notices a blocked event loop must not fail a test that checks for leaks.
 test("the steps of a workflow share one event loop lag timer, which is cancelled when they end", async () => {

@@ -4,13 +4,12 @@ import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
+import { test } from "../../../support/pure.ts";
 import { add, Balance, Kept, KeptAccount, live, Plain } from "../accounts.ts";
 import { engineOf, inFolder } from "../engines.ts";
 import { runInFile } from "../sqlite_file.ts";
 
 needs("read", "write");
-
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
 test("a projection gets each event in order, and resumes from its cursor after a restart", async () => {
   const store = new AuditedStore();

@@ -10,8 +10,9 @@ import {
   MemoryStore,
   workflow,
 } from "../../../../src/durable/mod.ts";
+import { test } from "../../../support/pure.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
+import { at, type Code, Jobs, live, newWorld } from "../workflow/jobs.ts";
 
 const MINUTE = 60_000;
 const HOUR = 3_600_000;

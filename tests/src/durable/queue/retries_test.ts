@@ -4,7 +4,8 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import type { UnobservedFailure } from "../../../../mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { ManualClock } from "../../../../src/testing/mod.ts";
-import { at, type Code, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
+import { test } from "../../../support/pure.ts";
+import { at, type Code, live, liveAndDie, newWorld } from "../workflow/jobs.ts";
 
 const MINUTE = 60_000;
 const options = { queue: { rate: { count: 2, per: MINUTE, countRetries: true } } };

@@ -5,7 +5,7 @@ import { AHEAD } from "../../../../src/durable/queue/limits.ts";
 import type { JobRequest } from "../../../../src/durable/queue/messages.ts";
 import { SlotDispatcher } from "../../../../src/durable/queue/slot_dispatcher.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
-import { test } from "../workflow/jobs.ts";
+import { test } from "../../../support/pure.ts";
 
 /** The group of a job is the first letter of its key. */
 const jobOf = (key: string): JobRequest => ({ key, startedAt: 0, group: key[0]!, priority: 0 });

@@ -4,7 +4,8 @@ import { assertEquals, assertLess } from "@std/assert";
 import { MemoryStore, type QueueOptions } from "../../../../src/durable/mod.ts";
 import { ShardDispatchers } from "../../../../src/durable/queue/shard_dispatchers.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
-import { at, type Code, delay, Jobs, test } from "../workflow/jobs.ts";
+import { test } from "../../../support/pure.ts";
+import { at, type Code, delay, Jobs } from "../workflow/jobs.ts";
 import { awaitEnds, fill, keysUpTo, play } from "./distant.ts";
 
 const LIMITS: Record<string, QueueOptions<unknown>> = {

@@ -7,8 +7,9 @@ import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
+import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { at, type Code, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
+import { at, type Code, Jobs, live, newWorld } from "../workflow/jobs.ts";
 import { HOUR, sample } from "../workflow/stories.ts";
 
 needs("read");

@@ -15,8 +15,9 @@ import { QUEUE_KIND } from "../../../../src/durable/queue/messages.ts";
 import { PLACE_KEPT_MAX, STEPS_MAX } from "../../../../src/durable/workflow/limits.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
+import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../workflow/jobs.ts";
 import { alarmOf } from "../workflow/stories.ts";
 
 const HOUR = 3_600_000;

@@ -6,10 +6,11 @@ import { type Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { at, type Code, delay, Jobs, live, newWorld, test } from "../workflow/jobs.ts";
+import { at, type Code, delay, Jobs, live, newWorld } from "../workflow/jobs.ts";
 
 const MINUTE = 60_000;
 const yearly = { cron: "0 0 1 6 *" };

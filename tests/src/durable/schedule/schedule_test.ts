@@ -8,8 +8,9 @@ import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.
 import { Entities, type ScheduleRules, workflow } from "../../../../src/durable/mod.ts";
 import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { test } from "../../../support/pure.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { at, type Code, Counters, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
+import { at, type Code, Counters, Jobs, live, liveAndDie, newWorld } from "../workflow/jobs.ts";
 import { alarmOf, HOUR, sample } from "../workflow/stories.ts";
 
 const [MINUTE, DAY] = [60_000, 86_400_000];

@@ -5,8 +5,9 @@ import { Rejection } from "../../../../mod.ts";
 import { MemoryStore, type StepContext } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { at, type Code, Counters, hang, Jobs, live, type Note, test } from "./jobs.ts";
+import { at, type Code, Counters, hang, Jobs, live, type Note } from "./jobs.ts";
 import { engineOf } from "../engines.ts";
 
 /** What a promise rejects with, the test looks at later. */

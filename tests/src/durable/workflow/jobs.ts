@@ -102,5 +102,4 @@ export const newWorld = (): { store: MemoryStore; clock: ManualClock } => ({
 export const delay = (clock: ManualClock, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.schedule(ms, resolve));
 export const at = (entities: Entities, key = "a"): Job => entities.at(Jobs, key);
-export const test = (name: string, fn: () => Promise<void>): void => Deno.test({ name, permissions: "none", fn });
 export const hang = (): Promise<never> => new Promise<never>(() => {});

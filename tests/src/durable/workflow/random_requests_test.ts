@@ -7,9 +7,10 @@ import { Entities } from "../../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../../src/testing/killable_process.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 import { forSeeds, type Seeded } from "../../../support/seeded.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { at, type Code, hang, type Job, Jobs, test } from "./jobs.ts";
+import { at, type Code, hang, type Job, Jobs } from "./jobs.ts";
 
 const SEEDS = Number(Deno.args[0]) || 15;
 const ACTIONS = ["step", "step", "flaky", "given up", "sleep", "receive", "timeout", "child"] as const;

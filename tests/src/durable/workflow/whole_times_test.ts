@@ -4,7 +4,8 @@ import { assertEquals } from "@std/assert";
 import { ask, Rejection } from "../../../../mod.ts";
 import { type DurableContextOf, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
-import { at, type Code, hang, Jobs, live, test } from "./jobs.ts";
+import { test } from "../../../support/pure.ts";
+import { at, type Code, hang, Jobs, live } from "./jobs.ts";
 
 const START = 1_800_000_000_000.75;
 

@@ -11,6 +11,7 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
 
 interface Click extends Message {
   readonly type: "click";
@@ -30,7 +31,6 @@ async function live<T>(
   entities.host(Jobs, code);
   return await act(entities, clock);
 }
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
 test("a workflow runs its steps once and in order, and returns its result to every caller", async () => {
   const done: string[] = [];

@@ -1,11 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { copyOf, keepEnd, keepStart, lineOf } from "../../../../src/internal/data/short_text.ts";
+import { test } from "../../../support/pure.ts";
 
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure(
+test(
   "keepStart() and keepEnd() truncate to the limit including the ellipsis, and keep short text",
   () => {
     assertEquals([keepStart("abcde", 5), keepEnd("abcde", 5)], ["abcde", "abcde"]);
@@ -13,7 +10,7 @@ pure(
   },
 );
 
-pure("copyOf() returns an equal string for any content", () => {
+test("copyOf() returns an equal string for any content", () => {
   for (const text of ["", "plain", 'with "quotes" and \\', "\u0000\n\u2028", "half of a pair: \ud83d", "😀"]) {
     assertEquals(copyOf(text), text);
   }

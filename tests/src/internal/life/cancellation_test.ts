@@ -2,11 +2,11 @@
 
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { type Addr, type Context, SupervisorStrategy } from "../../../../mod.ts";
+import { test } from "../../../support/pure.ts";
 import { act, boom, type Child, type Do, parentOf, type Script, Scripted, Stage } from "../../../support/scripted.ts";
 
 const strategy = SupervisorStrategy.restart(3, 10_000);
 const fail = (addr: Addr<Do>) => addr.send(act(boom)).catch((error) => error);
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
 function attachPipe(ctx: Context<Do>, cancel: () => void = () => {}): void {
   ctx.addStream(new ReadableStream({ cancel }).pipeThrough(new TransformStream()), { item() {} });

@@ -2,17 +2,14 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { NameTakenError } from "../../../../mod.ts";
 import type { Cell } from "../../../../src/internal/life/cell.ts";
 import { Children } from "../../../../src/internal/life/children.ts";
-
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
+import { test } from "../../../support/pure.ts";
 
 /** Something to tell apart; `Children` looks at no other part of it. */
 function cell(name?: string, isAlive = true): Cell {
   return { isAlive, options: { name } } as Cell;
 }
 
-pure("Children keeps the order of spawning", () => {
+test("Children keeps the order of spawning", () => {
   const children = new Children();
   const [a, b, c] = [cell(), cell(), cell()];
   for (const child of [a, b, c]) children.add(child, undefined);
@@ -22,7 +19,7 @@ pure("Children keeps the order of spawning", () => {
   assertEquals(children.list(), [a, c, b]);
 });
 
-pure("Children.remove() removes a child at any position and is idempotent", () => {
+test("Children.remove() removes a child at any position and is idempotent", () => {
   for (const place of [0, 1, 2]) {
     const children = new Children();
     const all = [cell("a"), cell("b"), cell("c")];
@@ -36,14 +33,14 @@ pure("Children.remove() removes a child at any position and is idempotent", () =
   }
 });
 
-pure("Children.list() is a copy", () => {
+test("Children.list() is a copy", () => {
   const children = new Children();
   children.add(cell(), undefined);
   children.list().pop();
   assertEquals(children.size, 1);
 });
 
-pure("Children.first(n) returns the first n living children in spawn order", () => {
+test("Children.first(n) returns the first n living children in spawn order", () => {
   const children = new Children();
   const [a, b, c] = [cell(), cell(), cell()];
   for (const each of [a, b, c]) children.add(each, undefined);
@@ -51,7 +48,7 @@ pure("Children.first(n) returns the first n living children in spawn order", () 
   assertEquals([0, 1, 2, 3].map((count) => children.first(count)), [[], [b], [b, c], [b, c]]);
 });
 
-pure("Children.checkName() throws for the name of a living child, and accepts it once the child is removed", () => {
+test("Children.checkName() throws for the name of a living child, and accepts it once the child is removed", () => {
   const children = new Children();
   const child = cell();
   children.add(child, "a");
@@ -61,7 +58,7 @@ pure("Children.checkName() throws for the name of a living child, and accepts it
   children.checkName("a");
 });
 
-pure("Children.checkName() says when the child that has the name is stopping", () => {
+test("Children.checkName() says when the child that has the name is stopping", () => {
   const children = new Children();
   children.add(cell("other"), "other");
   children.add(cell("a", false), "a");
@@ -70,12 +67,12 @@ pure("Children.checkName() says when the child that has the name is stopping", (
   assertThrows(() => children.checkName("other"), NameTakenError, "a running sibling has that name");
 });
 
-pure("Children.checkName() throws for a name that is empty or contains a slash", () => {
+test("Children.checkName() throws for a name that is empty or contains a slash", () => {
   for (const name of ["", "/", "a/b"]) assertThrows(() => new Children().checkName(name), TypeError, `"${name}"`);
   for (const name of ["__proto__", "constructor", " ", "ünï", "."]) new Children().checkName(name);
 });
 
-pure("Children.checkName() finds a taken name without scanning the siblings", () => {
+test("Children.checkName() finds a taken name without scanning the siblings", () => {
   const children = new Children();
   let looks = 0;
   for (let i = 0; i < 1_000; i++) {

@@ -2,16 +2,13 @@ import { assert, assertEquals, assertStrictEquals } from "@std/assert";
 import { ControlRequests, isFailure } from "../../../../src/internal/life/control_requests.ts";
 import { Suspension } from "../../../../src/internal/life/control_requests.ts";
 import type { StopReason } from "../../../../mod.ts";
+import { test } from "../../../support/pure.ts";
 
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure("ControlRequests.next() returns undefined when no request is pending", () => {
+test("ControlRequests.next() returns undefined when no request is pending", () => {
   assertEquals(new ControlRequests().next(5), undefined);
 });
 
-pure("ControlRequests.next() returns failures in order, then a stop, then a suspension", () => {
+test("ControlRequests.next() returns failures in order, then a stop, then a suspension", () => {
   const lane = new ControlRequests();
   lane.suspension = new Suspension();
   assertEquals(lane.next(0)?.kind, "rest");
@@ -23,7 +20,7 @@ pure("ControlRequests.next() returns failures in order, then a stop, then a susp
   assertEquals(lane.next(0)?.kind, "end");
 });
 
-pure("ControlRequests.next() defers a draining stop until the mailbox is empty", () => {
+test("ControlRequests.next() defers a draining stop until the mailbox is empty", () => {
   const lane = new ControlRequests();
   const stop = lane.requestStop("stopped", true);
   assertEquals(lane.next(3), undefined);
@@ -32,7 +29,7 @@ pure("ControlRequests.next() defers a draining stop until the mailbox is empty",
   assertEquals(lane.next(3), { kind: "end", stop });
 });
 
-pure("ControlRequests.requestStop() keeps the first reason, and drains only if every request does", () => {
+test("ControlRequests.requestStop() keeps the first reason, and drains only if every request does", () => {
   const lane = new ControlRequests();
   const first = lane.requestStop("stopped", true);
   assertStrictEquals(lane.requestStop("shutdown", true), first);
@@ -56,7 +53,7 @@ pure("ControlRequests.requestStop() keeps the first reason, and drains only if e
   });
 });
 
-pure("ControlRequests.takeFailures() returns all pending failures and keeps a pending stop", () => {
+test("ControlRequests.takeFailures() returns all pending failures and keeps a pending stop", () => {
   const lane = new ControlRequests();
   const failures = [1, 2].map((error) => ({ error, isKnown: false }));
   for (const failure of failures) lane.fail(failure);
@@ -65,7 +62,7 @@ pure("ControlRequests.takeFailures() returns all pending failures and keeps a pe
   assertEquals([lane.takeFailure(), lane.next(0)?.kind], [undefined, "end"]);
 });
 
-pure("isFailure() distinguishes failures from normal stop reasons", () => {
+test("isFailure() distinguishes failures from normal stop reasons", () => {
   const failures: StopReason[] = ["failed", "restart-limit", "escalated"];
   const others: StopReason[] = ["stopped", "abandoned", "parent", "shutdown", "node-down"];
   assert(failures.every(isFailure) && !others.some(isFailure));

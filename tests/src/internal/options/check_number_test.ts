@@ -1,11 +1,8 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { checkNumber, type NumberRule } from "../../../../src/internal/options/check_number.ts";
+import { test } from "../../../support/pure.ts";
 
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure("checkNumber() returns a value that satisfies the rule", () => {
+test("checkNumber() returns a value that satisfies the rule", () => {
   const allowed: [number, NumberRule?][] = [
     [0],
     [1.5],
@@ -17,7 +14,7 @@ pure("checkNumber() returns a value that satisfies the rule", () => {
   for (const [value, rule] of allowed) assertEquals(checkNumber("x", value, rule), value);
 });
 
-pure("checkNumber() throws an error that names option, value and rule, even for a numeric string", () => {
+test("checkNumber() throws an error that names option, value and rule, even for a numeric string", () => {
   const refused: [unknown, NumberRule | undefined, string][] = [
     ["100", undefined, 'Cannot use "100" as backoff: it must be a finite number >= 0, not a string'],
     ["", { above: 0 }, 'Cannot use "" as backoff: it must be a finite number > 0, not a string'],

@@ -2,6 +2,7 @@ import { assertEquals } from "@std/assert";
 import { LagMeter } from "../../../../src/internal/reporting/lag_meter.ts";
 import { LAG_TICK_MS } from "../../../../src/limits.ts";
 import type { Clock } from "../../../../mod.ts";
+import { test } from "../../../support/pure.ts";
 
 /** A clock whose timers fire when the test says, however late. */
 class LateClock implements Clock {
@@ -24,11 +25,7 @@ class LateClock implements Clock {
   }
 }
 
-function pure(name: string, fn: () => void): void {
-  Deno.test({ name, permissions: "none", fn });
-}
-
-pure("LagMeter.take() returns the largest timer lag since the previous call", () => {
+test("LagMeter.take() returns the largest timer lag since the previous call", () => {
   const clock = new LateClock();
   const lag = new LagMeter(clock);
   lag.start();
@@ -40,7 +37,7 @@ pure("LagMeter.take() returns the largest timer lag since the previous call", ()
   assertEquals(lag.take(), 0);
 });
 
-pure("LagMeter.take counts a timer that is due and has not fired", () => {
+test("LagMeter.take counts a timer that is due and has not fired", () => {
   const clock = new LateClock();
   const lag = new LagMeter(clock);
   lag.start();
@@ -48,7 +45,7 @@ pure("LagMeter.take counts a timer that is due and has not fired", () => {
   assertEquals(lag.take(), 700);
 });
 
-pure("a stopped LagMeter reports no lag and holds no timer", () => {
+test("a stopped LagMeter reports no lag and holds no timer", () => {
   const clock = new LateClock();
   const lag = new LagMeter(clock);
   clock.time = 1_000;

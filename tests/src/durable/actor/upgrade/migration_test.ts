@@ -13,6 +13,7 @@ import {
 } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { test } from "../../../../support/pure.ts";
 
 interface Add extends Message<number> {
   readonly type: "add";
@@ -36,7 +37,6 @@ async function live(
   for (const n of adding) answers.push(await entities.at(Counters, "a").send(add(n)));
   return answers;
 }
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
 class Plain extends DurableActor<Add, { n: number }> {
   add({ n }: Add): number {

@@ -6,7 +6,8 @@ import { Rejection } from "../../../../../mod.ts";
 import { type StepDefaults, StepGivenUpError, workflow } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../../support/audited.ts";
-import { at, type Code, Counters, delay, hang, Jobs, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, Counters, delay, hang, Jobs, live } from "../jobs.ts";
 
 /** The result after an hour, or else the status and its error. */
 function outcomeWith(steps: StepDefaults, code: Code, clock = new ManualClock()): Promise<unknown> {

@@ -4,8 +4,9 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { test } from "../../../../support/pure.ts";
 import { FaultyStore } from "../../faulty_store.ts";
-import { at, type Code, hang, live, type Note, test } from "../jobs.ts";
+import { at, type Code, hang, live, type Note } from "../jobs.ts";
 
 const note = (text: string): Note => ({ type: "note", text });
 const newWorld = () => ({ store: new FaultyStore(new MemoryStore({ forgets: false })), clock: new ManualClock() });

@@ -6,7 +6,8 @@ import { type DurableEvent, type Entities, MemoryStore, workflow } from "../../.
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { checkHistories } from "../../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../../support/audited.ts";
-import { at, type Code, delay, hang, type Job, Jobs, live, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, delay, hang, type Job, Jobs, live, newWorld } from "../jobs.ts";
 
 const DAY = 86_400_000;
 const note = { type: "note", text: "hi" } as const;

@@ -7,9 +7,9 @@ import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../../support/audited.ts";
 import { isLong, shortened } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
+import { test } from "../../../../support/pure.ts";
 import { inFolder } from "../../engines.ts";
 import { DAY, play, type Scene, SCENES, type World } from "./branch_scenes.ts";
-import { test } from "../jobs.ts";
 
 needs("read", "write");
 

@@ -2,7 +2,8 @@
 
 import { assertEquals } from "@std/assert";
 import { workflow } from "../../../../../src/durable/mod.ts";
-import { type Code, delay, live, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, delay, live, newWorld } from "../jobs.ts";
 
 const MINUTE = 60_000;
 const HOUR = 3_600_000;

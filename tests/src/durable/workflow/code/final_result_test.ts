@@ -1,7 +1,8 @@
 // In a strict kind, nothing takes a result back.
 
 import { assertEquals, assertObjectMatch } from "@std/assert";
-import { at, type Code, hang, Jobs, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, hang, Jobs, live } from "../jobs.ts";
 
 const options = { strict: true };
 

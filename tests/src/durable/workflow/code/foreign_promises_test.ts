@@ -3,7 +3,8 @@
 import { assertEquals } from "@std/assert";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { at, type Code, Counters, type Job, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, Counters, type Job, live } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const start = (job: Job, clock: ManualClock) => job.start(1).then(() => clock.settle());

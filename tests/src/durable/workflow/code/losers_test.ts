@@ -3,7 +3,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { type Code, delay, type Job, live, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, delay, type Job, live, newWorld } from "../jobs.ts";
 
 type Context = Parameters<Code>[1];
 

@@ -3,7 +3,8 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
-import { type Code, type Job, Jobs, live, newWorld, outcomeOf, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, type Job, Jobs, live, newWorld, outcomeOf } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const fail = (): never => {

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { at, type Code, delay, type Job, live, newWorld, type Note, outcomeOf, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, delay, type Job, live, newWorld, type Note, outcomeOf } from "../jobs.ts";
 
 type Context = Parameters<Code>[1];
 const options = { strict: true };

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncl
 import { Rejection } from "../../../../../mod.ts";
 import { CancelledError, MemoryStore } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
-import { at, type Code, delay, hang, live, liveAndDie, newWorld, outcomeOf, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, delay, hang, live, liveAndDie, newWorld, outcomeOf } from "../jobs.ts";
 
 const refuse = (): never => {
   throw new Rejection("No");

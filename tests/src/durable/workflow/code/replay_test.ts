@@ -5,7 +5,8 @@ import type { UnobservedFailure } from "../../../../../mod.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { type Code, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, live } from "../jobs.ts";
 
 const DAY = 86_400_000;
 const NOTE = { type: "note", text: "hello" } as const;

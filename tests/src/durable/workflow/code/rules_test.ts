@@ -13,6 +13,7 @@ import {
 } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { test } from "../../../../support/pure.ts";
 
 interface Note extends Message {
   readonly type: "note";
@@ -38,7 +39,6 @@ async function live<T>(
   entities.host(Jobs, code, options);
   return await act(at(entities), clock, entities);
 }
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 
 /** How a workflow of this code ends, or why it is held. */
 async function endOf(code: Code, forgets = true): Promise<string> {

@@ -6,8 +6,9 @@ import { Entities, SqliteStore, workflow } from "../../../../../src/durable/mod.
 import { FAILED_RUNS, HISTORY_KEPT_MS } from "../../../../../src/durable/workflow/limits.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";
+import { test } from "../../../../support/pure.ts";
 import { inFolder } from "../../engines.ts";
-import { at, type Code, type Job, live, test } from "../jobs.ts";
+import { at, type Code, type Job, live } from "../jobs.ts";
 
 needs("read", "write");
 

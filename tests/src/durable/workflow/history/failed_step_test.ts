@@ -3,7 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { type Code, Jobs, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, Jobs, live } from "../jobs.ts";
 
 const no = () => Promise.reject(new Rejection("no"));
 const down = () => Promise.reject(new Error("down"));

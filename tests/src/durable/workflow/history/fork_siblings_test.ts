@@ -5,7 +5,8 @@ import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import type { StepContext } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { at, type Code, Counters, delay, hang, Jobs, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, Counters, delay, hang, Jobs, live } from "../jobs.ts";
 
 /** Makes the function of a step that logs its effect, and that the original refuses if its name is in `refused`. */
 function bank(...refused: string[]) {

@@ -2,7 +2,8 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
-import { type Code, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, live } from "../jobs.ts";
 
 const DAY = 86_400_000;
 const NOTE = { type: "note", text: "hello" } as const;

@@ -1,7 +1,7 @@
 // What each request does to a workflow in each state of its life.
 
 import { assertEquals } from "@std/assert";
-import { test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
 import { type Cell, cellOf, REQUESTS, STATES } from "./lifecycle_states.ts";
 
 /**

@@ -2,7 +2,8 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
-import { type Code, outcomeOf, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, outcomeOf } from "../jobs.ts";
 
 test("a step's Rejection keeps its subclass in the process that threw it, even with a short class name", async () => {
   class Ab extends Rejection {

@@ -5,7 +5,8 @@ import type { StepContext } from "../../../../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { Counters, hang, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { Counters, hang, live } from "../jobs.ts";
 
 const DAY = 86_400_000;
 const ADD = { type: "add", n: 1 } as const;

@@ -2,7 +2,8 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
-import { at, type Code, live, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, live, newWorld } from "../jobs.ts";
 
 const undone: string[] = [];
 const codeOf = (name: string, result = name): Code => async (_, { step, receive }) => {

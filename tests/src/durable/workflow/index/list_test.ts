@@ -8,8 +8,9 @@ import { interceptedStore } from "../../../../../src/testing/intercepted_store.t
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { needs } from "../../../../support/permissions.ts";
+import { test } from "../../../../support/pure.ts";
 import { engineOf, inFolder, onlyShared, sharedStoreOf, turn, Writer } from "../../engines.ts";
-import { at, type Code, Counters, Jobs, live, newWorld, test } from "../jobs.ts";
+import { at, type Code, Counters, Jobs, live, newWorld } from "../jobs.ts";
 
 needs("read", "write");
 

@@ -9,9 +9,10 @@ import { interceptedStore } from "../../../../../src/testing/intercepted_store.t
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { needs } from "../../../../support/permissions.ts";
+import { test } from "../../../../support/pure.ts";
 import { inFolder } from "../../engines.ts";
 import { trip, Trips } from "../../fixtures/actors.ts";
-import { at, type Code, hang, Jobs, test } from "../jobs.ts";
+import { at, type Code, hang, Jobs } from "../jobs.ts";
 
 needs("read", "write");
 

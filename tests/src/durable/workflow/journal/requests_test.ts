@@ -1,7 +1,8 @@
 // Requests of an operator that change nothing.
 
 import { assertEquals } from "@std/assert";
-import { live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { live } from "../jobs.ts";
 
 const DAY = 86_400_000;
 

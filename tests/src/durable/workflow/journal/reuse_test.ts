@@ -3,7 +3,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { workflow } from "../../../../../src/durable/mod.ts";
-import { at, type Code, Jobs, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, Jobs, live } from "../jobs.ts";
 
 const HOUR = 3_600_000;
 const DAY = 86_400_000;

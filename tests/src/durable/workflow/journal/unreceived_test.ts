@@ -2,7 +2,8 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
-import { at, type Code, type Job, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, type Job, live } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const textsOf = (failures: readonly UnobservedFailure[]) => failures.map(({ error }) => (error as Error).message);

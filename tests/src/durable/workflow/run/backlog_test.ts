@@ -8,7 +8,8 @@ import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../../src
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
-import { at, type Code, delay, hang, Jobs, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, delay, hang, Jobs } from "../jobs.ts";
 
 /** A process that runs one step at a time. */
 async function open(code: Code, { isForced = true, store = new MemoryStore({ forgets: false }) } = {}) {

@@ -7,8 +7,9 @@ import { History } from "../../../../../src/durable/workflow/history/history.ts"
 import { addOpen, isOpen, type Open, removeOpen, withWaits } from "../../../../../src/durable/workflow/history/open.ts";
 import { WAITS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { test } from "../../../../support/pure.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
-import { live, test } from "../jobs.ts";
+import { live } from "../jobs.ts";
 
 const newWorld = () => ({ store: new MemoryStore({ forgets: false }) });
 

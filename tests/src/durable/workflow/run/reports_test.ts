@@ -3,7 +3,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { type LogRecord, Rejection, setLogger, type UnobservedFailure } from "../../../../../mod.ts";
 import type { DurableEvent, Entities } from "../../../../../src/durable/mod.ts";
-import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../jobs.ts";
 
 async function logOf(act: () => Promise<unknown>, alsoOnEach = () => {}): Promise<LogRecord[]> {
   const records: LogRecord[] = [];

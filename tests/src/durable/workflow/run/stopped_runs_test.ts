@@ -8,8 +8,9 @@ import { Replay } from "../../../../../src/durable/workflow/code/replay.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { test } from "../../../../support/pure.ts";
 import { upTo } from "../../workers.ts";
-import { at, type Code, delay, Jobs, live, test } from "../jobs.ts";
+import { at, type Code, delay, Jobs, live } from "../jobs.ts";
 
 const MB = 1_048_576;
 

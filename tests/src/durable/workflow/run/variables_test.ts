@@ -9,10 +9,11 @@ import { KillableProcess } from "../../../../../src/testing/killable_process.ts"
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { sampleOf } from "../../../../support/long.ts";
+import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { forSeeds, type Seeded } from "../../../../support/seeded.ts";
 import { Nodes } from "../../sharding/nodes.ts";
-import { at, type Code, delay, type Job, Jobs, test } from "../jobs.ts";
+import { at, type Code, delay, type Job, Jobs } from "../jobs.ts";
 
 /** Everything happens at multiples of this, so that much of it collides. */
 const TICK_MS = 1_000;

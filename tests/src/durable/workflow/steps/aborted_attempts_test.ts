@@ -5,8 +5,9 @@ import type { UnobservedFailure } from "../../../../../mod.ts";
 import { SqliteStore, type StepContext } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { needs } from "../../../../support/permissions.ts";
+import { test } from "../../../../support/pure.ts";
 import { inFolder } from "../../engines.ts";
-import { at, type Code, Counters, delay, type Job, live, test } from "../jobs.ts";
+import { at, type Code, Counters, delay, type Job, live } from "../jobs.ts";
 
 needs("read", "write");
 

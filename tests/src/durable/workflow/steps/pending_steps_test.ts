@@ -7,7 +7,8 @@ import { ActorSystem } from "../../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
-import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../jobs.ts";
 
 const KEYS = ["a", "b", "c"];
 const OPTIONS = { maxSteps: 1, strict: true, rerun: "replace", timeout: 60_000 } as const;

@@ -3,8 +3,9 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { entity, type StepContext, type StepOptions } from "../../../../../src/durable/mod.ts";
+import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
-import { at, type Code, Counters, live, newWorld, test } from "../jobs.ts";
+import { at, type Code, Counters, live, newWorld } from "../jobs.ts";
 
 const add = ({ at }: StepContext) => at(Counters, "a").send({ type: "add", n: 1 });
 const read = ({ at }: StepContext) => at(Counters, "a").send({ type: "read" });

@@ -3,7 +3,8 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
-import { type Code, live, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, live } from "../jobs.ts";
 
 for (const forgets of [true, false]) {
   test(`steps, retries and undos get the input as it was at the call, with forgets: ${forgets}`, async () => {

@@ -3,6 +3,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
+import { test } from "../../../../support/pure.ts";
 import {
   at,
   type Code,
@@ -15,7 +16,6 @@ import {
   liveAndDie,
   newWorld,
   outcomeOf,
-  test,
 } from "../jobs.ts";
 import { alarmOf, HOUR, sample } from "../stories.ts";
 

@@ -5,7 +5,8 @@ import type { UnobservedFailure } from "../../../../../mod.ts";
 import { Rejection } from "../../../../../mod.ts";
 import { MemoryStore, StepGivenUpError } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
-import { at, type Code, Counters, delay, hang, Jobs, live, liveAndDie, newWorld, test } from "../jobs.ts";
+import { test } from "../../../../support/pure.ts";
+import { at, type Code, Counters, delay, hang, Jobs, live, liveAndDie, newWorld } from "../jobs.ts";
 
 const fail = (): never => {
   throw new Error("fetch failed", { cause: new Error("401") });

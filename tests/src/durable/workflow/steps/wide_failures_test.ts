@@ -7,8 +7,9 @@ import { countBackoffs, earliestBackoff } from "../../../../../src/durable/workf
 import { History } from "../../../../../src/durable/workflow/history/history.ts";
 import { AWAKE_RETRIES_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
+import { test } from "../../../../support/pure.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
-import { type Code, live, test } from "../jobs.ts";
+import { type Code, live } from "../jobs.ts";
 
 const SIZE = AWAKE_RETRIES_MAX + 300;
 const newWorld = () => ({ store: new MemoryStore({ forgets: false }) });
