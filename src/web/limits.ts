@@ -31,7 +31,7 @@ export interface GatewayLimits {
   readonly subscriptions: number;
   /**
    * The maximum number of frames per second from one socket. Exceeding it closes the socket; the client throttles
-   * itself to stay below it.
+   * itself to stay below it. After a silence, as on a stalled link, the frames of up to 5 s more may arrive together.
    *
    * @default {100}
    */
@@ -47,7 +47,7 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   framesPerSecond: 100,
 };
 
-/** How long a socket may stay unauthenticated. It is short because anyone can open one. */
+/** How long a socket may stay unauthenticated, unless logins queue. It is short because anyone can open one. */
 export const HELLO_MS = 5_000;
 
 /** The timeout for receiving a request, for `allow` and schema validation, and for a call over HTTP. */
