@@ -6,6 +6,7 @@ import type { ClientSocket, Platform } from "../../../src/web/browser/platform.t
 import { openWithFallback } from "../../../src/web/browser/transports.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
 import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { Device } from "./device.ts";
 import { ORIGIN, type Page } from "./site.ts";
 
 /** The approximate size of a browser's request headers. */
@@ -22,6 +23,12 @@ export class HttpNetwork {
   latencyMs = 5;
   /** The bytes that travel in one ms, for all requests together. */
   uplink = 1e9;
+  /** The bytes that one response carries in one ms. */
+  downlink = 1e9;
+  /** Nothing that is sent from now on arrives before this time. */
+  stalledUntil = 0;
+  /** The bytes of all responses so far. */
+  receivedBytes = 0;
   #busyUntil = 0;
   /** The largest request body. Larger ones get status 413, as from a body parser. */
   bodyBytesMax = 1e9;
@@ -41,16 +48,8 @@ export class HttpNetwork {
   /** Creates a real client. With `openSocket`, it tries that socket before it falls back to HTTP. */
   page(token: string | (() => string), openSocket?: () => ClientSocket): Page {
     const [statuses, retries]: [string[], string[]] = [[], []];
-    const platform: Platform = {
-      now: () => this.#clock.now(),
-      schedule: (delayMs, callback) => {
-        const timer = this.#clock.schedule(delayMs, callback);
-        return () => timer.cancel();
-      },
-      random: () => this.#random.next(),
-      unique: () => `${this.#random.next()}`,
-      open: () => openSocket!(),
-    };
+    const device = new Device(this.#clock, this.#random);
+    const platform: Platform = { ...device.platform, open: () => openSocket!() };
     const client = connectOn(platform, {
       url: `${ORIGIN}/api`,
       token,
@@ -59,7 +58,7 @@ export class HttpNetwork {
       onStatus: (status) => statuses.push(status),
       onRetry: ({ message }) => retries.push(message),
     });
-    this.#pages.push({ ...client, statuses, retries } as unknown as Page);
+    this.#pages.push({ ...client, device, statuses, retries } as unknown as Page);
     return this.#pages.at(-1)!;
   }
 
@@ -84,11 +83,12 @@ export class HttpNetwork {
         this.#next();
       };
       const abort = () => end(signal!.reason);
-      const travel = async (bytes = 0) => {
+      const travel = async (bytes = 0, downBytes = 0) => {
         const now = this.#clock.now();
         if (bytes > 0) this.#busyUntil = Math.max(this.#busyUntil, now) + Math.floor(bytes / this.uplink);
-        const ms = this.latencyMs + (bytes > 0 ? this.#busyUntil - now : 0);
-        await new Promise<void>((resolve) => this.#clock.schedule(ms, resolve));
+        const ms = this.latencyMs + (bytes > 0 ? this.#busyUntil - now : Math.floor(downBytes / this.downlink));
+        this.receivedBytes += downBytes;
+        await new Promise<void>((resolve) => this.#clock.schedule(Math.max(ms, this.stalledUntil - now), resolve));
         if (isOver || this.#random.next() < this.loss) throw new TypeError("Failed to fetch");
       };
       const pass = async () => {
@@ -106,7 +106,7 @@ export class HttpNetwork {
         for (let chunk; (chunk = chunks.shift() ?? (await reader?.read())?.value);) {
           // Chunks end anywhere, also within an event or a character.
           out!.enqueue(chunk.slice(0, chunk.length >> 1));
-          await travel();
+          await travel(0, chunk.length);
           out!.enqueue(chunk.slice(chunk.length >> 1));
         }
       };
