@@ -113,6 +113,10 @@ export const BENCHMARKS: Choices = {
     description: "A gateway beside bare WebSockets with 1,000 readers, and what idle keys cost, in a minute",
     commands: ["run --allow-net --allow-run --allow-read --allow-write bench/web/main.ts"],
   },
+  "reconnect": {
+    description: "How long 2,000 pages take to return after a deployment, at 100 logins a second, in half a minute",
+    commands: ["run --allow-net --allow-run --allow-read --allow-write bench/web/reconnect.ts"],
+  },
   "peers": {
     description: "The same workloads on Cinema and on other libraries from npm, as one table, in two minutes",
     commands: ["run --quiet --allow-run bench/peers/main.ts"],

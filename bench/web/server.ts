@@ -1,14 +1,16 @@
 /**
  * One side of the benchmark, in a process of its own: a gateway on SQLite, or a bare broadcast that neither checks nor
- * stores. It prints its port, says what it uses at `/usage`, and ends with its input.
+ * stores. It prints its port, says what it uses at `/usage`, replaces its gateway at `/deploy`, and ends
+ * with its input.
  *
  * @module
  */
 
 import process from "node:process";
+import { delay } from "@std/async";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
-import { gateway, type StandardSchema } from "@cinema/cinema/web";
+import { type Gateway, gateway, type GatewayUser, type StandardSchema } from "@cinema/cinema/web";
 
 interface Say extends Message {
   type: "say";
@@ -35,12 +37,10 @@ const Line: StandardSchema<{ text: string }> = {
 
 type Handler = (request: Request) => Response | Promise<Response>;
 
-async function openGateway(file: string): Promise<Handler> {
-  const entities = await Entities.open(new ActorSystem(), { store: await SqliteStore.open(file) });
-  entities.host(Rooms, () => new Room(new Log()));
-  const api = gateway(entities, {
+function gatewayOf(entities: Entities, userOf: (id: string) => GatewayUser | Promise<GatewayUser>): Gateway<unknown> {
+  return gateway(entities, {
     origins: [],
-    authenticate: (token) => ({ id: token ?? "guest" }),
+    authenticate: (token) => userOf(token ?? "guest"),
     kinds: ({ expose, accept }) => ({
       room: expose(Rooms, {
         allow: () => true,
@@ -49,7 +49,30 @@ async function openGateway(file: string): Promise<Handler> {
       }),
     }),
   });
-  return (request) => api.fetch(request);
+}
+
+/** Looks users up one after another, at a fixed rate. */
+function queuedLogins(perSecond: number): (id: string) => Promise<GatewayUser> {
+  let freeAt = 0;
+  return async (id) => {
+    const now = performance.now();
+    freeAt = Math.max(freeAt, now) + 1_000 / perSecond;
+    await delay(freeAt - now);
+    return { id };
+  };
+}
+
+async function openGateway(file: string): Promise<Handler> {
+  const entities = await Entities.open(new ActorSystem(), { store: await SqliteStore.open(file) });
+  entities.host(Rooms, () => new Room(new Log()));
+  let api = gatewayOf(entities, (id) => ({ id }));
+  return (request) => {
+    const [, loginsPerSecond] = request.url.split("/deploy?");
+    if (loginsPerSecond === undefined) return api.fetch(request);
+    const old = api;
+    api = gatewayOf(entities, queuedLogins(Number(loginsPerSecond)));
+    return old.close().then(() => new Response());
+  };
 }
 
 /** It speaks just enough of the gateway's frames to be measured by the same code. */

@@ -43,6 +43,11 @@ export class Side implements AsyncDisposable {
     return await (await fetch(`http://127.0.0.1:${this.port}/usage${query}`)).json();
   }
 
+  /** Replaces the gateway with one whose logins queue, so that all of its pages reconnect. */
+  async deploy(loginsPerSecond: number): Promise<void> {
+    await (await fetch(`http://127.0.0.1:${this.port}/deploy?${loginsPerSecond}`)).text();
+  }
+
   /**
    * Opens a socket, which answers pings. With `parts` it sends receipts, as a page does. Rejects if it is closed before
    * it is ready.
