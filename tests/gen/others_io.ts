@@ -14,6 +14,7 @@ await import("../examples/recipes_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../examples/shop_test.ts");
 await import("../examples/tracing_test.ts");
+await import("../examples/web_recipes_test.ts");
 await import("../first_guesses_test.ts");
 await import("../guarantees_test.ts");
 await import("../method_calls_test.ts");
