@@ -32,6 +32,23 @@ function typeWith(name: string, encode: ValueType["encode"], isValid: (data: unk
   return { name, encode, decode: (data: unknown) => isValid(data) ? builtIn(name, data) : refuseDamage() };
 }
 
+/** Checking base64 with a pattern takes four times as long as decoding it, so the decoder does the check. */
+function bytesType(name: string, encode: ValueType["encode"]): ValueType {
+  function decode(data: unknown): unknown {
+    if (!isText(data)) return refuseDamage();
+    try {
+      const bytes = builtIn(name, data) as Uint8Array | ArrayBuffer;
+      // The decoder accepts white space and missing padding. Either shows in the length.
+      const padding = data.endsWith("==") ? 2 : data.endsWith("=") ? 1 : 0;
+      if (4 * (bytes.byteLength + padding) === 3 * data.length) return bytes;
+    } catch (error) {
+      if (error instanceof RangeError) throw error; // There is no memory for the bytes.
+    }
+    return refuseDamage();
+  }
+  return { name, encode, decode };
+}
+
 /** Throws for the data of a tag that no release writes. */
 export function refuseDamage(): never {
   throw new TypeError("Its tag is damaged");
@@ -40,7 +57,6 @@ export function refuseDamage(): never {
 const isText = (data: unknown): data is string => typeof data === "string";
 const isPair = (data: unknown): boolean => Array.isArray(data) && data.length === 2;
 const matches = (pattern: RegExp) => (data: unknown): boolean => isText(data) && pattern.test(data);
-const isBase64 = (data: unknown): boolean => isText(data) && data.length % 4 === 0 && !/[^A-Za-z\d+/=]/.test(data);
 
 /** `undefined` as an item. A field that is `undefined` is left out. */
 export const UNDEFINED: ValueType = typeWith("undefined", () => 0, (data) => data === 0);
@@ -61,9 +77,9 @@ export const GLOBAL_TYPES: readonly ValueType[] = [
   MAP,
   SET,
   typeWith("URL", String, isText),
-  typeWith("Uint8Array", base64Of, isBase64),
-  typeWith("Buffer", base64Of, isBase64),
-  typeWith("ArrayBuffer", (buffer: ArrayBuffer) => base64Of(new Uint8Array(buffer)), isBase64),
+  bytesType("Uint8Array", base64Of),
+  bytesType("Buffer", base64Of),
+  bytesType("ArrayBuffer", (buffer: ArrayBuffer) => base64Of(new Uint8Array(buffer))),
 ];
 
 /** The types of Temporal, which a runtime may lack, or get later from a polyfill. */
