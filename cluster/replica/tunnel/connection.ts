@@ -44,7 +44,8 @@ export class TunnelConnection implements Connection {
       if (this.#end !== undefined) return undefined;
       await this.#changed.promise;
     }
-    const chunk = this.#unread.shift()!;
+    // Return everything that has arrived, as a socket does: decrypting a chunk can take a turn of the event loop.
+    const chunk = new Uint8Array(Buffer.concat(this.#unread.splice(0)));
     this.#bytes.read += chunk.length;
     const isReportDue = this.#bytes.read - this.#bytes.reportedRead >= WINDOW_BYTES / 2;
     if (isReportDue && this.#end === undefined) this.#onPacketDue();
