@@ -15,6 +15,7 @@ export const MAIN = "main";
 export interface NodeSettings {
   readonly sharedMemory: boolean;
   readonly askTimeout: number | undefined;
+  readonly frameBytesMax: number | undefined;
   readonly sendBytesMax: number | undefined;
 }
 

@@ -15,6 +15,12 @@ export const FIRST_STARTS_MAX = 4;
 /** Bytes that may be on their way in one direction of a connection: a thousand small messages. A power of two. */
 export const BUFFER_BYTES = 65_536;
 
+/**
+ * The capacity of a ring to or from the main thread, where jobs and results travel. A busy thread moves about this much
+ * between two handlers. Rings between workers keep `BUFFER_BYTES`, because their number is quadratic. A power of two.
+ */
+export const MAIN_BUFFER_BYTES = 1_048_576;
+
 /** Reads after which timers and other connections get their turn, even if bytes keep coming. */
 export const READS_PER_TURN = 16;
 
@@ -23,12 +29,6 @@ export const READS_PER_TURN = 16;
  * the scheduler has paused then resumes before its mailbox is full, so its senders keep their credit.
  */
 export const BYTES_PER_TURN = 8_192;
-
-/**
- * Microtasks that a write waits before it resolves. A busy sender's next messages are batched meanwhile, so the other
- * thread is woken once for many of them.
- */
-export const GATHER_MICROTASKS = 64;
 
 /** Ms that a reader polls for bytes before it sleeps: about what it takes to fall asleep and be woken. */
 export const POLL_MS = 0.1;

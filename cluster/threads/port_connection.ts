@@ -4,22 +4,24 @@
  * @module
  */
 
-import type { Address, Connection } from "../../remote/mod.ts";
+import type { Address } from "../../remote/mod.ts";
+import type { FrameConnection } from "../../remote/spi.ts";
 import { CinemaError } from "../../src/spi.ts";
-import { BUFFER_BYTES, GATHER_MICROTASKS } from "./limits.ts";
+import { gather } from "./gather.ts";
+import { BUFFER_BYTES } from "./limits.ts";
 
 /** What goes over the port: bytes, the number of bytes that were read, or the end. */
 type Posted = Uint8Array | number | "closed";
 
 /** One end of a connection. */
-export class PortConnection implements Connection {
+export class PortConnection implements FrameConnection {
   readonly remote: Address;
   readonly #port: MessagePort;
   readonly #onClose: () => void;
   #chunks: Uint8Array[] = [];
   /** Bytes that may still be written. */
   #room = BUFFER_BYTES;
-  /** Bytes that were read and not reported yet. */
+  /** Bytes that were read and not reported yet. It is negative while the rest of a frame is reported in advance. */
   #taken = 0;
   #isClosed = false;
   #changed: PromiseWithResolvers<void> | undefined;
@@ -36,11 +38,14 @@ export class PortConnection implements Connection {
     while (this.#chunks.length === 0 && !this.#isClosed) await this.#change();
     const chunk = this.#chunks.shift();
     this.#taken += chunk?.length ?? 0;
-    if (this.#taken >= BUFFER_BYTES / 2) {
-      this.#post(this.#taken);
-      this.#taken = 0;
-    }
+    this.#report(this.#taken);
     return chunk;
+  }
+
+  readRest(missing: number): Promise<Uint8Array | undefined> {
+    // A busy thread would otherwise take one buffer of a large frame between two handlers.
+    this.#report(this.#taken + missing);
+    return this.read();
   }
 
   async write(bytes: Uint8Array): Promise<void> {
@@ -53,7 +58,7 @@ export class PortConnection implements Connection {
       this.#room -= chunk.length;
       this.#post(chunk);
     }
-    for (let n = 0; n < GATHER_MICROTASKS; n++) await undefined;
+    await gather();
   }
 
   close(): void {
@@ -62,6 +67,13 @@ export class PortConnection implements Connection {
     this.#chunks = [];
     this.#port.close();
     this.#onClose();
+  }
+
+  /** Lets the writer send `bytes` more, if that is worth a message. */
+  #report(bytes: number): void {
+    if (bytes < BUFFER_BYTES / 2) return;
+    this.#post(bytes);
+    this.#taken -= bytes;
   }
 
   #receive(posted: Posted): void {

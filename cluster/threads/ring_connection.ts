@@ -4,16 +4,23 @@
  * @module
  */
 
-import type { Address, Connection } from "../../remote/mod.ts";
+import type { Address } from "../../remote/mod.ts";
+import { type FrameConnection, WORD_BYTES } from "../../remote/spi.ts";
 import { CinemaError, systemClock } from "../../src/spi.ts";
-import {
-  BUFFER_BYTES,
-  BYTES_PER_TURN,
-  GATHER_MICROTASKS,
-  POLL_MS,
-  READS_PER_TURN,
-  SLEEPS_AFTER_POLL,
-} from "./limits.ts";
+import { gather } from "./gather.ts";
+import { BYTES_PER_TURN, POLL_MS, READS_PER_TURN, SLEEPS_AFTER_POLL } from "./limits.ts";
+
+/** A turn of the event loop that takes this long shows that the thread is busy, so its reader must catch up. */
+const SLOW_TURN_MS = 2;
+
+/** How long a reader catches up: enough to copy much of a ring, and too short for small messages to delay timers. */
+const CATCH_UP_MS = 1;
+
+/** From this size on, a write is aligned in {@linkcode staging} first. */
+const STAGED_BYTES_MIN = 4_096;
+
+/** Gives bytes the alignment of their place in a ring: two copies by words take a third of the time of one by bytes. */
+const staging = new Uint8Array(32_768);
 
 // The 32-bit words before the bytes of a ring. READ and WRITTEN count bytes and wrap around. They are a cache line
 // apart, because different cores write them.
@@ -23,15 +30,14 @@ const CLOSED = 2;
 const READ = 16;
 const WRITER_SLEEPS = 17;
 const HEADER_BYTES = 128;
-const RING_BYTES = HEADER_BYTES + BUFFER_BYTES;
 
-/** Allocates the memory that both ends of a new connection share. */
-export function newRings(): SharedArrayBuffer {
-  return new SharedArrayBuffer(2 * RING_BYTES);
+/** Allocates the memory that both ends of a new connection share. The `capacity` of a ring is a power of two. */
+export function newRings(capacity: number): SharedArrayBuffer {
+  return new SharedArrayBuffer(2 * (HEADER_BYTES + capacity));
 }
 
 /** One end of a connection. */
-export class RingConnection implements Connection {
+export class RingConnection implements FrameConnection {
   readonly remote: Address;
   readonly #incoming: Ring;
   readonly #outgoing: Ring;
@@ -39,6 +45,8 @@ export class RingConnection implements Connection {
   /** Bytes that the last read has returned. They are a view of the ring, so the next read frees them. */
   #lent = 0;
   #bytesInTurn = 0;
+  /** Until this time the reader does not yield. */
+  #catchesUpUntil = 0;
   #sleepsBeforePoll = SLEEPS_AFTER_POLL;
   #isClosed = false;
 
@@ -48,25 +56,30 @@ export class RingConnection implements Connection {
     { remote, isClient, onClose }: { remote: Address; isClient: boolean; onClose: () => void },
   ) {
     this.remote = remote;
-    this.#incoming = new Ring(rings, isClient ? 0 : RING_BYTES);
-    this.#outgoing = new Ring(rings, isClient ? RING_BYTES : 0);
+    this.#incoming = new Ring(rings, isClient ? 0 : rings.byteLength / 2);
+    this.#outgoing = new Ring(rings, isClient ? rings.byteLength / 2 : 0);
     this.#onClose = onClose;
   }
 
-  async read(): Promise<Uint8Array | undefined> {
+  read(): Promise<Uint8Array | undefined> {
+    return this.readRest(0);
+  }
+
+  async readRest(missing: number): Promise<Uint8Array | undefined> {
     const ring = this.#incoming;
     ring.free(this.#lent);
     this.#bytesInTurn += Math.max(this.#lent, BYTES_PER_TURN / READS_PER_TURN);
     this.#lent = 0;
     if (this.#bytesInTurn >= BYTES_PER_TURN) {
       this.#bytesInTurn = 0;
-      await systemClock.yield();
+      if (systemClock.now() >= this.#catchesUpUntil) await this.#yield();
     }
     while (!this.#isClosed) {
       // Read the flag before `used`: the other side may write its last bytes and close between the two reads.
       const { isClosed } = ring;
       if (ring.used > 0) {
-        const bytes = ring.peek(BYTES_PER_TURN - this.#bytesInTurn);
+        // The rest of a large frame is only one message, and each further read would wake the writer.
+        const bytes = ring.peek(Math.max(missing, BYTES_PER_TURN - this.#bytesInTurn));
         this.#lent = bytes.length;
         return bytes;
       }
@@ -80,10 +93,10 @@ export class RingConnection implements Connection {
     const ring = this.#outgoing;
     for (let at = 0; at < bytes.length;) {
       if (ring.isClosed) throw new CinemaError(`Cannot write to ${this.remote.hostname}: the connection is closed`);
-      if (ring.used === BUFFER_BYTES) await ring.sleep(WRITER_SLEEPS, BUFFER_BYTES);
+      if (ring.used === ring.capacity) await ring.sleep(WRITER_SLEEPS, ring.capacity);
       else at += ring.put(at === 0 ? bytes : bytes.subarray(at));
     }
-    for (let n = 0; n < GATHER_MICROTASKS; n++) await undefined;
+    await gather();
   }
 
   close(): void {
@@ -91,6 +104,13 @@ export class RingConnection implements Connection {
     this.#outgoing.close();
     this.#incoming.close();
     this.#onClose();
+  }
+
+  async #yield(): Promise<void> {
+    const since = systemClock.now();
+    await systemClock.yield();
+    const now = systemClock.now();
+    if (now - since >= SLOW_TURN_MS) this.#catchesUpUntil = now + CATCH_UP_MS;
   }
 
   /**
@@ -113,12 +133,14 @@ export class RingConnection implements Connection {
 
 /** The ring buffer for one direction of a connection. */
 class Ring {
+  readonly capacity: number;
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
 
   constructor(memory: SharedArrayBuffer, offset: number) {
+    this.capacity = memory.byteLength / 2 - HEADER_BYTES;
     this.#words = new Int32Array(memory, offset, HEADER_BYTES / 4);
-    this.#bytes = new Uint8Array(memory, offset + HEADER_BYTES, BUFFER_BYTES);
+    this.#bytes = new Uint8Array(memory, offset + HEADER_BYTES, this.capacity);
   }
 
   get used(): number {
@@ -131,9 +153,9 @@ class Ring {
 
   /** Writes as many bytes as fit in one piece, and returns their number. */
   put(bytes: Uint8Array): number {
-    const start = Atomics.load(this.#words, WRITTEN) & (BUFFER_BYTES - 1);
-    const length = Math.min(bytes.length, BUFFER_BYTES - this.used, BUFFER_BYTES - start);
-    this.#bytes.set(length === bytes.length ? bytes : bytes.subarray(0, length), start);
+    const start = Atomics.load(this.#words, WRITTEN) & (this.capacity - 1);
+    const length = Math.min(bytes.length, this.capacity - this.used, this.capacity - start);
+    this.#copy(length === bytes.length ? bytes : bytes.subarray(0, length), start);
     Atomics.add(this.#words, WRITTEN, length);
     this.#wake(READER_SLEEPS);
     return length;
@@ -141,7 +163,7 @@ class Ring {
 
   /** Returns a view of up to `lengthMax` contiguous unread bytes, which is valid until they are freed. */
   peek(lengthMax: number): Uint8Array {
-    const start = Atomics.load(this.#words, READ) & (BUFFER_BYTES - 1);
+    const start = Atomics.load(this.#words, READ) & (this.capacity - 1);
     return this.#bytes.subarray(start, start + Math.min(this.used, lengthMax));
   }
 
@@ -167,6 +189,17 @@ class Ring {
     for (const flag of [READER_SLEEPS, WRITER_SLEEPS]) {
       Atomics.store(this.#words, flag, 0);
       Atomics.notify(this.#words, flag);
+    }
+  }
+
+  #copy(bytes: Uint8Array, start: number): void {
+    if (bytes.length < STAGED_BYTES_MIN) return this.#bytes.set(bytes, start);
+    const offset = start % WORD_BYTES;
+    const step = staging.length - WORD_BYTES;
+    for (let at = 0; at < bytes.length; at += step) {
+      const piece = bytes.subarray(at, at + step);
+      staging.set(piece, offset);
+      this.#bytes.set(staging.subarray(offset, offset + piece.length), start + at);
     }
   }
 

@@ -36,6 +36,7 @@ export class ThreadNode {
       fetchRetryMs: FETCH_RETRY_MS,
       hasTimeouts: false,
       ...settings.askTimeout === undefined ? {} : { askTimeout: settings.askTimeout },
+      ...settings.frameBytesMax === undefined ? {} : { frameBytesMax: settings.frameBytesMax },
       ...settings.sendBytesMax === undefined ? {} : { sendBytesMax: settings.sendBytesMax },
     };
     this.node = new ClusterNode(id, `${id}:1`, options);

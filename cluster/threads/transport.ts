@@ -8,6 +8,8 @@
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "../../remote/mod.ts";
 import { AcceptQueue } from "../../remote/spi.ts";
 import { CinemaError, onAbort } from "../../src/spi.ts";
+import { MAIN } from "./control.ts";
+import { BUFFER_BYTES, MAIN_BUFFER_BYTES } from "./limits.ts";
 import { PortConnection } from "./port_connection.ts";
 import { newRings, RingConnection } from "./ring_connection.ts";
 
@@ -57,7 +59,7 @@ export class ThreadTransport implements Transport {
   async connect(address: Address, { signal }: TransportConnectOptions = {}): Promise<Connection> {
     signal?.throwIfAborted();
     const { hostname: to, port } = address;
-    const [own, wire] = this.#newWires();
+    const [own, wire] = this.#newWires(to);
     const connection = this.#open(own, address, true);
     const attempt = ++this.#lastAttempt;
     const { promise: isAccepted, resolve: settle } = Promise.withResolvers<boolean>();
@@ -104,9 +106,9 @@ export class ThreadTransport implements Transport {
     for (const connection of this.#connections) if (connection.remote.hostname === thread) connection.close();
   }
 
-  #newWires(): [own: Wire, other: Wire] {
+  #newWires(to: string): [own: Wire, other: Wire] {
     if (this.#isShared) {
-      const rings = newRings();
+      const rings = newRings(this.#id === MAIN || to === MAIN ? MAIN_BUFFER_BYTES : BUFFER_BYTES);
       return [rings, rings];
     }
     // deno-lint-ignore cinema/pure-core -- It carries bytes, and is no timer.
