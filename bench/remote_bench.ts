@@ -17,8 +17,6 @@ const PIPELINED_ASKS = times(50_000, 100);
 const TELLS = times(200_000);
 const AT_A_TIME = 100;
 const BYTES = 64;
-const LARGE_ASKS = times(200);
-const LARGE_BYTES = 1_000_000;
 
 const body = new Uint8Array(BYTES);
 const frame = new Uint8Array(BYTES + 4);
@@ -44,7 +42,6 @@ async function measure(): Promise<void> {
     compareAsks(client, raw, how);
     comparePipelined(client, raw, how);
     compareTells(client, raw, how);
-    compareLarge(client, raw, how);
   }
 }
 
@@ -131,28 +128,6 @@ function compareTells(client: RemoteClient, raw: Deno.TcpConn, how: string): voi
       const before = await handledSoFar();
       for (let i = 0; i < TELLS; i++) await counter.doSend({ type: "tick", body });
       expectHandled(await handledSoFar() - before, TELLS);
-    },
-  });
-}
-
-function compareLarge(client: RemoteClient, raw: Deno.TcpConn, how: string): void {
-  const counter = client.remoteAddr("counter", CounterProtocol);
-  const large = new Uint8Array(LARGE_BYTES);
-  compare({
-    name: `remote ask: one after the other, 1 MB each way${how} (floor: a raw TCP copy there and back)`,
-    operations: LARGE_ASKS,
-    unit: `asks of 1 MB${lastWordOf(how)}`,
-    floor: async () => {
-      for (let i = 0; i < LARGE_ASKS; i++) {
-        const back = readBack(raw, LARGE_BYTES);
-        for (let sent = 0; sent < LARGE_BYTES;) sent += await raw.write(large.subarray(sent));
-        await back;
-      }
-    },
-    cinema: async () => {
-      for (let i = 0; i < LARGE_ASKS; i++) {
-        expectHandled((await counter.send({ type: "ping", body: large })).body.length, LARGE_BYTES);
-      }
     },
   });
 }

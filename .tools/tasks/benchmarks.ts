@@ -109,6 +109,11 @@ export const BENCHMARKS: Choices = {
     description: "Threads beside two processes and bare wires, and what a thread costs to start, in a minute",
     commands: ["run --allow-read --allow-net --allow-run bench/threads/main.ts"],
   },
+  "payloads": {
+    description:
+      "Objects, strings and bytes between processes and threads, beside fetch, gRPC, Cap'n Web and Piscina; in three minutes",
+    commands: ["run --quiet --allow-all bench/payloads/main.ts"],
+  },
   "web": {
     description: "A gateway beside bare WebSockets with 1,000 readers, and what idle keys cost, in a minute",
     commands: ["run --allow-net --allow-run --allow-read --allow-write bench/web/main.ts"],

@@ -1,0 +1,87 @@
+/**
+ * Starts the processes of one contender, and measures its batches.
+ *
+ * @module
+ */
+
+import type { Project } from "../../tests/runtimes/project.ts";
+import { linesOf } from "../peers/lines.ts";
+import type { Setup } from "./contender.ts";
+
+/** A process that takes longer to start, or for one batch, is ended. A batch normally takes under a second. */
+const ANSWER_LIMIT_MS = 20_000;
+
+/** A folder that has the packages, and the runtime to use there. */
+type Installation = Pick<Project, "runtime" | "folder" | "env">;
+
+/** A running `side.ts`. */
+class Side implements AsyncDisposable {
+  readonly #overdue: AbortController = new AbortController();
+  readonly #child: Deno.ChildProcess;
+  readonly #input: WritableStreamDefaultWriter<Uint8Array>;
+  readonly #output: AsyncIterator<string>;
+
+  constructor({ runtime, folder, env }: Installation, setup: Setup) {
+    const [program, ...flags] = runtime.run.split(" ");
+    this.#child = new Deno.Command(program!, {
+      args: [...flags, "side.ts"],
+      cwd: folder,
+      env: { ...env, PAYLOADS_SETUP: JSON.stringify(setup) },
+      stdin: "piped",
+      stdout: "piped",
+      signal: this.#overdue.signal,
+    }).spawn();
+    this.#input = this.#child.stdin.getWriter();
+    this.#output = linesOf(this.#child.stdout)[Symbol.asyncIterator]();
+  }
+
+  /** The next answer. It is `NaN` if the process has ended, or cannot send the value. */
+  async answer(): Promise<number> {
+    const timer = setTimeout(() => {
+      console.error(`A contender has not answered within ${ANSWER_LIMIT_MS} ms, and is ended`);
+      this.#overdue.abort();
+    }, ANSWER_LIMIT_MS);
+    const { done, value } = await this.#output.next();
+    clearTimeout(timer);
+    return done ? NaN : JSON.parse(value) ?? NaN;
+  }
+
+  async ask(request: object = {}): Promise<number> {
+    await Promise.allSettled([this.#input.write(new TextEncoder().encode(`${JSON.stringify(request)}\n`))]);
+    return await this.answer();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.allSettled([this.#input.close()]);
+    await this.#child.status;
+  }
+}
+
+/** The client of a contender, and its server if it has one. */
+export interface Pair extends AsyncDisposable {
+  /** Returns the CPU time of one call in µs, of both sides together; `NaN` if the calls fail. */
+  measure(row: string, calls: number): Promise<number>;
+}
+
+/** Starts a contender in a project that has its packages. */
+export async function startPair(
+  project: Installation,
+  setup: Pick<Setup, "contender" | "tls">,
+  hasServer: boolean,
+): Promise<Pair> {
+  const server = hasServer ? new Side(project, { ...setup, role: "server", port: 0 }) : undefined;
+  const client = new Side(project, { ...setup, role: "client", port: await server?.answer() ?? 0 });
+  await client.answer();
+  return {
+    async measure(row, calls) {
+      const before = await server?.ask() ?? 0;
+      const ofClient = await client.ask({ row, calls });
+      const after = await server?.ask() ?? 0;
+      return (ofClient + after - before) / calls;
+    },
+    async [Symbol.asyncDispose]() {
+      await client[Symbol.asyncDispose]();
+      await server?.[Symbol.asyncDispose]();
+    },
+  };
+}
