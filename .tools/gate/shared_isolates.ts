@@ -37,6 +37,7 @@ const EXAMPLES = [
   "queens",
   "remote_calculator",
   "signup",
+  "upload",
 ];
 
 /**

@@ -28,6 +28,7 @@ const SCENES: readonly Scene[] = [
     programs: { "cluster_pingpong/server.ts": "client.ts 9002", "cluster_pingpong/client.ts": "pong: 3" },
     ports: [9002],
   },
+  { programs: { "upload/worker.ts": "web.ts 9003", "upload/web.ts": "Try: curl" }, ports: [9003] },
   { programs: { "observer/main.ts": "Look at" }, ports: [8000] },
   { programs: { "shop/main.ts": "Try: curl" }, ports: [8000] },
   { programs: { "signup/main.ts": "curl -X POST" }, ports: [8000] },
