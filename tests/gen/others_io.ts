@@ -30,4 +30,5 @@ await import("../security/tls_options_test.ts");
 await import("../tasks_test.ts");
 await import("../tidy/ci_test.ts");
 await import("../tidy/tidy_test.ts");
+await import("../transparency/real_test.ts");
 await import("../values/client_errors_test.ts");

@@ -135,6 +135,46 @@ async function visit(world: HealthyWorld): Promise<void> {
   await world.finish([world.leave(visitor)]);
 }
 
+/** Streams flow between all hosts, beside small notes. Some fail, some are cancelled, and some asks time out. */
+async function streams(world: HealthyWorld): Promise<void> {
+  const { random, hosts, notebooks, traffic } = world;
+  const work = times(40, async () => {
+    const from = random.pick(hosts);
+    await new Promise<void>((resolve) => from.clock.schedule(random.below(2_000), resolve));
+    await Promise.all([traffic.stream(from.system, world.depot(from)), world.send(from, random.pick(notebooks))]);
+  });
+  await finishWithPauses(world, work);
+}
+
+/** Bosses get the addresses of workers by way of a third host, and watch them until they have sent their results. */
+async function sentAddresses(world: HealthyWorld): Promise<void> {
+  const work = times(30, () => {
+    const from = world.random.pick(world.hosts);
+    return world.traffic.job(from.system, { home: world.depot(from), broker: world.depot(from) });
+  });
+  await finishWithPauses(world, work);
+}
+
+/** A node leaves amid its streams and workers. Only those may be cut off, and not the streams between the others. */
+async function hastyVisit(world: HealthyWorld): Promise<void> {
+  const { random, traffic } = world;
+  const residents = [...world.hosts];
+  const visitor = await world.join({ isLasting: false });
+  await world.sim.advance(5_000);
+  const work = times(8, () => {
+    const from = random.pick(residents);
+    const neighbour = world.depot(from, random.pick(residents));
+    return [
+      traffic.stream(from.system, neighbour),
+      traffic.stream(from.system, world.depot(from, visitor), { mayBeCut: true }),
+      traffic.stream(visitor.system, world.depot(visitor, from), { mayBeCut: true }),
+      traffic.job(from.system, { home: world.depot(from, visitor), broker: neighbour, mayBeCut: true }),
+    ];
+  });
+  await world.sim.advance(world.between(10, 2_000));
+  await world.finish([...work.flat(), world.leave(visitor)]);
+}
+
 /** Actors register on one host, get a note from another, and end. */
 export async function guests(world: HealthyWorld, count = 200): Promise<void> {
   const [home, from] = [world.hosts.at(-1)!, world.random.pick(world.hosts.slice(0, -1))];
@@ -185,4 +225,7 @@ export const EPISODES: readonly ((world: HealthyWorld) => Promise<void>)[] = [
   visit,
   rebalancing,
   guests,
+  streams,
+  sentAddresses,
+  hastyVisit,
 ];

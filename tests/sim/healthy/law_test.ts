@@ -1,8 +1,9 @@
 // Needs its own isolate: it measures the heap.
 
 // While all nodes are alive and within the documented limits, no connection drops, no node is declared down, no message
-// is lost or reordered, and the tables of names empty again. The seed chooses the number of nodes, the delay and
-// bandwidth of each link, the order of the loads, the sizes of the messages, and the pauses.
+// is lost or reordered, every stream ends as its source or its reader chose, a watcher gets an actor's results before
+// its end, and the tables of names empty again. The seed chooses the number of nodes, the delay and bandwidth of each
+// link, the order of the loads, the sizes of the messages and chunks, and the pauses.
 
 import { assertEquals, assertLess } from "@std/assert";
 import { setFlagsFromString } from "node:v8";

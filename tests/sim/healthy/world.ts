@@ -10,6 +10,7 @@ import { protocol } from "../../../remote/mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
 import type { Clock } from "../../../src/spi.ts";
 import type { Seeded } from "../../support/seeded.ts";
+import { type DepotRef, Depots, RandomTraffic } from "../random_traffic.ts";
 import { watchedTransport } from "./watched_transport.ts";
 
 /** The only message. Its `sequence` must rise within its `stream`, which is one sender's notes to one actor. */
@@ -93,6 +94,8 @@ export class HealthyWorld {
   readonly hosts: Host[] = [];
   /** The names of the lasting actors. */
   readonly notebooks: string[] = [];
+  /** The streams and the sent addresses. */
+  readonly traffic: RandomTraffic;
   readonly #store = new MemoryStore({ shards: 8 });
   readonly #breaches: string[] = [];
   readonly #unhandled: Set<string> = new Set();
@@ -103,6 +106,7 @@ export class HealthyWorld {
     this.sim = new Simulation({ seed: random.below(2 ** 31) });
     this.random = random;
     this.isDurable = isDurable;
+    this.traffic = new RandomTraffic(random, (what) => this.#breach(what));
   }
 
   /** A number between two bounds, where each order of magnitude is equally likely. */
@@ -156,6 +160,11 @@ export class HealthyWorld {
     return addr;
   }
 
+  /** The address at which `from` reaches the depot of `to`, by default of a random host. */
+  depot(from: Host, to: Host = this.random.pick(this.hosts)): DepotRef {
+    return new ClusterClient(from.node).remoteAddr(`depot of ${to.name}`, Depots);
+  }
+
   /** Sends a note to a notebook or a guest. Resolves when a tell is sent, or when an ask has ended. */
   async send(from: Host, to: string, options: NoteOptions = {}): Promise<void> {
     const { bytes = 0, replyBytes = 0, computeMs = 0, isTell = false, timeout = PATIENCE_MS } = options;
@@ -181,14 +190,18 @@ export class HealthyWorld {
     await this.sim.run(Promise.all(work), 2 * PATIENCE_MS);
   }
 
-  /** Waits until every note that did not fail has been handled, and throws if the law was broken so far. */
+  /** Waits until every note, stream and job that did not fail has ended, and throws if the law was broken so far. */
   async check(): Promise<void> {
     const deadline = this.sim.now + PATIENCE_MS;
     await this.sim.until(
-      () => this.#unhandled.size === 0 || this.#breaches.length > 0 || this.sim.now >= deadline,
+      () =>
+        (this.#unhandled.size === 0 && this.traffic.unfinished.length === 0) || this.#breaches.length > 0 ||
+        this.sim.now >= deadline,
       2 * PATIENCE_MS,
     );
-    if (this.sim.now >= deadline) this.#breach(`these notes were lost: ${[...this.#unhandled].join(", ")}`);
+    if (this.sim.now >= deadline) {
+      this.#breach(`these never ended: ${JSON.stringify([...this.#unhandled, ...this.traffic.unfinished])}`);
+    }
     if (this.#breaches.length > 0) this.sim.fail(this.#breaches.slice(0, 5).join("\n"));
   }
 
@@ -205,6 +218,7 @@ export class HealthyWorld {
     const system = new ActorSystem(process);
     const node = new ClusterNode(name, process.addr, { ...process, transport });
     this.#watch(node).catch((error) => this.#breach(`the events of ${name} failed: ${error}`));
+    this.traffic.serve(`depot of ${name}`, system, node);
     await node.join(this.hosts.slice(0, 1).map((seed) => seed.node.addr));
     const entities = this.isDurable
       ? await Entities.open(system, { store: process.reach(this.#store), node })

@@ -1,0 +1,40 @@
+// The law in real time: in threads, between processes, and on each kind of connection.
+
+import { ActorSystem } from "@cinema/cinema";
+import { Threads } from "@cinema/cinema/threads";
+import { assertEquals } from "@std/assert";
+import { deadline } from "@std/async";
+import { Authority } from "../support/certificates.ts";
+import { HANG_MS } from "../support/patience.ts";
+import { needs } from "../support/permissions.ts";
+import { Program, runProgram } from "../support/program.ts";
+import { recordLog } from "../support/recorded_log.ts";
+import { assertLaw } from "./law.ts";
+import { assertLawOver } from "./over_connection.ts";
+import { remoteStages, serve } from "./stage.ts";
+import { Hosts } from "./thread.ts";
+
+needs("net", "read", "run");
+
+Deno.test("the programs observe what they should in threads", async () => {
+  using _ = recordLog();
+  await using system = new ActorSystem();
+  await using threads = await Threads.start(Hosts, { count: 2, askTimeout: HANG_MS });
+  serve(system, threads.node, []);
+  await assertLaw(remoteStages("node", system, threads.client), (running) => deadline(running, HANG_MS));
+});
+
+Deno.test("the programs observe what they should between two processes with --allow-net alone", async () => {
+  await using server = new Program("--allow-net", "tests/transparency/server.ts");
+  const result = await runProgram("--allow-net", "tests/transparency/client.ts", await server.until("127.0.0.1:"));
+  assertEquals(result, { code: 0, stdout: "The law holds\n", stderr: "" });
+});
+
+Deno.test("the programs observe what they should with a key", async () => {
+  await assertLawOver("127.0.0.1", { key: crypto.randomUUID().repeat(2) });
+});
+
+Deno.test("the programs observe what they should over TLS", async () => {
+  const authority = await Authority.create("authority");
+  await assertLawOver("127.0.0.1", { tls: { ...await authority.issue("node"), ca: authority.cert } });
+});
