@@ -3,15 +3,13 @@
  * @module
  */
 
-import type { ClientEvent } from "../../remote/mod.ts";
-import { Addresses, awaitLastTells, contextsOf, flushTells, reportingOutbox, routesOf } from "../../remote/spi.ts";
-import { type Clock, Delay, type Events, type Random } from "../../src/spi.ts";
+import { Addresses, contextsOf, flushTells, LastTells, routesOf } from "../../remote/spi.ts";
+import { type Clock, Delay, type Random } from "../../src/spi.ts";
 import { isAlive, type MemberRecord } from "../membership/member.ts";
 import type { ActorConnections } from "./actor_connections.ts";
 import type { NodeStateMachine } from "./core.ts";
 import { formatUid } from "./endpoint.ts";
-import type { ClusterEvent } from "./events.ts";
-import type { ClusterAddrHost } from "./following_addr.ts";
+import type { Locator } from "./locator.ts";
 import type { OwnActors } from "./own_actors.ts";
 
 /** How long a leave waits for a peer to confirm the last tells. */
@@ -27,17 +25,18 @@ export async function flushBeforeLeave(connections: ActorConnections, clock: Clo
 
 /** Creates the addresses of a node. They lead only to members, so no message makes it dial another host. */
 export function addressesOf(
-  { core, own, locator: host }: { core: NodeStateMachine; own: OwnActors; locator: ClusterAddrHost },
+  { core, own, locator }: { core: NodeStateMachine; own: OwnActors; locator: Locator },
   connections: ActorConnections,
-  { clock, random, events }: { clock: Clock; random: Random; events: Events<ClusterEvent> },
+  random: Random,
 ): Addresses {
   const introduced = new WeakSet<MemberRecord>();
+  const lastTells = new LastTells();
+  const actorNamed = (name: string) => addresses.refOf(name) ?? routesOf(own.router).refOf(name);
   const addresses: Addresses = new Addresses({
-    clock,
     random,
     self: () => ({ node: core.self.id, uid: formatUid(core.self.uid) }),
     reach: ({ node, uid }) => {
-      const member = host.hasLeft ? undefined : core.member(node);
+      const member = locator.hasLeft ? undefined : core.member(node);
       const isUp = member && isAlive(member) && formatUid(member.uid) === uid;
       return isUp ? contextsOf(connections.to(member))[0] : undefined;
     },
@@ -49,12 +48,8 @@ export function addressesOf(
       core.recentChanges.add(node);
     },
     lastTells: (client, watcher) =>
-      awaitLastTells(
-        client,
-        (name) => !!watcher && watcher === (addresses.refOf(name) ?? routesOf(own.router).refOf(name)),
-      ),
-    // It emits only dead letters, which both kinds of events have.
-    outbox: reportingOutbox({ clock, losses: host.losses, events: events as unknown as Events<ClientEvent> }),
+      lastTells.from(client, (name) => watcher !== undefined && watcher === actorNamed(name)),
+    deadLetters: locator.deadLetters,
   });
   return addresses;
 }

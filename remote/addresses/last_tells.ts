@@ -1,10 +1,19 @@
 /**
- * Keeps the end of an actor behind its last tells, which travel on other connections than the notice. The node that
- * got the notice asks the owner to flush. No timer is needed, and a full mailbox delays only its own actor's notices.
+ * Keeps the end of an actor behind its last tells. The notice of the end travels on the holder's connection to the
+ * owner, but the tells on the owner's connections to the holder. So a holder that got a notice asks the owner to flush:
+ *
+ * 1. The owner pings the holder on each busy connection. The answer shows that the tells written before have arrived,
+ *    and follows all credit that is due.
+ * 2. The owner repeats that while waiting tells move. Those that remain wait for a full mailbox, so it replies with
+ *    the names of their actors.
+ * 3. A watcher with one of these names asks again, and the owner replies when the tells to that name have arrived.
+ *
+ * No timer is needed, and a full mailbox delays only the notices of its own actor.
  * @module
  */
 
 import type { AnyMessage } from "../../mod.ts";
+import { type PendingSend, PendingTell } from "../client/pending.ts";
 import { ClientAddr, type ClientContext } from "../client/remote_addr.ts";
 import { codecsOfMethods } from "../protocol.ts";
 import type { Service } from "../server/service.ts";
@@ -14,16 +23,38 @@ export const FLUSH_SERVICE = "\u2063flush";
 
 const CODECS = codecsOfMethods(["flush", "ping"]);
 
-/** The open flushes of each client, by the name that they wait for. Later callers share the next one. */
-const flushes: WeakMap<ClientContext, Map<string, { reply: Promise<string[]>; next?: Promise<string[]> }>> =
-  new WeakMap();
+/** The name in a flush that waits for no full mailbox. */
+const NO_NAME = "";
 
-/**
- * Waits until the tells that the peer has sent so far have arrived, or a connection has failed. Tells that a full
- * mailbox holds back count only if they are for the watcher.
- */
-export async function awaitLastTells(client: ClientContext, isWatcher: (name: string) => boolean): Promise<void> {
-  for (const name of (await flush(client, "")).filter(isWatcher)) await flush(client, name);
+interface OpenFlush {
+  readonly reply: Promise<string[]>;
+  /** The open flush may have begun before a later caller's tells, so all later callers share the next one. */
+  next?: Promise<string[]>;
+}
+
+/** The holder's side: the flushes that a node asks of its peers. */
+export class LastTells {
+  /** For each peer, by the name that the flush waits for. */
+  readonly #open: WeakMap<ClientContext, Map<string, OpenFlush>> = new WeakMap();
+
+  /**
+   * Waits until the tells that a peer has sent so far have arrived, or a connection has failed. Tells that a full
+   * mailbox holds back count only if they are for the watcher.
+   */
+  async from(client: ClientContext, isWatcher: (name: string) => boolean): Promise<void> {
+    const full = await this.#flush(client, NO_NAME);
+    for (const name of full.filter(isWatcher)) await this.#flush(client, name);
+  }
+
+  #flush(client: ClientContext, name: string): Promise<string[]> {
+    const open = this.#open.get(client) ?? new Map<string, OpenFlush>();
+    this.#open.set(client, open);
+    const known = open.get(name);
+    if (known !== undefined) return known.next ??= known.reply.then(() => this.#flush(client, name));
+    const reply = askPeer(client, "flush", name).finally(() => open.delete(name));
+    open.set(name, { reply });
+    return reply;
+  }
 }
 
 /** Answers the flushes and pings of other nodes. */
@@ -38,34 +69,37 @@ export function flushService(clientsOf: (node: string) => ClientContext[]): Serv
   };
 }
 
-/** Waits until the tells so far have arrived. Returns the names with a full mailbox, but waits for that of `name`. */
-export async function flushTells(clients: ClientContext[], name?: string): Promise<string[]> {
-  let waiting = clients.flatMap(({ outbox }) => outbox.waitingTells());
+/**
+ * The owner's side: waits until its tells to one peer have arrived. Returns the names with a full mailbox, but waits
+ * for that of `name`.
+ */
+export async function flushTells(clients: ClientContext[], name: string = NO_NAME): Promise<string[]> {
+  let waiting = clients.flatMap(waitingTells);
   for (const tell of waiting) {
     const { target } = tell.outgoing;
-    if (target.name === name) await target.outbox.when(() => tell.isDone);
+    if (target.name === name) await target.outbox.waiters.until(() => tell.isDone);
   }
-  // The answer to a ping follows all credit that is due. So a round that moves no tell leaves only full mailboxes.
-  for (let before = Infinity; waiting.length < before; waiting = waiting.filter((tell) => !tell.isDone)) {
+  let before: number;
+  do {
     before = waiting.length;
-    await Promise.all(clients.filter(({ outbox }) => !outbox.isIdle).map((client) => ask(client, "ping", "")));
-  }
+    // A peer of an earlier release holds no address, and would report the ping as a dead letter.
+    const busy = clients.filter(({ outbox }) => !outbox.isIdle && outbox.streams?.takesReferences !== false);
+    await Promise.all(busy.map((client) => askPeer(client, "ping", NO_NAME)));
+    waiting = waiting.filter((tell) => !tell.isDone);
+  } while (waiting.length < before);
   return [...new Set(waiting.map((tell) => tell.outgoing.target.name))];
 }
 
-function flush(client: ClientContext, name: string): Promise<string[]> {
-  const open = flushes.get(client) ?? new Map();
-  flushes.set(client, open);
-  const known = open.get(name);
-  if (known !== undefined) return known.next ??= known.reply.then(() => flush(client, name));
-  const reply = ask(client, "flush", name).finally(() => open.delete(name));
-  open.set(name, { reply });
-  return reply;
+/** The tells to actors that wait for credit or for a connection. */
+function waitingTells({ outbox }: ClientContext): PendingSend[] {
+  const waiting = [...outbox.stalled].flatMap((target) => target.isService ? [] : [...target.queued]);
+  return waiting.filter((pending) => pending instanceof PendingTell);
 }
 
-function ask(client: ClientContext, type: string, key: string): Promise<string[]> {
+/** Never rejects, because the end of an actor must be reported even if its order is lost. */
+function askPeer(client: ClientContext, type: "flush" | "ping", name: string): Promise<string[]> {
   const target = client.outbox.target(FLUSH_SERVICE, FLUSH_SERVICE);
-  const addr = new ClientAddr({ ...client, instrument: undefined }, target, CODECS, key);
-  const reply = addr.send({ type } as AnyMessage, key === "" ? {} : { timeout: Infinity });
+  const addr = new ClientAddr({ ...client, instrument: undefined }, target, CODECS, name);
+  const reply = addr.send({ type } as AnyMessage, name === NO_NAME ? {} : { timeout: Infinity });
   return reply.then((names) => Array.isArray(names) ? names : [], () => []);
 }

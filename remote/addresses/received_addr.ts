@@ -13,10 +13,11 @@ import {
   type Terminated,
   type TrySendResult,
 } from "../../mod.ts";
-import { Delay, noteSend, type RemoteWatch, setWatchable, showAs, typeOf } from "../../src/spi.ts";
+import { checkTimeout, noteSend, type RemoteWatch, setWatchable, showAs, typeOf } from "../../src/spi.ts";
+import { askerOf } from "../client/dead_letters.ts";
 import { ClientAddr, type ClientContext } from "../client/remote_addr.ts";
+import type { RemoteTarget } from "../client/target.ts";
 import { writableTo } from "../client/writable.ts";
-import { WINDOW_MESSAGES } from "../limits.ts";
 import { codecsOfMethods } from "../protocol.ts";
 import type { AddressHost } from "./addresses.ts";
 import { WATCH_TYPE } from "./watches.ts";
@@ -31,9 +32,6 @@ export interface SentAddress {
   /** The actor's id there. */
   readonly path: string;
 }
-
-/** How often `ready` looks for room. */
-const POLL_MS = 5;
 
 type Ended = (reason: StopReason) => void;
 
@@ -51,7 +49,9 @@ export class ReceivedAddr {
   /** Never `"node-down"`, because the node may come back. */
   #reason: StopReason | undefined;
   #closed: Promise<Terminated> | undefined;
-  #wasFull = false;
+  /** The target whose credit `ready` waits for. */
+  #awaited: RemoteTarget | undefined;
+  #ready: Promise<void> | undefined;
 
   constructor(host: AddressHost, tag: SentAddress, reason: StopReason | undefined) {
     this.id = `${tag.path}@${tag.node}`;
@@ -78,61 +78,86 @@ export class ReceivedAddr {
   }
 
   get "~load"(): number {
-    return this.#reach()?.outbox.target(this.#tag.token, this.id).load ?? Infinity;
+    return this.#target?.load ?? Infinity;
   }
 
   get desiredSize(): number | null {
-    return this.isAlive ? WINDOW_MESSAGES - this["~load"] : null;
+    const target = this.#target?.order.current;
+    return target?.outbox.creditOf(target) ?? null;
   }
 
   get ready(): Promise<void> {
-    if (!this.#wasFull && (this.desiredSize ?? 1) > 0) return Promise.resolve();
-    this.#wasFull = false;
-    return new Delay(this.#host.clock, POLL_MS).over.then(() => this.ready);
+    return this.#isFull ? this.#ready ??= this.#waitForCredit() : Promise.resolve();
   }
 
   send(msg: AnyMessage, options: SendOptions = {}): Promise<unknown> {
-    return this.#addrFor(msg)?.send(msg, options) ??
-      this.#host.outbox.ask(this.#closedError(msg), options, { message: msg, isRaw: false });
+    const addr = this.#addrFor(msg);
+    if (addr !== undefined) return addr.send(msg, options);
+    return this.#host.deadLetters.rejectAsk(msg, this.#closedError(msg), askerOf(options.signal));
   }
 
   doSend(msg: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    const sending = this.#addrFor(msg)?.doSend(msg, options);
-    if (sending === undefined) this.#host.outbox.dropTell(this, msg, "not-delivered", this.#closedError(msg));
-    return sending ?? Promise.resolve("closed");
+    const addr = this.#addrFor(msg);
+    if (addr !== undefined) return addr.doSend(msg, options);
+    checkTimeout(options?.timeout);
+    this.#host.deadLetters.dropTell(this, msg, "not-delivered", this.#closedError(msg));
+    return Promise.resolve("closed");
   }
 
   trySend(msg: AnyMessage): TrySendResult {
-    const result = this.#addrFor(msg)?.trySend(msg) ?? "closed";
-    this.#wasFull = result === "full";
-    return result;
+    return this.#addrFor(msg)?.trySend(msg) ?? "closed";
   }
 
   writable(): WritableStream<AnyMessage> {
-    return writableTo(this);
+    return writableTo(this, () => this.#whyClosed());
   }
 
   toString(): string {
     return this.id;
   }
 
+  get #target(): RemoteTarget | undefined {
+    return this.#reach()?.outbox.target(this.#tag.token, this.id);
+  }
+
+  get #isFull(): boolean {
+    const { desiredSize } = this;
+    return desiredSize !== null && desiredSize <= 0;
+  }
+
+  async #waitForCredit(): Promise<void> {
+    do {
+      this.#awaited = this.#target!.order.current;
+      await this.#awaited.outbox.waiters.forCredit(this.#tag.token);
+    } while (this.#isFull);
+    this.#awaited = undefined;
+    this.#ready = undefined;
+  }
+
+  /** Returns the connection to the actor, unless that has ended or is unreachable. */
   #reach(): ClientContext | undefined {
-    if (this.#client !== undefined || this.#reason !== undefined) return this.#client;
-    const client = this.#client = this.#host.reach?.(this.#tag);
-    client?.watches.add(this.#tag.token, (reason) => {
-      if (reason !== "node-down") {
-        this.#reason = reason;
-        if (this.#byType.size > 0) this.#answered = client.outbox.target(this.#tag.token, this.id).whenAnswered();
-      }
-      this.#client = undefined;
-      this.#byType.clear();
-      for (const ended of this.#watchers) ended(reason);
-      this.#watchers.clear();
-    });
-    return client;
+    if (this.#client === undefined && this.#reason === undefined) {
+      this.#client = this.#host.reach?.(this.#tag);
+      this.#client?.watches.add(this.#tag.token, (reason) => this.#ended(reason));
+    }
+    return this.#client;
+  }
+
+  #ended(reason: StopReason): void {
+    const used = this.#byType.size > 0 ? this.#target : undefined;
+    this.#client = undefined;
+    this.#byType.clear();
+    if (reason !== "node-down") {
+      this.#reason = reason;
+      this.#answered = used?.end(({ outgoing }) => this.#closedError(outgoing.message));
+    }
+    this.#awaited?.outbox.waiters.wake(this.#tag.token);
+    for (const ended of this.#watchers) ended(reason);
+    this.#watchers.clear();
   }
 
   #addrFor(message: AnyMessage): ClientAddr | undefined {
+    noteSend();
     const client = this.#reach();
     const type = typeOf(message);
     let addr = this.#byType.get(type);
@@ -142,11 +167,12 @@ export class ReceivedAddr {
     return addr;
   }
 
+  /** The watcher hears of the end after the actor's replies and its last tells. */
   #watch(ended: Ended, watcher?: object): RemoteWatch {
     let isWanted = true;
     const notify = async (reason: StopReason) => {
       await this.#answered;
-      const isFar = reason !== "node-down" && this.#tag.uid !== this.#host.self?.().uid;
+      const isFar = reason !== "node-down" && this.#tag.node !== this.#host.self?.().node;
       const client = isFar ? this.#host.reach?.(this.#tag) : undefined;
       if (client !== undefined) await this.#host.lastTells?.(client, watcher);
       if (isWanted) ended(reason);
@@ -162,14 +188,16 @@ export class ReceivedAddr {
   }
 
   #closedError(message: AnyMessage): MailboxClosedError {
-    noteSend();
     const about = { target: this.id, messageType: typeOf(message) };
+    return new MailboxClosedError(`Cannot send "${about.messageType}" to ${this.id}: ${this.#whyClosed()}`, about);
+  }
+
+  #whyClosed(): string {
+    if (this.#reason !== undefined) return "the actor has ended";
+    if (this.#host.reach === undefined) return "a server reaches only its own actors; use a cluster";
     const server = this.#host.server?.() ?? this.#tag.node;
-    const where = server === this.#tag.node
-      ? "its process is unreachable or has ended"
-      : `this client reaches only the actors of its server, which is ${server}`;
-    const why = this.#reason === undefined ? where : "the actor has ended";
-    return new MailboxClosedError(`Cannot send "${about.messageType}" to ${this.id}: ${why}`, about);
+    if (server === this.#tag.node) return "its process is unreachable or has ended";
+    return `this client reaches only the actors of its server, which is ${server}`;
   }
 }
 

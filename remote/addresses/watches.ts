@@ -9,12 +9,10 @@ import type { Link } from "../link.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
 import type { Addresses } from "./addresses.ts";
 
-/** Begins each token. The invisible character avoids clashes with users' names. */
-export const TOKEN_PREFIX = "\u2063#";
-
 /** The message type of a subscription and of its notice. The target is the token, and the notice's key the reason. */
 export const WATCH_TYPE = "\u2063watch";
 
+/** Sends a subscription, or with a reason, its notice. */
 function say(link: Link | undefined, token: string, reason = ""): void {
   if (link === undefined || link.isClosed) return;
   link.writer.append({ messageType: WATCH_TYPE, targetActor: token, key: reason });
@@ -33,6 +31,7 @@ export class ClientWatches {
     say(this.#link, token);
   }
 
+  /** Repeats the subscriptions, or ends them if the server has restarted. */
   connected(link: Link, uid: string | undefined): void {
     const hasRestarted = uid !== (this.uid ?? uid);
     this.uid = uid;
@@ -64,6 +63,7 @@ export class ServerWatches {
     this.#link = link;
   }
 
+  /** Only a living actor costs memory, and only once. Any other token gets its notice immediately. */
   add(token: string): void {
     if (this.#releases.has(token)) return;
     const release = this.#addresses.onEnd(token, (reason) => {

@@ -21,7 +21,7 @@ interface StreamedAddr {
  * is refused or is lost. A write resolves once its chunk is in flight, so that writes are pipelined; `close()` resolves
  * when all chunks have been accepted.
  */
-export function writableTo(addr: StreamedAddr): WritableStream<AnyMessage> {
+export function writableTo(addr: StreamedAddr, whyClosed?: () => string): WritableStream<AnyMessage> {
   // The last chunk through each connection: an address may follow its actor from one node to another.
   const last = new Map<SendWindow<UnacknowledgedTell>, StreamedTell>();
   let failure: { readonly error: unknown } | undefined;
@@ -45,7 +45,7 @@ export function writableTo(addr: StreamedAddr): WritableStream<AnyMessage> {
       if (result === "full") {
         throw new MailboxFullError(`${text}: too many messages are waiting; see sendBytesMax and maxWaiting`, about);
       }
-      throw new MailboxClosedError(`${text}: there is no connection`, about);
+      throw new MailboxClosedError(`${text}: ${whyClosed?.() ?? "there is no connection"}`, about);
     },
     close: async () => {
       const { signal } = controller;

@@ -7,7 +7,7 @@
  */
 
 import { type AnyMessage, MessageError, Rejection } from "../../mod.ts";
-import { askActor, type LiveType, offerTo, reportToOwnSystem } from "../../src/spi.ts";
+import { askActor, offerTo, reportToOwnSystem } from "../../src/spi.ts";
 import type { Addresses } from "../addresses/addresses.ts";
 import type { ChannelReceiver } from "../channel.ts";
 import { NoRouteError, ReplyLostError } from "../errors.ts";
@@ -15,7 +15,8 @@ import { describe, errorOf, faultOf, faultOfResult } from "../faults.ts";
 import type { Losses } from "../losses.ts";
 import type { PeerProtocol } from "../peer_protocol.ts";
 import type { MessageCodecs } from "../protocol.ts";
-import { cancelStreams, STREAM, type Streams } from "../streams.ts";
+import { OutgoingReferences } from "../references.ts";
+import type { ConnectionStreams } from "../streams/streams.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
 import { NOTHING } from "../wire/frame.ts";
 import type { FaultReason, Inbound, ServerSide } from "../wire/server_session.ts";
@@ -51,7 +52,7 @@ interface Responder {
   reply(message: Inbound, payload: Uint8Array | undefined, replyName: string): void;
   fault(message: Inbound, reason: FaultReason): void;
   isConnected(): boolean;
-  streams(): Streams;
+  readonly streams: ConnectionStreams;
 }
 
 /** Bytes that a reply frame needs besides its payload: length, tags, correlation id and response flag. */
@@ -61,8 +62,6 @@ const DEFAULT_ROUTE = { id: "(default route)" };
 
 /** Decodes and routes the messages of one session. */
 export class Dispatcher {
-  /** The live values that messages to actors, and their replies, may contain. */
-  readonly live: LiveType[] = [STREAM];
   readonly #session: ServerSide;
   readonly #options: DispatcherOptions;
   readonly #responder: Responder;
@@ -73,7 +72,6 @@ export class Dispatcher {
     this.#session = session;
     this.#options = options;
     this.#responder = responder;
-    if (options.addresses !== undefined) this.live.push(options.addresses);
     this.#ownActors = { id: `(called by ${options.node})` };
   }
 
@@ -99,7 +97,7 @@ export class Dispatcher {
     if (typeof route === "string") return this.#deliverUnrouted(message, route);
     let decoded;
     try {
-      decoded = route.codecs.decode(payload, this.live);
+      decoded = route.codecs.decode(payload, this.#responder.streams.referencesOf(message.envelope));
     } catch (error) {
       return this.#refuse(message, describe("refused", error), error);
     }
@@ -155,7 +153,7 @@ export class Dispatcher {
       admitted: accepted,
       replied: (value) => {
         accepted();
-        this.#reply(message, codecs, value);
+        this.#reply(message, codecs, value, new OutgoingReferences(this.#options.addresses));
       },
       failed: (error) => {
         const { tellsFaults } = this.#session;
@@ -170,25 +168,23 @@ export class Dispatcher {
     message.cancel = (reason) => ask.cancel(reason);
   }
 
-  #reply(message: Inbound, codecs: MessageCodecs, value: unknown): void {
+  /** Without `references`, as for a service, the reply can have no addresses or streams. */
+  #reply(message: Inbound, codecs: MessageCodecs, value: unknown, references?: OutgoingReferences): void {
     if (!codecs.hasReply) return this.#responder.reply(message, undefined, codecs.replyName);
     let payload: Uint8Array;
     try {
-      STREAM.isCollecting = true;
-      payload = codecs.encodeReply(value, this.live);
+      payload = codecs.encodeReply(value, references);
     } catch (cause) {
-      STREAM.take();
       return this.#replyLost(message, "its codec threw", cause);
     }
-    const sources = STREAM.take();
-    if (sources === undefined) return this.#sendReply(message, payload, codecs.replyName);
-    const streams = this.#responder.streams();
-    const refusal = streams.refusalOf(sources);
-    message.openStreams = (isQueued) => streams.open(sources, isQueued);
+    if (references === undefined || references.isEmpty) return this.#sendReply(message, payload, codecs.replyName);
+    const { streams } = this.#responder;
+    const refusal = streams.refusalOf(references);
+    message.openStreams = (isQueued) => streams.open(references, isQueued);
     if (refusal === undefined) this.#sendReply(message, payload, codecs.replyName);
-    else this.#replyLost(message, refusal.message, refusal);
-    // Those that were opened are locked.
-    cancelStreams(sources, refusal);
+    else this.#replyLost(message, refusal.message, undefined);
+    // The streams were not opened if the reply was refused or too large, or its ask was over.
+    references.cancel(refusal);
   }
 
   #sendReply(message: Inbound, payload: Uint8Array, replyName: string): void {

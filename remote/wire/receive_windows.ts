@@ -16,6 +16,9 @@ import { WireError } from "./wire_error.ts";
  */
 export const UNKNOWN_NAMES_MAX = 4_096;
 
+/** By how much ended addresses may raise that limit. A late message to each of them makes it an unknown name. */
+const STALE_TOKENS_MAX = 65_536;
+
 /** The number of windows from which a session looks for names that have ended. */
 const WINDOWS_KEPT = 256;
 
@@ -100,7 +103,8 @@ export class ReceiveWindows {
     if (!isUnknown) return window;
     this.#unknown.add(window);
     if (this.#unknown.size > UNKNOWN_NAMES_MAX) this.#excess++;
-    if (this.#unknown.size >= this.#unknownMax + (this.#options.endedAddresses?.() ?? 0)) this.isExhausted = true;
+    const stale = Math.min(this.#options.endedAddresses?.() ?? 0, STALE_TOKENS_MAX);
+    if (this.#unknown.size >= this.#unknownMax + stale) this.isExhausted = true;
     return window;
   }
 }

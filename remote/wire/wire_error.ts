@@ -4,6 +4,7 @@
  */
 
 import { brand, CinemaError } from "../../src/spi.ts";
+import { withoutTokens } from "./tokens.ts";
 
 /** Why a frame was rejected: it exceeds the size limit, or its content is invalid. */
 export type WireErrorCode = "frame-too-large" | "malformed";
@@ -33,7 +34,7 @@ export class WireError extends CinemaError {
 
   /** Creates the error from a code and a human-readable message. */
   constructor(code: WireErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
+    super(withoutTokens(message), options);
     this.code = code;
   }
 }

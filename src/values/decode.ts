@@ -7,7 +7,7 @@ import { textOf } from "../internal/data/error_text.ts";
 import { keepStart } from "../internal/data/short_text.ts";
 import { CLASS_PREFIX, typeNamed } from "./classes.ts";
 import { LEVELS_MAX, TOO_DEEP } from "./json_loss.ts";
-import type { LiveTypes } from "./live.ts";
+import type { LiveReader } from "./live.ts";
 import { isTag, TAGGED, unescaped } from "./tags.ts";
 import { stepOf, stepOfEntry, ValueError } from "./value_error.ts";
 
@@ -22,7 +22,7 @@ const TAG_SHOWN_MAX = 120;
  * @throws {SyntaxError} If the text is not JSON.
  * @throws {TypeError} If a tag is damaged, or this process does not know its type. The message has the path.
  */
-export function valueOfText(text: string, live?: LiveTypes): unknown {
+export function valueOfText(text: string, live?: LiveReader): unknown {
   return text[0] === TAGGED ? valueOfTree(JSON.parse(text.slice(1)), undefined, live) : JSON.parse(text);
 }
 
@@ -32,7 +32,7 @@ export function treeOfText(text: string): unknown {
 }
 
 /** Decodes a tagged tree, modifying it in place. With `values`, a part that appears twice becomes one object. */
-export function valueOfTree(tree: unknown, values?: Map<object, unknown>, live?: LiveTypes): unknown {
+export function valueOfTree(tree: unknown, values?: Map<object, unknown>, live?: LiveReader): unknown {
   try {
     return new Reader(values, live).part(tree, 0);
   } catch (error) {
@@ -43,9 +43,9 @@ export function valueOfTree(tree: unknown, values?: Map<object, unknown>, live?:
 
 class Reader {
   readonly #values: Map<object, unknown> | undefined;
-  readonly #live: LiveTypes;
+  readonly #live: LiveReader | undefined;
 
-  constructor(values: Map<object, unknown> | undefined, live: LiveTypes) {
+  constructor(values: Map<object, unknown> | undefined, live: LiveReader | undefined) {
     this.#live = live;
     this.#values = values;
   }
@@ -88,7 +88,7 @@ class Reader {
   }
 
   #tagged(name: string, tree: unknown, level: number, isAlone: boolean): unknown {
-    const type = typeNamed(name) ?? this.#live?.find((one) => one.name === name);
+    const type = typeNamed(name) ?? this.#live?.typeNamed(name);
     if (type === undefined) throw new ValueError(unknownType(keepStart(name, TAG_SHOWN_MAX)));
     if (!isAlone) throw new ValueError(`cannot be read as ${name}: it has other fields beside its tag`);
     const isMap = name === "Map" && Array.isArray(tree);

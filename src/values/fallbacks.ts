@@ -7,6 +7,7 @@
 import { warnOnce } from "../log.ts";
 import { typeOfValue } from "./classes.ts";
 import { classOf } from "./json_loss.ts";
+import { REMEDIES } from "./live.ts";
 
 /** Returns what is written in place of a part: `undefined` to leave it out, or the part itself to refuse it. */
 export type Fallback = (part: unknown) => unknown;
@@ -54,9 +55,8 @@ export function warnOfLostClass(value: object): void {
     "lost-class",
     name,
     `An object of ${name} is sent to another process, where it arrives without its class. ` +
-      (value instanceof ReadableStream
-        ? "Its chunks are lost: a protocol() carries streams, but an entity or an error does not"
-        : "Call registerClass() for it in every process, or convert it to plain data yourself"),
+      "Call registerClass() for it in every process, or convert it to plain data yourself" +
+      (value instanceof ReadableStream ? `. The chunks of a stream are lost: ${REMEDIES.ReadableStream}` : ""),
   );
 }
 

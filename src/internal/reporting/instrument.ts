@@ -81,6 +81,8 @@ export interface ConnectionProbe {
   received(frames: number, bytes: number): void;
   /** Frames are being written. */
   sent(frames: number, bytes: number): void;
+  /** A stream was opened (1), or is over (-1). */
+  streams(change: 1 | -1): void;
   /** The connection is closed; called once. */
   closed(): void;
 }

@@ -37,11 +37,16 @@ export function showAs(kind: string, prototype: { readonly id: string }): void {
 export function jsonWithoutAddress(
   value: unknown,
   replacer?: (key: string, value: unknown) => unknown,
+  remedy?: string,
 ): string | undefined {
   written = undefined;
   const text: string | undefined = JSON.stringify(value, replacer);
   if (written === undefined) return text;
-  throw new TypeError(
-    `Cannot send the address of ${written} to another process: register the actor, and send its name`,
-  );
+  throw addressRefusal(written, remedy);
+}
+
+/** The error for an address that cannot travel. `remedy` is what else the program could do. */
+export function addressRefusal(id: string, remedy: string | undefined): TypeError {
+  const text = `Cannot send the address of ${id} to another process: register the actor, and send its name`;
+  return new TypeError(remedy === undefined ? text : `${text}. ${remedy}`);
 }

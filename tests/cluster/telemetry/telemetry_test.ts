@@ -223,6 +223,7 @@ Deno.test("metrics have units and at most 100 distinct class labels", async () =
     "cinema.remote.frames": "{frame}",
     "cinema.remote.io": "By",
     "cinema.remote.connections": "{connection}",
+    "cinema.remote.streams": "{stream}",
     "cinema.durable.commit.duration": "s",
     "cinema.durable.commit.size": "{turn}",
     "cinema.durable.recovery.duration": "s",

@@ -1,0 +1,88 @@
+/**
+ * Connects the program's `ReadableStream`s to the two state machines.
+ * @module
+ */
+
+import { ignore, queueInRootContext } from "../../src/spi.ts";
+import { withoutValues } from "../faults.ts";
+import type { ChunkCodec } from "./chunk_codec.ts";
+import type { IncomingStream, StreamReceiver } from "./receiver.ts";
+import type { StreamSender } from "./sender.ts";
+
+/** Cancels a received stream that the program has dropped. It holds its budget even if its connection is gone. */
+const dropped = new FinalizationRegistry<() => void>((cancel) => cancel());
+
+/** Locks a source for good, and sends its chunks as the credit allows. */
+export function sendStream(source: ReadableStream, credit: number, sender: StreamSender, codec: ChunkCodec): void {
+  const reader = source.getReader();
+  const cancel = (reason: unknown) => reader.cancel(reason).catch(ignore("The stream has no reader to tell"));
+  let paused: PromiseWithResolvers<void> | undefined;
+  const stream = sender.open(credit, {
+    resume: () => paused?.resolve(),
+    // The peer may be one that `json(check)` guards against, so its reason constructs no objects.
+    stop: (end) => cancel(end.by === "self" ? end.error : end.fault && codec.errorOf(withoutValues(end.fault))),
+  });
+
+  async function pump(): Promise<void> {
+    try {
+      for (;;) {
+        if (!stream.wantsChunk) {
+          paused = Promise.withResolvers();
+          await paused.promise;
+          paused = undefined;
+        }
+        const { done, value } = await reader.read();
+        if (done) return sender.end(stream);
+        sender.send(stream, codec.encode(value));
+      }
+    } catch (error) {
+      sender.end(stream, codec.faultOf(error));
+      await cancel(error);
+    }
+  }
+  // The first piece must follow the message, and the source outlives the request that happens to write that.
+  queueInRootContext(pump);
+}
+
+/** Creates the program's end of a received stream. It has no queue, because an error would discard the chunks there. */
+export function readableOf(stream: IncomingStream, receiver: StreamReceiver, codec: ChunkCodec): ReadableStream {
+  const cancel = (reason?: unknown) => cancelReceived(stream, reason, receiver, codec);
+
+  function pull(controller: ReadableStreamDefaultController): void {
+    stream.waitingRead = undefined;
+    try {
+      const chunk = receiver.take(stream);
+      if (chunk !== undefined) return controller.enqueue(codec.decode(chunk));
+      const { ending } = stream;
+      if (ending === undefined) {
+        stream.waitingRead = () => pull(controller);
+        return;
+      }
+      if (ending.by === "self") throw ending.error;
+      if (ending.fault !== undefined) throw codec.errorOf(ending.fault);
+      if (stream.parts.length > 0) throw new TypeError("Cannot read a chunk: the stream has ended within it");
+      receiver.discard(stream);
+      controller.close();
+    } catch (error) {
+      cancel(error);
+      controller.error(error);
+    }
+  }
+
+  const readable = new ReadableStream({ pull, cancel }, { highWaterMark: 0 });
+  stream.readable = new WeakRef(readable);
+  dropped.register(readable, cancel);
+  return readable;
+}
+
+/** Drops a received stream. If it is still open, its source is cancelled with `error`, and a later read throws that. */
+export function cancelReceived(
+  stream: IncomingStream,
+  error: unknown,
+  receiver: StreamReceiver,
+  codec: ChunkCodec,
+): void {
+  stream.waitingRead = undefined;
+  receiver.release(stream, { by: "self", error }, error === undefined ? undefined : codec.faultOf(error));
+  receiver.discard(stream);
+}
