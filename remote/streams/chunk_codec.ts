@@ -47,7 +47,7 @@ export class ChunkCodec {
     const references = new OutgoingReferences(this.#options.addresses);
     const bytes = encodeWith(VALUES, chunk, references) as Uint8Array;
     if (references.streams === undefined) return { kind: "value", bytes };
-    throw new TypeError("Cannot send a stream inside a chunk: send it in a message or reply of its own");
+    throw new TypeError("Cannot send a chunk: a part of it is a stream. Send that in a message or reply of its own");
   }
 
   /** Decodes a chunk whose bytes have a buffer of their own. */

@@ -196,7 +196,7 @@ export class StreamSender {
 
   #writePiece(stream: OutgoingStream): void {
     const chunk = stream.chunks.first!;
-    const bytesMax = Math.min(pieceBytesMax(stream.limit - stream.sent), this.#frameBytesMax - PIECE_OVERHEAD);
+    const bytesMax = pieceBytesMax(Math.min(stream.limit - stream.sent, this.#frameBytesMax - PIECE_OVERHEAD));
     const isLast = chunk.rest.length <= bytesMax;
     const payload = isLast ? chunk.rest : chunk.rest.subarray(0, bytesMax);
     if (isLast) stream.chunks.shift();
