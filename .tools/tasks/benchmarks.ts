@@ -101,6 +101,18 @@ export const BENCHMARKS: Choices = {
     description: "Replicas with listen: false beside those on TCP, also behind PgBouncer; in two minutes",
     commands: [`${POSTGRES} bench/postgres/tunnel.ts`],
   },
+  "long-transaction": {
+    description: "How a long transaction elsewhere in PostgreSQL slows a busy actor down, in a minute",
+    commands: [`${POSTGRES} bench/postgres/long_transaction.ts`],
+  },
+  "observability": {
+    description:
+      "What the observer costs among a million actors, and what telemetry adds to a message; in half a minute",
+    commands: [
+      "run bench/observability/observer.ts",
+      "run --allow-net=127.0.0.1 --allow-run bench/observability/telemetry.ts",
+    ],
+  },
   "following": {
     description: "What 10,000 idle followed actors cost, in one process and across two nodes on PostgreSQL; in 90 s",
     commands: [`${POSTGRES} bench/postgres/idle_followers.ts`],

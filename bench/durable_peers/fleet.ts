@@ -18,6 +18,8 @@ const SETTLE_MS = IS_SMOKE ? 1_000 : 7_000;
 export interface FleetOptions {
   /** The last command runs once for each process of the fleet. Those before it are servers. */
   readonly commands: readonly string[][];
+  /** Part of each key, since a key runs only once. Keys decide the shards, so all runs use the same ones. */
+  readonly round: number;
   readonly signal: AbortSignal;
 }
 
@@ -28,26 +30,29 @@ interface Arrival {
   readonly computes?: true;
 }
 
-/** Runs jobs, and resolves with how long each has waited, and how long after the first arrival it has ended. */
-type RunJobs = (jobs: readonly Arrival[]) => Promise<{ waitedMs: number; endedMs: number }[]>;
+/**
+ * Runs jobs whose keys begin with `name`. Resolves with how long each has waited, and how long after the first arrival
+ * it has ended.
+ */
+type RunJobs = (name: string, jobs: readonly Arrival[]) => Promise<{ waitedMs: number; endedMs: number }[]>;
 
-/** The mean wait in ms of jobs of 0.5 s, with a few of 15 s among them, on four workers with one slot each. */
-export function mixedJobs(options: FleetOptions): Promise<number> {
+/** The waits of jobs of 0.5 s, with a few of 15 s among them, on four workers with one slot each. */
+export function mixedJobs(options: FleetOptions): Promise<{ medianMs: number; longestMs: number }> {
   const random = new SeededRandom(7);
   const jobs = Array.from(
     { length: 40 },
     (_, n) => ({ at: (n + random.next()) * 800, ms: n % 12 === 1 ? 15_000 : 500 }),
   );
   return withFleet(options, [0, 1, 1, 1, 1], async (run) => {
-    const done = await run(jobs);
-    return done.reduce((sum, { waitedMs }) => sum + waitedMs, 0) / done.length;
+    const waits = (await run("mixed", jobs)).map(({ waitedMs }) => waitedMs);
+    return { medianMs: median(waits), longestMs: Math.max(...waits) };
   });
 }
 
 /** The seconds for 66 jobs of 2 s, on three workers with one slot and one with eight. The least possible is 12. */
 export function unevenJobs(options: FleetOptions): Promise<number> {
   return withFleet(options, [0, 1, 1, 1, 8], async (run) => {
-    const done = await run(Array.from({ length: 66 }, () => ({ at: 0, ms: 2_000 })));
+    const done = await run("uneven", Array.from({ length: 66 }, () => ({ at: 0, ms: 2_000 })));
     return Math.max(...done.map(({ endedMs }) => endedMs)) / 1_000;
   });
 }
@@ -67,14 +72,14 @@ export function requestsBesideJobs(options: FleetOptions): Promise<{ medianMs: n
     // Open connections keep the time for accepting them out of the figure.
     await Promise.all(Array.from({ length: 101 }, () => call("work/ping", "", null)));
     const jobs = Array.from({ length: 100 }, (): Arrival => ({ at: 0, ms: 50, computes: true }));
-    await Promise.all([ping(), run(jobs).finally(() => isDone = true)]);
+    await Promise.all([ping(), run("computing", jobs).finally(() => isDone = true)]);
     return { medianMs: median(times), longestMs: Math.max(...times) };
   });
 }
 
 /** Starts a process for each number of slots. The first one takes the requests. */
 async function withFleet<T>(
-  { commands, signal }: FleetOptions,
+  { commands, round, signal }: FleetOptions,
   slots: readonly number[],
   use: (run: RunJobs, running: Running) => Promise<T>,
 ): Promise<T> {
@@ -90,9 +95,9 @@ async function withFleet<T>(
       if (lines.length >= slots.length + count) return lines.slice(slots.length).map((line) => JSON.parse(line));
     }
   };
-  const run: RunJobs = async (all) => {
+  const run: RunJobs = async (name, all) => {
     const start = Date.now();
-    const jobs = new Map(all.slice(0, IS_SMOKE ? 1 : undefined).map((job) => [crypto.randomUUID() as string, job]));
+    const jobs = new Map(all.slice(0, IS_SMOKE ? 1 : undefined).map((job, n) => [`${name}-${round}-${n}`, job]));
     await Promise.all([...jobs].map(async ([key, job]) => {
       await delay(job.at);
       await running.call("work/add", key, { key, ...job });

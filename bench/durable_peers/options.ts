@@ -6,9 +6,11 @@
 
 import { type System, SYSTEMS } from "./systems.ts";
 
-const PARTS = ["changes", "rooms", "workflows", "restart", "memory", "distance", "jobs"] as const;
+const PARTS = ["changes", "rooms", "workflows", "restart", "memory", "distance", "jobs", "waits", "sizes"] as const;
+/** The parts for systems that can run as a fleet of workers. */
+const FLEET_PARTS: Options["parts"] = ["waits", "sizes"];
 /** The parts that have no systems of their own. */
-const COMMON_PARTS = PARTS.filter((part) => !SYSTEMS.some(({ only }) => only === part));
+const COMMON_PARTS = PARTS.filter((part) => !FLEET_PARTS.includes(part) && !SYSTEMS.some(({ only }) => only === part));
 
 /** What to measure. */
 export interface Options {
@@ -32,9 +34,14 @@ export function optionsOf(args: readonly string[]): Options {
   }
   const parts = namedOrAll(PARTS, (part) => args.includes(part));
   const systems = namedOrAll(SYSTEMS, ({ id }) => args.some((arg) => names(id, arg)))
-    .filter(({ only }) => (only === undefined ? COMMON_PARTS : [only]).some((part) => parts.includes(part)));
+    .filter((system) => partsOf(system).some((part) => parts.includes(part)));
   if (systems.length === 0) throw new TypeError(`Cannot run ${parts.join(", ")} on the systems that are named`);
   return { systems, parts, rounds };
+}
+
+function partsOf({ only, fleet }: System): Options["parts"] {
+  if (only === undefined) return COMMON_PARTS;
+  return fleet === undefined ? [only] : [only, ...FLEET_PARTS];
 }
 
 function namedOrAll<T>(all: readonly T[], isNamed: (one: T) => boolean): readonly T[] {

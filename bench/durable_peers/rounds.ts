@@ -37,6 +37,7 @@ interface Contender {
   readonly fleet: string[][] | undefined;
   readonly rooms: { readonly small: Rooms; readonly large: Rooms } | undefined;
   starts: number;
+  fleetRounds: number;
 }
 
 const { systems, parts, rounds } = optionsOf(Deno.args);
@@ -88,7 +89,7 @@ async function contenderOf(
   await (system.isOnPostgres ? postgres!.value(`create database ${name}`) : Deno.mkdir(place));
   const hasRooms = parts.includes("rooms") && system.only === undefined && !system.lacks?.includes("rooms");
   const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, LARGE_ROOM) } : undefined;
-  return { system, commands, fleet: system.fleet?.(place), rooms, starts: 0 };
+  return { system, commands, fleet: system.fleet?.(place), rooms, starts: 0, fleetRounds: 0 };
 }
 
 /** Does the same with each contender that has not failed, and returns the ms that this took. */
@@ -146,6 +147,12 @@ function setUp(contender: Contender): Promise<void> {
 }
 
 async function measure(contender: Contender): Promise<void> {
+  const { system, fleet } = contender;
+  if (system.only === undefined || parts.includes(system.only)) await measureAlone(contender);
+  if (fleet !== undefined) await measureFleet(system, fleet, ++contender.fleetRounds);
+}
+
+async function measureAlone(contender: Contender): Promise<void> {
   const { system, rooms } = contender;
   // The peers take long to start and to stop, and beside that their noise is small.
   if (parts.includes("restart") && !system.isPeer && system.only === undefined) {
@@ -180,13 +187,18 @@ async function measure(contender: Contender): Promise<void> {
     await rest(running);
     record(system, "slow jobs", await runInProcess(contender, running, "slow jobs"));
   }, "distant");
-  if (contender.fleet !== undefined) await measureFleet(system, contender.fleet);
 }
 
-async function measureFleet(system: System, commands: string[][]): Promise<void> {
-  const options = { commands, signal: AbortSignal.any([interruption.signal, AbortSignal.timeout(ROUND_MS_MAX)]) };
-  record(system, "mixed jobs", await mixedJobs(options));
-  record(system, "uneven jobs", await unevenJobs(options));
+async function measureFleet(system: System, commands: string[][], round: number): Promise<void> {
+  const signal = AbortSignal.any([interruption.signal, AbortSignal.timeout(ROUND_MS_MAX)]);
+  const options = { commands, round, signal };
+  if (parts.includes("waits")) {
+    const waits = await mixedJobs(options);
+    record(system, "mixed jobs", waits.medianMs);
+    record(system, "longest wait", waits.longestMs);
+  }
+  if (parts.includes("sizes")) record(system, "uneven jobs", await unevenJobs(options));
+  if (!parts.includes("jobs")) return;
   const { medianMs, longestMs } = await requestsBesideJobs(options);
   record(system, "busy request", medianMs);
   record(system, "longest request", longestMs);

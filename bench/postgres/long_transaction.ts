@@ -2,7 +2,7 @@
  * What a long transaction elsewhere in the database costs: one busy actor, first without one, then beside one that
  * keeps its snapshot, and again after it has ended. It prints changes per second, and their ratio to the first figure.
  *
- *     deno run -A --config tests/postgres/deno.json bench/postgres/long_transaction.ts
+ *     deno task bench long-transaction
  *
  * Every commit updates the row of its shard, and the server keeps all old versions of that row while an older
  * transaction is open. `pg_dump`, an export, and a query on a standby with `hot_standby_feedback` all count.
