@@ -4,6 +4,7 @@
  */
 
 import type { MessageErrorOptions } from "../../mod.ts";
+import { ValueError } from "../../src/spi.ts";
 import type { Addresses } from "../addresses/addresses.ts";
 import { errorOf, faultOfStream } from "../faults.ts";
 import { decodeWith, encodeWith, json } from "../json.ts";
@@ -14,6 +15,16 @@ import type { EncodedChunk } from "./pieces.ts";
 const VALUES = json();
 
 const globals = globalThis as { Buffer?: { isBuffer(value: unknown): boolean; from(buffer: ArrayBufferLike): object } };
+
+/** A chunk may have addresses, but no frame could announce its streams. */
+class ChunkReferences extends OutgoingReferences {
+  override tagOf(part: object): Record<string, unknown> | undefined {
+    if (part instanceof ReadableStream) {
+      throw new ValueError("is a stream inside a chunk: send it in a message or reply");
+    }
+    return super.tagOf(part);
+  }
+}
 
 /** What a {@linkcode ChunkCodec} knows of its connection. */
 export interface ChunkCodecOptions {
@@ -44,10 +55,10 @@ export class ChunkCodec {
     if (chunk instanceof Uint8Array) {
       return { kind: globals.Buffer?.isBuffer(chunk) ? "buffer" : "bytes", bytes: chunk };
     }
-    const references = new OutgoingReferences(this.#options.addresses);
-    const bytes = encodeWith(VALUES, chunk, references) as Uint8Array;
-    if (references.streams === undefined) return { kind: "value", bytes };
-    throw new TypeError("Cannot send a chunk: a part of it is a stream. Send that in a message or reply of its own");
+    return {
+      kind: "value",
+      bytes: encodeWith(VALUES, chunk, new ChunkReferences(this.#options.addresses)) as Uint8Array,
+    };
   }
 
   /** Decodes a chunk whose bytes have a buffer of their own. */
