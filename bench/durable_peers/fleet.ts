@@ -37,7 +37,7 @@ interface Arrival {
 type RunJobs = (name: string, jobs: readonly Arrival[]) => Promise<{ waitedMs: number; endedMs: number }[]>;
 
 /** The waits of jobs of 0.5 s, with a few of 15 s among them, on four workers with one slot each. */
-export function mixedJobs(options: FleetOptions): Promise<{ medianMs: number; longestMs: number }> {
+export function mixedJobs(options: FleetOptions): Promise<{ medianMs: number; meanMs: number; longestMs: number }> {
   const random = new SeededRandom(7);
   const jobs = Array.from(
     { length: 40 },
@@ -45,7 +45,8 @@ export function mixedJobs(options: FleetOptions): Promise<{ medianMs: number; lo
   );
   return withFleet(options, [0, 1, 1, 1, 1], async (run) => {
     const waits = (await run("mixed", jobs)).map(({ waitedMs }) => waitedMs);
-    return { medianMs: median(waits), longestMs: Math.max(...waits) };
+    const meanMs = waits.reduce((sum, ms) => sum + ms) / waits.length;
+    return { medianMs: median(waits), meanMs, longestMs: Math.max(...waits) };
   });
 }
 

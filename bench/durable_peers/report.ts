@@ -29,6 +29,7 @@ const ROWS = {
   "idle job": "from a start to its step, idle: ms",
   "mixed jobs": "short and long jobs on four workers: median wait, ms",
   "longest wait": "the longest such wait",
+  "mean wait": "the mean of those waits",
   "uneven jobs": "66 jobs on workers of two sizes: s",
   "busy request": "a request beside jobs that compute: ms",
   "longest request": "the longest such request",

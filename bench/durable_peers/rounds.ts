@@ -196,6 +196,7 @@ async function measureFleet(system: System, commands: string[][], round: number)
     const waits = await mixedJobs(options);
     record(system, "mixed jobs", waits.medianMs);
     record(system, "longest wait", waits.longestMs);
+    record(system, "mean wait", waits.meanMs);
   }
   if (parts.includes("sizes")) record(system, "uneven jobs", await unevenJobs(options));
   if (!parts.includes("jobs")) return;
