@@ -137,6 +137,24 @@ export class News extends MethodActor {
   }
 }
 
+/** The Report of the manual. */
+export class Report extends MethodActor {
+  readonly #rows = ["north\n", "south\n"];
+  row({ index }: { index: number }): string | undefined {
+    return this.#rows[index];
+  }
+  download(_: object, { address }: ContextOf<Report>): ReadableStream<string> {
+    let index = 0;
+    return new ReadableStream({
+      async pull(controller): Promise<void> {
+        const row = await ask(address).row({ index: index++ });
+        if (row === undefined) controller.close();
+        else controller.enqueue(row);
+      },
+    });
+  }
+}
+
 /** Makes and reads streams. */
 export class Files extends MethodActor {
   readonly #cancellation = Promise.withResolvers<unknown>();

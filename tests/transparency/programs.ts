@@ -4,7 +4,7 @@
  */
 
 import { ask, pool, Rejection, tell } from "@cinema/cinema";
-import { Cook, Files, Journal, Mirror, News, Topic } from "./actors.ts";
+import { Cook, Files, Journal, Mirror, News, Report, Topic } from "./actors.ts";
 import { drain, errorOf, numerals, outcomeOf, streamOf } from "./observe.ts";
 import type { Stage } from "./stage.ts";
 
@@ -170,6 +170,11 @@ export const PROGRAMS: readonly Program[] = [
       return await Promise.all(readers);
     },
     local: [{ chunks: numerals(20), ending: "end" }, { chunks: numerals(20), ending: "end" }],
+  },
+  {
+    name: "the manual's Report answers with a stream that asks its own actor",
+    run: async ({ start }) => await drain(await ask(await start(Report)).download()),
+    local: { chunks: ["north\n", "south\n"], ending: "end" },
   },
   {
     name: "a file passes through two actors, and keeps its bytes and its chunks",

@@ -9,6 +9,7 @@ import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 import { recordLog } from "../support/recorded_log.ts";
+import { DIFFERENCES } from "./differences.ts";
 import { assertLaw } from "./law.ts";
 import { assertLawOver } from "./over_connection.ts";
 import { remoteStages, serve } from "./stage.ts";
@@ -37,4 +38,11 @@ Deno.test("the programs observe what they should with a key", async () => {
 Deno.test("the programs observe what they should over TLS", async () => {
   const authority = await Authority.create("authority");
   await assertLawOver("127.0.0.1", { tls: { ...await authority.issue("node"), ca: authority.cert } });
+});
+
+Deno.test("the manual has a row for each difference that the law allows", async () => {
+  const page = await Deno.readTextFile(
+    new URL("../../examples/guide/actors/addresses_and_streams.md", import.meta.url),
+  );
+  assertEquals(DIFFERENCES.map(({ name }) => name).filter((name) => !page.includes(`\n| ${name} `)), []);
 });

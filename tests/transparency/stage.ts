@@ -6,7 +6,7 @@
 import { type ActorRef, type ActorSystem, type AnyMessage, ask, type MessagesOf, MethodActor } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
 import { type Protocol, protocol, type RemoteServer } from "@cinema/cinema/remote";
-import { Cook, Egg, Files, Journal, Mirror, News, Topic } from "./actors.ts";
+import { Cook, Egg, Files, Journal, Mirror, News, Report, Topic } from "./actors.ts";
 
 /** How the program is connected to its actors. Threads are nodes. */
 export type Link = "local" | "client" | "node";
@@ -37,6 +37,7 @@ const PROTOCOLS = new Map<new () => any, Protocol<any>>([
   [Journal, protocol(Journal, ["add", "lines", "pause", "read", "follow", "bequeath", "child", "quit"])],
   [Mirror, protocol(Mirror, ["reflect"])],
   [News, protocol(News, ["subscribe", "publish", "quit"])],
+  [Report, protocol(Report, ["download"])],
   [Topic, protocol(Topic, ["subscribe", "publish", "readers"])],
 ]);
 
