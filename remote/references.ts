@@ -6,6 +6,7 @@
 
 import { ignore, type LiveReader, type LiveWriter, ValueError } from "../src/spi.ts";
 import type { Addresses } from "./addresses/addresses.ts";
+import { RawWriter } from "./wire/raw_payload.ts";
 
 /** Why a stream with a reader is refused. */
 export const LOCKED_STREAM = "is being read, or was sent before: create a new stream for each message";
@@ -16,9 +17,12 @@ export class OutgoingReferences implements LiveWriter {
   isEmpty = true;
   /** The streams, in the order of their tags. They are not touched until the payload is written, or has failed. */
   streams: Set<ReadableStream> | undefined;
+  readonly raw: RawWriter | undefined;
   readonly #addresses: Addresses | undefined;
 
-  constructor(addresses: Addresses | undefined) {
+  /** `mayBeRaw` is false if the peer is known not to take raw payloads. */
+  constructor(addresses: Addresses | undefined, mayBeRaw = true) {
+    this.raw = mayBeRaw ? new RawWriter() : undefined;
     this.#addresses = addresses;
   }
 

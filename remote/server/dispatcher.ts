@@ -19,6 +19,7 @@ import { OutgoingReferences } from "../references.ts";
 import type { ConnectionStreams } from "../streams/streams.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
 import { NOTHING } from "../wire/frame.ts";
+import { asText } from "../wire/raw_payload.ts";
 import type { FaultReason, Inbound, ServerSide } from "../wire/server_session.ts";
 import type { DefaultRoute, NoRoute, Route, Routes } from "./router.ts";
 import { IncomingCall, type Service, type Services } from "./service.ts";
@@ -43,6 +44,8 @@ export interface DispatcherOptions {
   readonly losses: Losses;
   /** The largest frame that the peer accepts, in bytes. */
   readonly frameBytesMax: number;
+  /** Whether the peer takes raw payloads and typed arrays. */
+  readonly takesRaw?: boolean;
 }
 
 /** Answers the peer. Once the connection has ended, answers are dropped. */
@@ -153,7 +156,12 @@ export class Dispatcher {
       admitted: accepted,
       replied: (value) => {
         accepted();
-        this.#reply(message, codecs, value, new OutgoingReferences(this.#options.addresses));
+        this.#reply(
+          message,
+          codecs,
+          value,
+          new OutgoingReferences(this.#options.addresses, this.#options.takesRaw === true),
+        );
       },
       failed: (error) => {
         const { tellsFaults } = this.#session;
@@ -222,8 +230,14 @@ export class Dispatcher {
   }
 
   async #fallBack(message: Inbound, fallback: DefaultRoute): Promise<void> {
-    const { targetActor: target, messageType, payload, key } = message.envelope;
+    const { targetActor: target, messageType, key } = message.envelope;
     const { node } = this.#options;
+    let payload: Uint8Array;
+    try {
+      payload = asText(message.envelope.payload);
+    } catch (error) {
+      return this.#refuse(message, describe("refused", error), error);
+    }
     try {
       const reply = await fallback({ target, messageType, payload, isAsk: message.isAsk, node, key });
       message.isAsk = this.#session.isAsk(message, reply !== undefined);

@@ -32,6 +32,8 @@ export interface ChunkCodecOptions {
   readonly node: string;
   /** The largest frame that the peer takes. */
   readonly frameBytesMax: number;
+  /** Whether the peer takes raw payloads and typed arrays. */
+  readonly takesRaw?: boolean;
   /** The addresses in messages and chunks, unless the peer runs Cinema-rs. */
   readonly addresses: Addresses | undefined;
 }
@@ -55,10 +57,8 @@ export class ChunkCodec {
     if (chunk instanceof Uint8Array) {
       return { kind: globals.Buffer?.isBuffer(chunk) ? "buffer" : "bytes", bytes: chunk };
     }
-    return {
-      kind: "value",
-      bytes: encodeWith(VALUES, chunk, new ChunkReferences(this.#options.addresses)) as Uint8Array,
-    };
+    const references = new ChunkReferences(this.#options.addresses, this.#options.takesRaw === true);
+    return { kind: "value", bytes: encodeWith(VALUES, chunk, references) as Uint8Array };
   }
 
   /** Decodes a chunk whose bytes have a buffer of their own. */

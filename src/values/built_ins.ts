@@ -15,6 +15,8 @@ export interface ValueType {
   readonly decode: (data: never) => unknown;
   /** Set if `encode` and `decode` are functions of the program. */
   readonly hasCodec?: true;
+  /** Set if the values are bytes, which a connection may send raw. */
+  readonly isBytes?: true;
 }
 
 const TEMPORAL_CLASSES: readonly string[] = [
@@ -46,7 +48,7 @@ function bytesType(name: string, encode: ValueType["encode"]): ValueType {
     }
     return refuseDamage();
   }
-  return { name, encode, decode };
+  return { name, encode, decode, isBytes: true };
 }
 
 /** Throws for the data of a tag that no release writes. */
@@ -120,7 +122,8 @@ function dateOf(data: unknown): Date {
   return !Number.isNaN(date.getTime()) && isoTextOf(date) === data ? date : refuseDamage();
 }
 
-function base64Of(bytes: Uint8Array): string {
+/** The data in the tag of bytes. */
+export function base64Of(bytes: Uint8Array): string {
   const native = (bytes as { toBase64?(): string }).toBase64?.();
   if (native !== undefined) return native;
   // Node.js 24 lacks `toBase64`.

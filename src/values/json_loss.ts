@@ -12,12 +12,17 @@ export const LEVELS_MAX = 1_000;
 export const TOO_DEEP = `is ${LEVELS_MAX} levels deep, or in a circle` as string;
 const LEVELS_SHOWN = 5;
 
+/** From this length on, a connection sends a string raw, which saves escaping and parsing it. */
+export const LONG_CHARS_MIN = 16_384;
+
 /** Facts that are collected while a value is checked. */
 export interface JsonLook {
   /** Whether the value contains -0, which JSON can represent but `JSON.stringify` writes as 0. */
   hasNegativeZero: boolean;
   /** The total length of its strings: a lower bound of the JSON's length, to refuse a huge value before encoding it. */
   length: number;
+  /** The part of `length` that is in long strings. */
+  longLength?: number;
   /** The class instance that cannot be encoded, if that is the loss. */
   instance?: object;
   /** Replaces the warning of an array with named fields. */
@@ -46,6 +51,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
   if (typeof value === "boolean" || value === null) return undefined;
   if (typeof value === "string") {
     look.length += value.length;
+    if (value.length >= LONG_CHARS_MIN) look.longLength = (look.longLength ?? 0) + value.length;
     return undefined;
   }
   if (typeof value === "number") {
@@ -79,8 +85,9 @@ function fieldLoss(value: object, look: JsonLook, isRevived: boolean, level: num
   for (const key in value) {
     if (!Object.prototype.hasOwnProperty.call(value, key)) continue;
     const field = (value as Record<string, unknown>)[key];
-    if (typeof field === "string") look.length += field.length;
-    if (typeof field === "string" || field === undefined) continue;
+    const isShortString = typeof field === "string" && field.length < LONG_CHARS_MIN;
+    if (isShortString) look.length += field.length;
+    if (isShortString || field === undefined) continue;
     const loss = lossOf(field, look, isRevived, level + 1);
     if (loss !== undefined) return within(stepTo(key), loss, level);
   }

@@ -4,8 +4,20 @@
  * @module
  */
 
+import type { ValueType } from "./built_ins.ts";
+
+/** Takes large parts out of a text. Each `take` returns the tag that stands for the part, or `undefined` to leave it. */
+export interface RawParts {
+  /** Returns the type of a typed array, and `undefined` for any other object. */
+  typeOf(part: object): ValueType | undefined;
+  takeBytes(typeName: string, bytes: Uint8Array | ArrayBuffer): Record<string, number> | undefined;
+  takeString(text: string): Record<string, number> | undefined;
+}
+
 /** Writes the references of one payload. */
 export interface LiveWriter {
+  /** Set if the payload may be raw. */
+  readonly raw: RawParts | undefined;
   /** Returns the tag that stands for an object, or `undefined` if it is not a live value. Throws to refuse it. */
   tagOf(part: object): Record<string, unknown> | undefined;
 }
