@@ -102,7 +102,7 @@ export const BENCHMARKS: Choices = {
     commands: [`${POSTGRES} bench/postgres/tunnel.ts`],
   },
   "long-transaction": {
-    description: "How a long transaction elsewhere in PostgreSQL slows a busy actor down, in a minute",
+    description: "How a long transaction elsewhere in PostgreSQL slows a busy actor down, in half a minute",
     commands: [`${POSTGRES} bench/postgres/long_transaction.ts`],
   },
   "observability": {

@@ -21,7 +21,7 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 const CHANGES = 2_000;
 
 /** After how many changes beside the transaction a figure is printed. */
-const MARKS = [2_000, 10_000, 20_000];
+const MARKS = [2_000, 10_000];
 
 await using server = await PostgresServer.start();
 await inStore(async ({ store, schema }) => {
