@@ -7,6 +7,7 @@
  */
 
 import { Queue, queueRealMicrotask } from "../../src/spi.ts";
+import { releaseBytes } from "../wire/buffer_pool.ts";
 import type { Fault, StreamFields } from "../wire/envelope.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import { concatenated } from "../wire/reply_parts.ts";
@@ -139,6 +140,7 @@ export class StreamReceiver {
     // A view would keep its whole buffer in memory, which the credit does not count. Readers may also transfer it.
     const isWhole = length > 0 && payload.buffer.byteLength === length;
     stream.pieces.push({ kind, bytes: isWhole ? payload : payload.slice() });
+    if (!isWhole) releaseBytes(payload);
     stream.wake();
   }
 

@@ -26,5 +26,8 @@ export function typedArrayNamed(name: string): ValueType | undefined {
 /** The type of a typed array from any realm. A subclass has none, because it would arrive as its base class. */
 export function typedArrayOf(value: object): ValueType | undefined {
   const type = ArrayBuffer.isView(value) ? typedArrayNamed((value as Uint8Array)[Symbol.toStringTag]) : undefined;
-  return type && isForeign(Object.getPrototypeOf(value), Reflect.get(globalThis, type.name)) ? type : undefined;
+  if (type === undefined) return undefined;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const builtIn = Reflect.get(globalThis, type.name);
+  return prototype === builtIn.prototype || isForeign(prototype, builtIn) ? type : undefined;
 }

@@ -1,0 +1,47 @@
+/**
+ * Reuses the large buffers that frames pass through. A new megabyte costs about ten times as much as a copy into an
+ * existing one, because of its page faults and the garbage collections that it causes.
+ *
+ * Releasing is optional: a buffer that reaches the program is never released, and is collected like any other.
+ * @module
+ */
+
+/** Smaller buffers are cheap to allocate. */
+export const POOLED_BYTES_MIN = 32_768;
+
+/** The most that the free buffers of a thread may total. */
+const FREE_BYTES_MAX = 8_388_608;
+
+/** Sizes are rounded up to one of this many steps between two powers of two, so that similar requests match. */
+const SIZE_STEPS = 8;
+
+const borrowed: WeakSet<ArrayBufferLike> = new WeakSet();
+
+/** The free buffers, oldest first. They are held weakly, so an idle process keeps none. */
+let freeBuffers: WeakRef<ArrayBufferLike[]> | undefined;
+
+/** Returns `length` bytes, from `offset` on in their buffer. They may have the contents of an earlier use. */
+export function borrowBytes(length: number, offset = 0): Uint8Array {
+  const end = offset + length;
+  if (end < POOLED_BYTES_MIN || end > FREE_BYTES_MAX) return new Uint8Array(new ArrayBuffer(end), offset);
+  const step = 2 ** Math.floor(Math.log2(end)) / SIZE_STEPS;
+  const size = Math.ceil(end / step) * step;
+  const free = freeBuffers?.deref() ?? [];
+  const at = free.findLastIndex(({ byteLength }) => byteLength === size);
+  const buffer = at === -1 ? new ArrayBuffer(size) : free.splice(at, 1)[0]!;
+  borrowed.add(buffer);
+  return new Uint8Array(buffer, offset, length);
+}
+
+/** Frees the buffer of these bytes, if it was borrowed. No view of that buffer may be read afterwards. */
+export function releaseBytes(bytes: Uint8Array): void {
+  if (bytes.length < POOLED_BYTES_MIN || !borrowed.delete(bytes.buffer)) return;
+  let free = freeBuffers?.deref();
+  if (free === undefined) {
+    free = [];
+    freeBuffers = new WeakRef(free);
+  }
+  free.push(bytes.buffer);
+  let total = free.reduce((sum, { byteLength }) => sum + byteLength, 0);
+  while (total > FREE_BYTES_MAX) total -= free.shift()!.byteLength;
+}

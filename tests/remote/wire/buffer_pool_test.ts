@@ -1,0 +1,58 @@
+import { assert, assertEquals, assertFalse } from "@std/assert";
+import { Buffer } from "node:buffer";
+import { ActorSystem, type Message, MethodActor } from "../../../mod.ts";
+import { json, MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
+import { test } from "../../support/pure.ts";
+
+test("borrowBytes() reuses a released buffer once, and never one that was not borrowed", () => {
+  const first = borrowBytes(1_000_000);
+  const foreign = new Uint8Array(first.buffer.byteLength);
+  for (const bytes of [first, first, foreign]) releaseBytes(bytes);
+  assert(borrowBytes(1_000_001, 3).buffer === first.buffer);
+  assertFalse([first.buffer, foreign.buffer].includes(borrowBytes(1_000_000).buffer));
+});
+
+test("releaseBytes() keeps at most 8 MiB", () => {
+  const borrowAll = () => Array.from({ length: 20 }, () => borrowBytes(2 ** 20));
+  const first = borrowAll();
+  first.forEach(releaseBytes);
+  assertEquals(borrowAll().filter(({ buffer }) => first.some((bytes) => bytes.buffer === buffer)).length, 8);
+});
+
+interface Echoed extends Message<{ bytes: Uint8Array }> {
+  type: "echo";
+  bytes: Uint8Array;
+}
+
+for (const options of [{}, { key: "0123456789abcdef".repeat(4) }]) {
+  test(`later messages do not overwrite received bytes, ${"key" in options ? "with" : "without"} a key`, async () => {
+    const kept: Uint8Array[] = [];
+    class Keeper extends MethodActor {
+      echo({ bytes }: { bytes: Uint8Array }): { bytes: Uint8Array } {
+        kept.push(bytes);
+        return { bytes };
+      }
+    }
+    const endpoint = { hostname: "127.0.0.1", port: 1, transport: new MemoryNetwork(), ...options };
+    await using system = new ActorSystem();
+    await using server = await RemoteServer.bind(endpoint);
+    await using client = await RemoteClient.connect({ ...endpoint, askTimeout: Infinity });
+    // This codec hands the program a view of the frame's own buffer.
+    const viewing = { encode: ({ bytes }: { bytes: Uint8Array }) => bytes, decode: (bytes: Uint8Array) => ({ bytes }) };
+    const addrs = [
+      protocol<Echoed>({ echo: { name: "Echo", request: viewing, reply: viewing } }),
+      protocol<Echoed>({ echo: { name: "Echo", request: json(), reply: json() } }),
+    ].map((table, n) => {
+      server.register(`keeper-${n}`, system.spawn(() => new Keeper()), table);
+      return client.remoteAddr(`keeper-${n}`, table);
+    });
+    // The length of an array determines its contents.
+    const filled = (length: number) => new Uint8Array(length).fill(length % 251);
+    await Promise.all(Array.from({ length: 36 }, async (_, n) => {
+      const bytes = filled([40_000, 200_000, 600_000][n % 3]! + n);
+      kept.push((await addrs[n % 2]!.send({ type: "echo", bytes })).bytes);
+    }));
+    assertEquals(kept.map((bytes) => Buffer.compare(bytes, filled(bytes.length))), Array(72).fill(0));
+  });
+}
