@@ -39,7 +39,7 @@ const COMPARISONS: readonly Comparison[] = [
 ];
 const PEER_PACKAGES = "@grpc/grpc-js@1.14.7 capnweb@0.12.0 piscina@5.4.0 ws@8.23.4";
 const WARM_UP_CALLS = 4_000;
-const WARM_UP_BATCHES = 2;
+const WARM_UP_BATCHES = 3;
 
 const { values: options } = parseArgs({
   options: {
@@ -89,7 +89,7 @@ async function compare(
   const pairs: Pair[] = [];
   async function start(folder: string, contender: string): Promise<void> {
     const pair = running.use(await startPair({ runtime, folder, env }, { contender, tls }, link !== "threads"));
-    await pair.measure("a number", WARM_UP_CALLS);
+    for (let batch = 0; batch < WARM_UP_BATCHES; batch++) await pair.measure("a number", WARM_UP_CALLS);
     pairs.push(pair);
   }
   for (const folder of folders.values()) await start(folder, link === "threads" ? "cinema_threads" : "cinema");

@@ -72,12 +72,12 @@ export async function startPair(
   const server = hasServer ? new Side(project, { ...setup, role: "server", port: 0 }) : undefined;
   const client = new Side(project, { ...setup, role: "client", port: await server?.answer() ?? 0 });
   await client.answer();
+  const cpuUs = async () => await client.ask() + (await server?.ask() ?? 0);
   return {
     async measure(row, calls) {
-      const before = await server?.ask() ?? 0;
-      const ofClient = await client.ask({ row, calls });
-      const after = await server?.ask() ?? 0;
-      return (ofClient + after - before) / calls;
+      const before = await cpuUs();
+      const made = await client.ask({ row, calls });
+      return (await cpuUs() - before) / made;
     },
     async [Symbol.asyncDispose]() {
       await client[Symbol.asyncDispose]();

@@ -1,7 +1,7 @@
 /**
  * The client or the server of one contender. It answers each line of its input with a line of JSON, and ends with the
- * input. A server answers with its CPU time so far in µs. A client makes a batch of calls, and answers with their CPU
- * time, or with `null` if it cannot send the value.
+ * input. A line with a row makes a client run a batch, and answer with the number of calls, or with `null` if it
+ * cannot send the value. Any other line is answered with the CPU time so far, in µs.
  *
  * @module
  */
@@ -11,6 +11,9 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import type { Call, Contender, Setup } from "./contender.ts";
 import { PAYLOADS } from "./values.ts";
+
+/** A batch ends early after this time, so that a contender that waits for the network cannot hold up the run. */
+const BATCH_MS_MAX = 400;
 
 const checkedValues = new Map<string, unknown>();
 
@@ -32,9 +35,10 @@ async function runBatch(call: Call, { row, calls }: { row: string; calls: number
     checkedValues.set(row, make());
   }
   const value = checkedValues.get(row);
-  const before = cpuUs();
-  for (let n = 0; n < calls; n++) await call(kind, value);
-  return cpuUs() - before;
+  const until = performance.now() + BATCH_MS_MAX;
+  let made = 0;
+  for (; made < calls && performance.now() < until; made++) await call(kind, value);
+  return made;
 }
 
 const setup: Setup = JSON.parse(process.env["PAYLOADS_SETUP"]!);
@@ -42,6 +46,7 @@ const contender: Contender = await import(`./contenders/${setup.contender}.ts`);
 const call = setup.role === "client" ? await contender.connect(setup) : undefined;
 console.log(JSON.stringify(call ? 0 : await contender.serve!(setup)));
 for await (const line of createInterface({ input: process.stdin })) {
-  console.log(JSON.stringify(call ? await runBatch(call, JSON.parse(line)) : cpuUs()));
+  const request = JSON.parse(line);
+  console.log(JSON.stringify("row" in request ? await runBatch(call!, request) : cpuUs()));
 }
 process.exit();

@@ -1,4 +1,5 @@
-// Cap'n Web over the sockets of `ws`, which turns Nagle's algorithm off. Over Deno's own WebSocket a small call takes 40 ms.
+// Cap'n Web over the sockets of `ws`, which turns Nagle's algorithm off.
+// Over Deno's own WebSocket a small call takes 40 ms.
 
 import { once } from "node:events";
 import { createRequire } from "node:module";

@@ -1,4 +1,4 @@
-// A bare socket with one call at a time. A frame has a kind, a length, and JSON or raw bytes, in a buffer that is reused.
+// A bare socket with one call at a time. A frame has a kind, a length, and JSON or raw bytes, in a reused buffer.
 
 import { type Call, hostname, type Setup } from "../contender.ts";
 import { bytesOf, fromBytes, isBinary, type Kind, KINDS, revived } from "../values.ts";
