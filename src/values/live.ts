@@ -6,7 +6,7 @@
 
 import type { ValueType } from "./built_ins.ts";
 
-/** Takes large parts out of a text. Each `take` returns the tag that stands for the part, or `undefined` to leave it. */
+/** Takes large parts out of a text. Each `take` returns the tag for the part, or `undefined` to leave it. */
 export interface RawParts {
   /** Returns the type of a typed array, and `undefined` for any other object. */
   typeOf(part: object): ValueType | undefined;
