@@ -4,8 +4,8 @@
  *
  * 1. The owner pings the holder on each busy connection. The answer shows that the tells written before have arrived,
  *    and follows all credit that is due.
- * 2. The owner repeats that while waiting tells move. Those that remain wait for a full mailbox, so it replies with
- *    the names of their actors.
+ * 2. An actor that has not accepted those tells by then has a full mailbox. The owner repeats the ping while tells to
+ *    other actors wait for credit, and then replies with the names that still have waiting tells.
  * 3. A watcher with one of these names asks again, and the owner replies when the tells to that name have arrived.
  *
  * No timer is needed, and a full mailbox delays only the notices of its own actor.
@@ -15,6 +15,7 @@
 import type { AnyMessage } from "../../mod.ts";
 import { type PendingSend, PendingTell } from "../client/pending.ts";
 import { ClientAddr, type ClientContext } from "../client/remote_addr.ts";
+import type { TargetMark } from "../client/target.ts";
 import { codecsOfMethods } from "../protocol.ts";
 import type { Service } from "../server/service.ts";
 
@@ -79,15 +80,17 @@ export async function flushTells(clients: ClientContext[], name: string = NO_NAM
     const { target } = tell.outgoing;
     if (target.name === name) await target.outbox.waiters.until(() => tell.isDone);
   }
-  let before: number;
+  const full = new Set<string>();
+  let marks: TargetMark[];
   do {
-    before = waiting.length;
+    waiting = waiting.filter((tell) => !tell.isDone && !full.has(tell.outgoing.target.name));
+    marks = [...new Set(waiting.map((tell) => tell.outgoing.target))].map((target) => target.mark());
     // A peer of an earlier release holds no address, and would report the ping as a dead letter.
     const busy = clients.filter(({ outbox }) => !outbox.isIdle && outbox.streams?.takesReferences !== false);
     await Promise.all(busy.map((client) => askPeer(client, "ping", NO_NAME)));
-    waiting = waiting.filter((tell) => !tell.isDone);
-  } while (waiting.length < before);
-  return [...new Set(waiting.map((tell) => tell.outgoing.target.name))];
+    for (const mark of marks) if (!mark.isAccepted()) full.add(mark.name);
+  } while (marks.some((mark) => mark.hasMoved() && !full.has(mark.name)));
+  return [...new Set([...full, ...marks.map((mark) => mark.name)])];
 }
 
 /** The tells to actors that wait for credit or for a connection. */

@@ -65,7 +65,7 @@ export class ReceivedAddr {
   }
 
   get isAlive(): boolean {
-    return this.#reach() !== undefined;
+    return this.#reach()?.outbox.isClosing === false;
   }
 
   get closed(): Promise<Terminated> {
@@ -177,7 +177,7 @@ export class ReceivedAddr {
       if (client !== undefined) await this.#host.lastTells?.(client, watcher);
       if (isWanted) ended(reason);
     };
-    if (this.isAlive) this.#watchers.add(notify);
+    if (this.#reach() !== undefined) this.#watchers.add(notify);
     else notify(this.#reason ?? "node-down");
     return {
       cancel: () => {

@@ -215,7 +215,7 @@ export class StreamReceiver {
     this.#write({ kind: "grant", id, count: stream.limit });
   }
 
-  /** Called when the timed grant is used up. The shortest time that this has taken on the connection is a round trip. */
+  /** Called when the timed grant is used up. The shortest such time on the connection is a round trip. */
   #grow(stream: IncomingStream, timed: TimedGrant, arrived: number): void {
     const { budget, now } = this.#options;
     const ms = Math.max(ROUND_TRIP_MIN_MS, now() - timed.at);

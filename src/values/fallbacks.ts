@@ -7,7 +7,7 @@
 import { warnOnce } from "../log.ts";
 import { typeOfValue } from "./classes.ts";
 import { classOf } from "./json_loss.ts";
-import { REMEDIES } from "./live.ts";
+import { streamRemedy } from "./live.ts";
 
 /** Returns what is written in place of a part: `undefined` to leave it out, or the part itself to refuse it. */
 export type Fallback = (part: unknown) => unknown;
@@ -56,7 +56,7 @@ export function warnOfLostClass(value: object): void {
     name,
     `An object of ${name} is sent to another process, where it arrives without its class. ` +
       "Call registerClass() for it in every process, or convert it to plain data yourself" +
-      (value instanceof ReadableStream ? `. The chunks of a stream are lost: ${REMEDIES.ReadableStream}` : ""),
+      streamRemedy(value),
   );
 }
 

@@ -28,19 +28,18 @@ export interface LiveReader {
   typeNamed(name: string): { decode(data: unknown): unknown } | undefined;
 }
 
-/** What to write in place of a stream, or of a value like one, where it is refused. `JsonLoss` says the same. */
-export const REMEDIES = {
-  ReadableStream: "only a protocol() carries streams; elsewhere, use an array or one message for each chunk",
-  WritableStream: "a protocol() carries the readable side of a TransformStream",
-  Generator: "a protocol() carries ReadableStream.from(it)",
-  Blob: "use its bytes(), or in a protocol() its stream()",
-  Response: "use its bytes(), or in a protocol() its body",
-} as const;
-
-/** Returns the remedy for a refused object, if its kind has one. */
-export function remedyFor(value: object): string | undefined {
-  if (value instanceof ReadableStream) return REMEDIES.ReadableStream;
-  if ("getWriter" in value) return REMEDIES.WritableStream;
-  if ("arrayBuffer" in value) return "bodyUsed" in value ? REMEDIES.Response : REMEDIES.Blob;
-  return "next" in value && "throw" in value ? REMEDIES.Generator : undefined;
+/**
+ * Returns a sentence to append where a stream, or a value like one, is refused; for other values it is empty.
+ * `JsonLoss` gives the same advice.
+ */
+export function streamRemedy(value: unknown): string {
+  if (typeof value !== "object" || value === null) return "";
+  if (value instanceof ReadableStream) {
+    return ". Only a protocol() with plain json() carries streams; elsewhere, use an array or one message for each chunk";
+  }
+  if ("getWriter" in value) return ". A protocol() carries the readable side of a TransformStream";
+  if ("arrayBuffer" in value) {
+    return `. Use its bytes(), or in a protocol() its ${"body" in value ? "body" : "stream()"}`;
+  }
+  return "next" in value && "throw" in value ? ". A protocol() carries ReadableStream.from(it)" : "";
 }
