@@ -3,7 +3,18 @@
 import { assertEquals } from "@std/assert";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { Actor, ActorSystem, type Addr, type AnyAddr, type Context, type Message } from "../../mod.ts";
+import {
+  Actor,
+  ActorSystem,
+  type Addr,
+  type AnyAddr,
+  ask,
+  type Context,
+  type Message,
+  MethodActor,
+} from "../../mod.ts";
+import { protocol } from "../../remote/mod.ts";
+import { serve, Source } from "../remote/stage.ts";
 import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
 
 interface Ping extends Message<string> {
@@ -106,4 +117,24 @@ Deno.test("the state of a deleted durable actor is garbage-collected", async () 
   await entities.at(Lists, "a").send({ type: "renew" });
   await entities.at(Lists, "a").send({ type: "drop" });
   assertEquals([refs.length, await leftOf(refs)], [1, 0]);
+});
+
+Deno.test("a received stream that the program drops is collected, which cancels its source", async () => {
+  const source = new Source(() => "line");
+  class Log extends MethodActor {
+    tail(): ReadableStream<string> {
+      return source.stream;
+    }
+  }
+  const Logs = protocol(Log, ["tail"]);
+  const { sim, client } = await serve(() => new Log(), Logs);
+  const dropped = await sim.run(ask(client.remoteAddr("main", Logs)).tail().then((stream) => new WeakRef(stream)));
+  await sim.advance(10_000);
+  assertEquals(await leftOf([dropped]), 0);
+  // The runtime calls finalizers in a later task.
+  for (let round = 0; round < 100 && !source.isCancelled; round++) {
+    await new Promise((resolve) => setTimeout(resolve, 10));
+    await sim.advance(10);
+  }
+  assertEquals(source.isCancelled, true);
 });

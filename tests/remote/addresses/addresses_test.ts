@@ -9,7 +9,10 @@ import {
   MethodActor,
   pool,
 } from "../../../mod.ts";
-import { json, NoRouteError, protocol, ReplyLostError } from "../../../remote/mod.ts";
+import { json, NoRouteError, protocol, RemoteServer, ReplyLostError } from "../../../remote/mod.ts";
+import { ServerWatches } from "../../../remote/addresses/watches.ts";
+import { Budget } from "../../../remote/wire/receive_window.ts";
+import { ReceiveWindows } from "../../../remote/wire/receive_windows.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { amongOlder } from "../../support/older_peers.ts";
 import { test } from "../../support/pure.ts";
@@ -244,6 +247,40 @@ test("a subscription outlasts a reconnect, and ends when the client closes", asy
   assertEquals((await sim.run(first)).reason, "failed");
   await sim.run(client.close());
   assertEquals((await sim.run(second)).reason, "node-down");
+});
+
+test("an address is down for good once its server has restarted", async () => {
+  const { sim, enter, client } = await open();
+  const { closed } = await enter();
+  sim.crash("server");
+  await sim.start("server", (process) => RemoteServer.bind(process.addr, process));
+  assertEquals({ reason: (await sim.run(closed)).reason, isConnected: client.isConnected }, {
+    reason: "node-down",
+    isConnected: true,
+  });
+});
+
+test("late messages to ended actors raise the limit of unknown names, but not without end", () => {
+  for (const [ended, expected] of [[100, 4_196], [1e6, 69_632]] as const) {
+    const limits = { messages: 1, messagesMax: 1, bytes: 1, isOffered: () => false, endedAddresses: () => ended };
+    const windows = new ReceiveWindows(limits, new Budget(1));
+    let names = 0;
+    while (windows.of(`${names}`) !== undefined) names++;
+    assertEquals(names, expected);
+  }
+});
+
+test("a connection has one subscription for an actor, however often it subscribes, and none after its end", () => {
+  let subscriptions = 0;
+  const onEnd = () => {
+    subscriptions++;
+    return () => subscriptions--;
+  };
+  const watches = new ServerWatches({ onEnd } as never, {} as never);
+  for (let n = 0; n < 3; n++) watches.add("token");
+  assertEquals(subscriptions, 1);
+  watches.close();
+  assertEquals(subscriptions, 0);
 });
 
 test("a pool skips a received address whose actor has ended", async () => {

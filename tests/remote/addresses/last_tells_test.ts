@@ -135,6 +135,30 @@ test("an address reaches nothing on a node that has restarted", async () => {
   await assertRejects(() => run([]), MailboxClosedError, "unreachable");
 });
 
+test("a forwarded address works at a node that has not heard of its owner yet", async () => {
+  const { sim, a, b } = await open();
+  class Broker extends MethodActor {
+    async place({ boss }: { boss: AddrOf<Boss> }): Promise<void> {
+      await ask(job).run({ boss, sizes: [1] });
+    }
+  }
+  const Brokers = protocol(Broker, ["place"]);
+  const broker = await startNode(
+    sim,
+    "broker",
+    ({ node, system }) => node.register("broker", system.spawn(() => new Broker()), Brokers),
+  );
+  const job = await sim.run(ask(broker.client.remoteAddr("agency", Hiring)).hire());
+  await sim.advance(5_000);
+  sim.setDelay([0.2, 0.2]);
+  sim.setDelay([150, 150], [a.node.id, "new"], [b.node.id]);
+  const { client, system } = await startNode(sim, "new", ({ node }) => node.expose(Boss, ["result"]));
+  const state = new Boss();
+  await sim.run(ask(client.remoteAddr("broker", Brokers)).place({ boss: system.spawn(() => state) }));
+  await sim.advance(2_000);
+  assertEquals(state.results, 1);
+});
+
 test("an ask to a missing name that nothing awaits is logged, and does not end the process", async () => {
   const { sim, a } = await open();
   await sim.advance(5_000);

@@ -124,6 +124,19 @@ test("incomplete chunks stay within the budget, and all complete in turn", async
   assert(mostBytes < 1_200_000, `${mostBytes} of 6,144,000 bytes were held`);
 });
 
+test("a small chunk does not wait for a large one that has spent the budget", async () => {
+  const peer = new Peer(100_000);
+  drain(peer.upload(1));
+  let length;
+  peer.upload(2).getReader().read().then(({ value }) => length = value!.length);
+  await settle();
+  for (let n = 0; n < 40; n++) peer.send("part", 1, 10_000);
+  peer.send("part", 2, 2_000);
+  peer.send("bytes", 2, 1);
+  await settle();
+  assertEquals(length, 2_001);
+});
+
 test("a source is read only a little ahead, if the peer never grants, or grants all and never reads", async () => {
   for (const [grant, bytesMax] of [[0, 80_000], [2 ** 50, 220_000]] as const) {
     const peer = new Peer();

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects } from "@std/assert";
-import { ask, MessageRefusedError, MethodActor, Rejection } from "../../../mod.ts";
+import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects, fail } from "@std/assert";
+import { ask, MessageRefusedError, MethodActor, registerClass, Rejection } from "../../../mod.ts";
 import { ConnectionLostError, protocol, ReplyLostError } from "../../../remote/mod.ts";
 import { amongOlder } from "../../support/older_peers.ts";
 import { test } from "../../support/pure.ts";
@@ -260,6 +260,52 @@ test("a full server that keeps making progress fails no stream", async () => {
   const message = { type: "get", afterMs: 7_000, padding: "x".repeat(20_000) } as const;
   for (let n = 0; n < 15; n++) addr.doSend(message);
   assertEquals((await sim.run(reading, 200_000)).chunks.length, 100);
+});
+
+test("a stream outlasts a long pause of its connection for unsent replies", async () => {
+  const { sim, files, actor, slow } = await open({ bind: { sendBytesMax: 100_000 } });
+  await sim.run(files.keep({ value: slow(50).stream }));
+  const reading = drain(actor.kept[0] as ReadableStream);
+  sim.setBandwidth(1e6);
+  actor.replies.push("x".repeat(5e6), "x".repeat(300_000));
+  await sim.run(Promise.all([0, 100].map((afterMs) => files.get({ afterMs }, { timeout: 60_000 }))));
+  assertEquals((await sim.run(reading)).chunks.length, 50);
+});
+
+test("the stream of a reply that is no longer awaited is cancelled", async () => {
+  const { sim, files, actor } = await open();
+  const source = idle();
+  actor.replies.push(source.stream);
+  sim.setDelay([100, 100]);
+  await sim.run(assertRejects(() => files.get({}, { timeout: 150 })));
+  await sim.advance(500);
+  assert(source.isCancelled);
+});
+
+test("the stream of a reply that cannot be decoded is cancelled", async () => {
+  class Brittle {}
+  registerClass("BrittleBesideStream", Brittle, { encode: () => 0, decode: () => fail("It is damaged") });
+  const { sim, download } = await open();
+  const source = idle();
+  await assertRejects(() => download([source.stream, new Brittle()]), ReplyLostError, "Cannot decode");
+  await sim.advance(10);
+  assert(source.isCancelled);
+});
+
+test("the reason of a cancellation constructs no objects at the source", async () => {
+  const { sim, download } = await open();
+  const source = idle();
+  await (await download(source.stream)).cancel(new Rejection("Enough", new Date(0)));
+  await sim.advance(10);
+  assertEquals((source.reason as Rejection<unknown>).detail, new Date(0).toJSON());
+});
+
+test("the window of a stream grows until it fills a long link", async () => {
+  const { sim, download } = await open();
+  sim.setDelay([50, 50]);
+  // With its first window, it would take a round trip for each chunk, or 10 s.
+  const { chunks } = await sim.run(drain(await download(new Source(() => new Uint8Array(65_536), 100).stream)), 5_000);
+  assertEquals(chunks.length, 100);
 });
 
 test("a medium reply passes another actor's download", async () => {
