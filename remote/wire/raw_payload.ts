@@ -35,6 +35,8 @@ const encoder = new TextEncoder();
 export class RawPayload extends Uint8Array {
   /** At the sender: the class of a typed array in the payload, which an older peer could not read in any form. */
   typedArray: string | undefined;
+  /** At the sender: about how many bytes base64 would add. */
+  savedBytes = 0;
   /** The result of {@linkcode asText}, once it was needed. */
   text: Uint8Array | undefined;
 }
@@ -49,6 +51,7 @@ export class RawWriter implements RawParts {
   #bytes: Uint8Array = NOTHING;
   #length = 0;
   #sections = 0;
+  #savedBytes = 0;
   #typedArray: string | undefined;
 
   typeOf(value: object): ValueType | undefined {
@@ -60,6 +63,7 @@ export class RawWriter implements RawParts {
   takeBytes(name: string, value: Uint8Array | ArrayBuffer): Record<string, number> | undefined {
     if (value.byteLength < SECTION_BYTES_MIN) return undefined;
     this.#append(ArrayBuffer.isView(value) ? value : new Uint8Array(value));
+    this.#savedBytes += Math.ceil(value.byteLength / 3);
     return { [`$raw ${name}`]: this.#sections++ };
   }
 
@@ -76,6 +80,7 @@ export class RawWriter implements RawParts {
     this.#appendText(text);
     const payload = asRaw(this.#bytes.subarray(0, this.#length));
     payload.typedArray = this.#typedArray;
+    payload.savedBytes = this.#savedBytes;
     return payload;
   }
 
