@@ -22,7 +22,9 @@ export interface JsonLook {
   /** The total length of its strings: a lower bound of the JSON's length, to refuse a huge value before encoding it. */
   length: number;
   /** The part of `length` that is in long strings. */
-  longLength?: number;
+  longLength: number;
+  /** The number of its fields and items. */
+  parts: number;
   /** The class instance that cannot be encoded, if that is the loss. */
   instance?: object;
   /** Replaces the warning of an array with named fields. */
@@ -51,7 +53,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
   if (typeof value === "boolean" || value === null) return undefined;
   if (typeof value === "string") {
     look.length += value.length;
-    if (value.length >= LONG_CHARS_MIN) look.longLength = (look.longLength ?? 0) + value.length;
+    if (value.length >= LONG_CHARS_MIN) look.longLength += value.length;
     return undefined;
   }
   if (typeof value === "number") {
@@ -72,6 +74,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
 
 function itemLoss(items: readonly unknown[], look: JsonLook, isRevived: boolean, level: number): string | undefined {
   checkArray(items, look.onArrayLoss);
+  look.parts += items.length;
   for (let at = 0; at < items.length; at++) {
     const loss = lossOf(items[at], look, isRevived, level + 1);
     if (loss !== undefined) return within(`[${at}]`, loss, level);
@@ -85,6 +88,7 @@ function fieldLoss(value: object, look: JsonLook, isRevived: boolean, level: num
   for (const key in value) {
     if (!Object.prototype.hasOwnProperty.call(value, key)) continue;
     const field = (value as Record<string, unknown>)[key];
+    look.parts++;
     const isShortString = typeof field === "string" && field.length < LONG_CHARS_MIN;
     if (isShortString) look.length += field.length;
     if (isShortString || field === undefined) continue;

@@ -93,11 +93,11 @@ test("a raw payload is rejected if a section is small, missing, used twice, trun
 
 test("a long string is raw, unless it is a small part of plain JSON", () => {
   assert(encode({ text: LONG }) instanceof RawPayload);
-  assertFalse(encode({ text: LONG, names: Array(5_000).fill("name") }) instanceof RawPayload);
+  assertFalse(encode({ text: LONG, points: Array(100).fill({ x: 1, y: 2 }) }) instanceof RawPayload);
 });
 
 test("a long string still arrives at the greatest depth, and beside a non-enumerable toJSON()", () => {
-  const deep = Array.from({ length: 1_000 }).reduce((inner) => [inner], LONG);
+  const deep = Array.from({ length: 1_000 }).reduce((inner) => [inner], LONG.repeat(4));
   const hidden = [LONG, { "$raw string": 0 }, Object.defineProperty({}, "toJSON", { value: () => 1 })];
   for (const value of [deep, hidden]) {
     assert(textOf(value).equals(textOf(decode(encode(value)))));

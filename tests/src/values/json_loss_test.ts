@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { jsonLoss } from "../../../src/values/json_loss.ts";
 
 const lossOf = (value: unknown, isMadeWhole = false) =>
-  jsonLoss(value, { hasNegativeZero: false, length: 0 }, isMadeWhole);
+  jsonLoss(value, { hasNegativeZero: false, length: 0, longLength: 0, parts: 0 }, isMadeWhole);
 
 class Point {
   readonly x = 1;
@@ -124,7 +124,7 @@ Deno.test({
   permissions: "none",
   fn() {
     const seen = [{ n: 0 }, { n: [1, -0, 2] }, -0].map((value) => {
-      const look = { hasNegativeZero: false, length: 0 };
+      const look = { hasNegativeZero: false, length: 0, longLength: 0, parts: 0 };
       jsonLoss(value, look, false);
       return look.hasNegativeZero;
     });
