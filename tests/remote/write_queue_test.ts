@@ -28,6 +28,8 @@ async function drainWith(waitingFrames: number): Promise<{ atMs: number; framesW
       if (waitingFrames === 0) return;
       waitingFrames--;
       writer.append({ messageType: "part" });
+      // Streams do this too. It must not start a second write during the first.
+      queue.schedule();
     },
     flushed: () => {},
     failed(error): void {

@@ -10,9 +10,11 @@ import {
   pool,
 } from "../../../mod.ts";
 import { json, NoRouteError, protocol, RemoteServer, ReplyLostError } from "../../../remote/mod.ts";
+import { Addresses } from "../../../remote/addresses/addresses.ts";
 import { ServerWatches } from "../../../remote/addresses/watches.ts";
 import { Budget } from "../../../remote/wire/receive_window.ts";
 import { ReceiveWindows } from "../../../remote/wire/receive_windows.ts";
+import { newToken } from "../../../remote/wire/tokens.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { amongOlder } from "../../support/older_peers.ts";
 import { test } from "../../support/pure.ts";
@@ -281,6 +283,15 @@ test("a connection has one subscription for an actor, however often it subscribe
   assertEquals(subscriptions, 1);
   watches.close();
   assertEquals(subscriptions, 0);
+});
+
+test("an address of another node is not taken for an ended one of this node, although their uids are equal", async () => {
+  const random = new Seeded(1);
+  const addresses = new Addresses({ random, self: () => ({ node: "a", uid: "1" }), deadLetters: undefined as never });
+  for (const [node, reason] of [["a", "stopped"], ["b", "node-down"]]) {
+    const addr = addresses.decode({ node, uid: "1", token: newToken(random), path: "/x" }) as AddrOf<Session>;
+    assertEquals((await addr.closed).reason, reason);
+  }
 });
 
 test("a pool skips a received address whose actor has ended", async () => {

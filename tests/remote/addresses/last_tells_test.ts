@@ -35,18 +35,25 @@ class Job extends MethodActor {
 }
 
 class Agency extends MethodActor {
+  #last!: AddrOf<Job>;
+
   hire(_: object, ctx: ContextOf<Agency>): AddrOf<Job> {
-    return ctx.spawnChild(() => new Job());
+    this.#last = ctx.spawnChild(() => new Job());
+    return this.#last;
+  }
+
+  last(): AddrOf<Job> {
+    return this.#last;
   }
 
   news(): ReadableStream<string> {
     return new ReadableStream();
   }
 }
-const Hiring = protocol(Agency, ["hire", "news"]);
+const Hiring = protocol(Agency, ["hire", "last", "news"]);
 
 async function open(seed = 1) {
-  const sim = new Simulation({ seed, delayMs: [1, 20] });
+  const sim = new Simulation({ seed, delayMs: [0.2, seed % 2 === 1 ? 20 : 1] });
   const a = await startNode(sim, "a", ({ node }) => node.expose(Boss, ["result"]));
   const startOwner = () =>
     startNode(sim, "b", ({ node, system }) => {
@@ -60,7 +67,7 @@ async function open(seed = 1) {
     const boss = a.system.spawn(() => state, { capacity });
     const job = await sim.run(ask(a.client.remoteAddr("agency", Hiring)).hire());
     await sim.run(ask(boss).follow({ job }));
-    return { state, job, run: (sizes: number[]) => sim.run(ask(job).run({ boss, sizes })) };
+    return { state, job, boss, run: (sizes: number[]) => sim.run(ask(job).run({ boss, sizes })) };
   };
   return { sim, a, b, hire, startOwner };
 }
@@ -72,9 +79,9 @@ test("closed and terminated follow the last tells, also those on the connection 
     const { sim, hire } = await open(seed);
     const { state, job, run } = await hire();
     const atClose = job.closed.then(() => state.results);
-    await run([...small(100), 500_000, 1]);
+    await run([...small(100), 500_000, ...small(101)]);
     await sim.advance(5_000);
-    assertEquals({ atClose: await atClose, notices: state.notices }, { atClose: 102, notices: [102] });
+    assertEquals({ atClose: await atClose, notices: state.notices }, { atClose: 202, notices: [202] });
   }
 });
 
@@ -116,12 +123,16 @@ test("an address is not alive while its node leaves, so that a pool skips it", a
 });
 
 test("the last tells precede the notice, although the owner leaves immediately", async () => {
-  const { sim, b, hire } = await open();
-  const { state, run } = await hire();
-  await run(small(200));
-  await sim.run(b.node.leave());
-  await sim.advance(1_000);
-  assertEquals(state.notices, [200]);
+  for (let seed = 1; seed <= 5; seed++) {
+    const { sim, b, hire } = await open(seed);
+    const { state, job, boss } = await hire();
+    const local = await sim.run(ask(b.client.remoteAddr("agency", Hiring)).last());
+    await sim.advance(100);
+    job.trySend({ type: "run", boss, sizes: small(200) });
+    await sim.run(local.closed.then(() => b.node.leave()));
+    await sim.advance(1_000);
+    assertEquals(state.notices, [200]);
+  }
 });
 
 test("an address reaches nothing on a node that has restarted", async () => {
@@ -135,8 +146,8 @@ test("an address reaches nothing on a node that has restarted", async () => {
   await assertRejects(() => run([]), MailboxClosedError, "unreachable");
 });
 
-test("a forwarded address works at a node that has not heard of its owner yet", async () => {
-  const { sim, a, b } = await open();
+async function forwardFromNewcomer(seed: number): Promise<number> {
+  const { sim, a, b } = await open(seed);
   class Broker extends MethodActor {
     async place({ boss }: { boss: AddrOf<Boss> }): Promise<void> {
       await ask(job).run({ boss, sizes: [1] });
@@ -156,7 +167,11 @@ test("a forwarded address works at a node that has not heard of its owner yet", 
   const state = new Boss();
   await sim.run(ask(client.remoteAddr("broker", Brokers)).place({ boss: system.spawn(() => state) }));
   await sim.advance(2_000);
-  assertEquals(state.results, 1);
+  return state.results;
+}
+
+test("a forwarded address works at a node that has not heard of its owner yet", async () => {
+  for (let seed = 1; seed <= 5; seed++) assertEquals(await forwardFromNewcomer(seed), 1);
 });
 
 test("an ask to a missing name that nothing awaits is logged, and does not end the process", async () => {

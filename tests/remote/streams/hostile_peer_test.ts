@@ -44,11 +44,11 @@ class Peer {
     return references.typeNamed("Stream")!.decode(index) as ReadableStream;
   }
 
-  download(chunkBytes: number): Source<Uint8Array> {
+  download(chunkBytes: number, isQueued = false): Source<Uint8Array> {
     const source = new Source(() => new Uint8Array(chunkBytes), 2_000);
     const references = new OutgoingReferences(undefined);
     references.tagOf(source.stream);
-    this.streams.open(references);
+    this.streams.open(references, isQueued);
     return source;
   }
 }
@@ -164,6 +164,15 @@ test("a stalled connection fails only the streams that wait for it", async () =>
   peer.send("end", 1);
   assertEquals({ starved: starved.isCancelled, fresh: fresh.isCancelled }, { starved: true, fresh: false });
   assertEquals(await drain(unread), { chunks: [] });
+});
+
+test("the failure of a stream does not overtake its queued reply", () => {
+  const peer = new Peer();
+  peer.download(1, true);
+  peer.streams.failStarved(new Error("Stalled"));
+  assertEquals(peer.writer.length, 0);
+  peer.send("grant", 1, 0, 1_000);
+  assertEquals(readFrames([peer.writer.take()])[0]!.fault!.message, "Stalled");
 });
 
 test("random frames cause a WireError at most, and leave nothing behind", () =>
