@@ -144,8 +144,8 @@ export const Depots: Protocol<MessagesOf<Depot>> = protocol(Depot, [
 
 /** Starts random streams and jobs, and calls `breach` for everything that must not happen to them. */
 export class RandomTraffic {
-  /** How many readers have seen each kind of end. */
-  readonly endings = { whole: 0, failed: 0, cancelled: 0, cut: 0 };
+  /** The kinds of end that readers have seen. */
+  readonly endings: Set<"whole" | "failed" | "cancelled" | "cut"> = new Set();
   readonly #random: Seeded;
   readonly #breach: (what: string) => void;
   readonly #transfers: Transfer[] = [];
@@ -243,17 +243,17 @@ export class RandomTraffic {
         const { done, value } = await reader.read();
         if (done) {
           if (transfer.ending !== "close" || count !== transfer.sizes.length) breach("ended cleanly");
-          this.endings.whole++;
+          this.endings.add("whole");
           return;
         }
         if (!isDeepStrictEqual(value, chunkOf(transfer, count))) breach("had a wrong chunk");
       }
       // cancel() rejects if the stream has already failed, which the checks below then judge.
       await reader.cancel();
-      this.endings.cancelled++;
+      this.endings.add("cancelled");
     } catch (error) {
       const isOwn = error instanceof Rejection && error.message === `Source ${id} has failed`;
-      this.endings[isOwn ? "failed" : "cut"]++;
+      this.endings.add(isOwn ? "failed" : "cut");
       if (isOwn ? count !== transfer.sizes.length : !mayEndWith(transfer, error)) breach(`failed with ${error}`);
     } finally {
       transfer.reader = "done";

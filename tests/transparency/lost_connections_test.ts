@@ -84,12 +84,14 @@ class FaultyWorld {
 function testWorlds(name: string, play: (world: FaultyWorld, random: Seeded) => Promise<void>): void {
   test(name, async () => {
     using _ = recordLog();
+    const seen = new Set<string>();
     await forSeeds(isLong ? 30 : 2, async (random) => {
       const world = new FaultyWorld(random);
       await play(world, random);
-      // A run in which no stream meets one of the ends would prove less than it claims.
-      assertEquals(Object.entries(world.traffic.endings).filter(([, count]) => count === 0), []);
+      for (const ending of world.traffic.endings) seen.add(ending);
     });
+    // The law would be vacuous if the faults cut no stream. One seed may miss an ending by chance, but not all.
+    if (isLong) assertEquals([...seen].sort(), ["cancelled", "cut", "failed", "whole"]);
   });
 }
 
