@@ -3,12 +3,12 @@
  * @module
  */
 
-import { ActorSystem, ask, type ContextOf, MethodActor, tell } from "@cinema/cinema";
+import { type ActorRef, ActorSystem, ask, type ContextOf, type MessagesOf, MethodActor, tell } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { RemoteClient } from "@cinema/cinema/remote";
 import { deadline, delay } from "@std/async";
 import type { Outcome } from "./main.ts";
-import { Service, Services, usedBytes } from "./service.ts";
+import { isWhole, numberedChunks, Service, Services, usedBytes } from "./service.ts";
 import { type NodeSetup, startNode } from "./start_node.ts";
 
 /** Longer than any transfer or backlog of the table. */
@@ -107,6 +107,25 @@ async function pipeStream(): Promise<void> {
   await expectNotes("sink", chunks.length);
 }
 
+/** Runs a download and an upload side by side. */
+async function transfer(actor: ActorRef<MessagesOf<Service>>): Promise<void> {
+  const size = conditions.streams;
+  const results = await Promise.all([
+    ask(actor).download(size, PATIENT).then((stream) => isWhole(stream, size)),
+    ask(actor).upload({ stream: numberedChunks(size), size }, PATIENT),
+  ]);
+  if (results.includes(false)) breach("a stream arrived changed");
+}
+
+/** Gets the address of a new actor, uses it, and waits for the actor's end. */
+async function withChild(use?: typeof transfer): Promise<void> {
+  const child = await ask(at("admin")).child({}, PATIENT);
+  await use?.(child);
+  await tell(child).end();
+  const { reason } = await child.closed;
+  if (reason !== "stopped") breach(`a received address ended with "${reason}"`);
+}
+
 async function expectNotes(name: string, sent: number): Promise<void> {
   const { count, reordered } = await ask(at(name)).tally({}, PATIENT);
   if (count !== sent) breach(`"${name}" got ${count} of ${sent} notes`);
@@ -149,6 +168,8 @@ const CHURNS = {
   clients: [100, async (count: number) => {
     for (let done = 0; done < count; done += 20) await Promise.all(times(20, visitAsClient));
   }],
+  streams: [500, (count: number) => Promise.all(times(count / 2, () => transfer(at("echo"))))],
+  addresses: [500, (count: number) => Promise.all(times(count, () => withChild()))],
   nodes: [5, (count: number) =>
     Promise.all(
       newNames(count).map(async (id) => {
@@ -192,6 +213,7 @@ await Promise.all([
   blocking,
   sendMessages().catch(failed("the tally")),
   pipeStream().catch(failed("the stream")),
+  ...times(conditions.streams.count, () => withChild(transfer).catch(failed("a sent stream"))),
   askPool().catch(failed("the pool")),
   askNewName().catch(failed("a new name")),
   askOldName(oldName).catch(failed("the wait for all names")),

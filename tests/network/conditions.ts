@@ -14,6 +14,8 @@ export interface Conditions {
   readonly senders: number;
   /** How many asks each sender makes. Three tells follow each ask. */
   readonly rounds: number;
+  /** The downloads that run side by side, each beside an upload of the same size. */
+  readonly streams: { readonly count: number; readonly chunks: number; readonly chunkBytes: number };
   /** Handlers that block the worker's event loop. Without `gapMs` between them, they are all sent at once. */
   readonly blocks?: { readonly count: number; readonly ms: number; readonly gapMs?: number };
   /** How many clients connect to the worker at the same time. */
@@ -21,7 +23,7 @@ export interface Conditions {
   /** How many names the worker has before the caller joins. */
   readonly names: number;
   /** What comes and goes while memory is measured. */
-  readonly churn?: "names" | "aliases" | "clients" | "nodes";
+  readonly churn?: "names" | "aliases" | "clients" | "nodes" | "streams" | "addresses";
   /** Whether the worker leaves during a handler that is longer than the default timeout of a leave. */
   readonly leavesSlowly?: boolean;
   readonly security?: "key" | "tls";
@@ -34,6 +36,7 @@ const PLAIN: Conditions = {
   replyBytes: 100,
   senders: 2,
   rounds: 3,
+  streams: { count: 1, chunks: 20, chunkBytes: 100 },
   clients: 1,
   names: 0,
 };
@@ -52,6 +55,10 @@ const CONDITIONS: Readonly<Record<string, Partial<Conditions>>> = {
   down6m: { replyBytes: 6e6, rounds: 1, senders: 1 },
   down15m: { replyBytes: 15e6, rounds: 1, senders: 1 },
   senders20: { senders: 20 },
+  stream5m: { streams: { count: 1, chunks: 50, chunkBytes: 1e5 } },
+  stream50m: { streams: { count: 1, chunks: 50, chunkBytes: 1e6 } },
+  streamTokens: { streams: { count: 1, chunks: 50_000, chunkBytes: 8 } },
+  streams500: { streams: { count: 500, chunks: 10, chunkBytes: 10_000 } },
   block1s: { blocks: { count: 8, ms: 1_300, gapMs: 300 } },
   block4s: { blocks: { count: 2, ms: 4_000, gapMs: 1_500 } },
   queue300ms: { blocks: { count: 70, ms: 300 } },
@@ -64,6 +71,8 @@ const CONDITIONS: Readonly<Record<string, Partial<Conditions>>> = {
   churnAliases: { churn: "aliases" },
   churnClients: { churn: "clients" },
   churnNodes: { churn: "nodes" },
+  churnStreams: { churn: "streams" },
+  churnAddresses: { churn: "addresses" },
   key: { security: "key" },
   tls: { security: "tls" },
 };
@@ -95,6 +104,13 @@ export const ROWS: readonly string[] = [
   "block4s+rtt80+names50k",
   "rtt80+clients500",
   "key+clients500",
+  "mbit2+stream5m",
+  "mbit50+rtt80+stream50m+key",
+  "mbit50+down15m+stream50m",
+  "rtt300+stream50m+tls",
+  "rtt300+streamTokens",
+  "rtt80+streams500",
+  "block1s+stream50m",
 ];
 
 /** The rows that are beyond a documented limit, each with its cause. They run, but their failure is accepted. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type ActorSystem, type ContextOf, type MessagesOf, MethodActor } from "@cinema/cinema";
+import { type ActorSystem, type AddrOf, type ContextOf, type MessagesOf, MethodActor } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
 import { type Protocol, protocol } from "@cinema/cinema/remote";
 import { delay } from "@std/async";
@@ -24,6 +24,34 @@ export async function usedBytes(): Promise<number> {
   }
   const { heapUsed, external } = Deno.memoryUsage();
   return heapUsed + external;
+}
+
+/** The size of a stream. */
+interface StreamSize {
+  readonly chunks: number;
+  readonly chunkBytes: number;
+}
+
+/** A stream whose chunks are each filled with their index. */
+export function numberedChunks({ chunks, chunkBytes }: StreamSize): ReadableStream<Uint8Array> {
+  let index = 0;
+  return new ReadableStream({
+    pull: (controller) =>
+      index < chunks ? controller.enqueue(new Uint8Array(chunkBytes).fill(index++)) : controller.close(),
+  });
+}
+
+/** Reads a stream, and returns whether it is the one that {@linkcode numberedChunks} makes. */
+export async function isWhole(
+  stream: ReadableStream<Uint8Array>,
+  { chunks, chunkBytes }: StreamSize,
+): Promise<boolean> {
+  let index = 0;
+  for await (const chunk of stream) {
+    if (chunk.length !== chunkBytes || chunk.some((byte) => byte !== index % 256)) return false;
+    index++;
+  }
+  return index === chunks;
 }
 
 export class Service extends MethodActor {
@@ -55,6 +83,18 @@ export class Service extends MethodActor {
 
   tally(): Tally {
     return this.#tally;
+  }
+
+  download(size: StreamSize): ReadableStream<Uint8Array> {
+    return numberedChunks(size);
+  }
+
+  upload({ stream, size }: { stream: ReadableStream<Uint8Array>; size: StreamSize }): Promise<boolean> {
+    return isWhole(stream, size);
+  }
+
+  child(_: object, ctx: ContextOf<Service>): AddrOf<Service> {
+    return ctx.spawnChild(() => new Service(this.#system, this.#node));
   }
 
   /** Blocks the event loop without using a core. */
@@ -99,6 +139,9 @@ export const Services: Protocol<MessagesOf<Service>> = protocol(Service, [
   "identify",
   "note",
   "tally",
+  "download",
+  "upload",
+  "child",
   "block",
   "wait",
   "open",

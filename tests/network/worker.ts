@@ -12,6 +12,7 @@ const system = new ActorSystem();
 const node = await startNode("worker", setup);
 const spawn = () => system.spawn(() => new Service(system, node));
 
+node.expose(Service, Services);
 for (const name of ["echo", "log", "sink", "cpu", "admin", "victim"]) node.register(name, spawn(), Services);
 for (let i = 0; i < 4; i++) node.register("group", spawn(), Services, { group: true });
 const users = spawn();

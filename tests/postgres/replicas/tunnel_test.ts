@@ -11,8 +11,9 @@ import { connect } from "@cinema/cinema/client";
 import { gateway } from "@cinema/cinema/web";
 import { client as observerClient, TOKEN } from "../../cluster/observer/client.ts";
 import { twoReplicas } from "../../cluster/replica/transports.ts";
-import { testTransport } from "../../conformance/transport_suite.ts";
+import { testTransport, type TransportUnderTest } from "../../conformance/transport_suite.ts";
 import { recordLog } from "../../support/recorded_log.ts";
+import { assertLawOver } from "../../transparency/over_connection.ts";
 import { inStore, newDatabase, newSchema, postgresJs, serverUrl } from "../clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { PostgresProxy } from "../proxy.ts";
@@ -40,10 +41,18 @@ const Greetings = workflow("greeting", (text: string, { step }) => {
   return step("say", ({ at }) => ask(at(Rooms, "hall")).say({ text }));
 });
 
-testTransport("The tunnel on PostgreSQL", async (stack) => {
+async function openTunnel(stack: AsyncDisposableStack): Promise<TransportUnderTest> {
   const { sql } = connectTo(serverUrl(), stack);
   const table = replicaTableOf(stack.use(await PostgresStore.open(sql, { schema: "tunnel" }))).packets;
   return twoReplicas(stack, (self) => ({ table, subscribe: (to) => subscribe(sql, self, to) }));
+}
+
+testTransport("The tunnel on PostgreSQL", openTunnel);
+
+Deno.test("Programs with addresses and streams observe what they should through the tunnel", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { hostname, transport } = await openTunnel(stack);
+  await assertLawOver(hostname, { transport, key: crypto.randomUUID().repeat(2) });
 });
 
 /** Who is in the hall, for a page that is connected to a replica. */
