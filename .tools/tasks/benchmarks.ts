@@ -126,6 +126,11 @@ export const BENCHMARKS: Choices = {
       "Objects, strings and bytes between processes and threads, beside fetch, gRPC, Cap'n Web and Piscina; in three minutes",
     commands: ["run --quiet --allow-all bench/payloads/main.ts"],
   },
+  "streams": {
+    description:
+      "A stream between two processes beside a bare pipe, gRPC and Cap'n Web, on a long link, and its memory; in a few minutes",
+    commands: ["run --quiet --allow-all bench/payloads/streams/main.ts"],
+  },
   "web": {
     description: "A gateway beside bare WebSockets with 1,000 readers, and what idle keys cost, in a minute",
     commands: ["run --allow-net --allow-run --allow-read --allow-write bench/web/main.ts"],

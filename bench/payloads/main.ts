@@ -6,12 +6,12 @@
  * @module
  */
 
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DENO, HOME, NODE, Project, type Runtime } from "../../tests/runtimes/project.ts";
+import { HOME, NODE, Project, type Runtime } from "../../tests/runtimes/project.ts";
 import { Authority } from "../../tests/support/certificates.ts";
 import { checkOut } from "../../tests/support/check_out.ts";
 import { type Row, table } from "../peers/table.ts";
+import { install, ON_DENO } from "./install.ts";
 import { type Pair, startPair } from "./pair.ts";
 import { PAYLOADS } from "./values.ts";
 
@@ -24,7 +24,6 @@ interface Comparison {
   readonly peers: Readonly<Record<string, string>>;
 }
 
-const ON_DENO: Runtime = { ...DENO, run: "deno run --quiet --allow-all" };
 const COMPARISONS: readonly Comparison[] = [
   { title: "Processes on Deno", runtime: ON_DENO, link: "plain", peers: { fetch: "fetch", "bare TCP": "floor" } },
   {
@@ -37,7 +36,6 @@ const COMPARISONS: readonly Comparison[] = [
   { title: "Threads on Deno", runtime: ON_DENO, link: "threads", peers: { postMessage: "post_message" } },
   { title: "Threads on Node.js", runtime: NODE, link: "threads", peers: { Piscina: "piscina" } },
 ];
-const PEER_PACKAGES = "@grpc/grpc-js@1.14.7 capnweb@0.12.0 piscina@5.4.0 ws@8.23.4";
 const WARM_UP_CALLS = 4_000;
 const WARM_UP_BATCHES = 3;
 
@@ -52,14 +50,6 @@ const { values: options } = parseArgs({
 const rounds = Number(options.rounds);
 const authority = await Authority.create("bench");
 const certificates = { ...await authority.issue("server"), ca: authority.cert };
-
-/** Installs the package of a checkout beside the peers and this folder's files, and returns the folder. */
-async function install(checkout: string): Promise<string> {
-  const project = await Project.create(DENO);
-  await project.sh(`cp -R "${import.meta.dirname}/." . && npm init --yes --init-type=module
-    (cd "${checkout}" && deno task pack "${project.folder}/cinema.tgz") && npm install ./cinema.tgz ${PEER_PACKAGES}`);
-  return project.folder;
-}
 
 async function measureRow(name: string, pairs: readonly Pair[]): Promise<Row> {
   const { calls } = PAYLOADS[name]!;
@@ -99,7 +89,7 @@ async function compare(
   console.log(`## ${title}\n\n${table([...folders.keys(), ...Object.keys(peers)], rows)}\n`);
 }
 
-const folders = new Map([["Cinema", await install(fileURLToPath(new URL("../../", import.meta.url)))]]);
+const folders = new Map([["Cinema", await install()]]);
 if (options.commit !== undefined) {
   await Deno.mkdir(`${HOME}/earlier`);
   await checkOut(options.commit, `${HOME}/earlier`, []);

@@ -8,23 +8,31 @@ import type { Project } from "../../tests/runtimes/project.ts";
 import { linesOf } from "../peers/lines.ts";
 import type { Setup } from "./contender.ts";
 
-/** A process that takes longer to start, or for one batch, is ended. A batch normally takes under a second. */
-const ANSWER_LIMIT_MS = 20_000;
+/** The program of a side. A process that takes longer than the limit to start, or for one batch, is ended. */
+interface SideProgram {
+  readonly file: string;
+  readonly answerLimitMs: number;
+}
+
+/** A batch of calls normally takes under a second. */
+const CALLS: SideProgram = { file: "side.ts", answerLimitMs: 20_000 };
 
 /** A folder that has the packages, and the runtime to use there. */
 type Installation = Pick<Project, "runtime" | "folder" | "env">;
 
 /** A running `side.ts`. */
-class Side implements AsyncDisposable {
+export class Side implements AsyncDisposable {
+  readonly #answerLimitMs: number;
   readonly #overdue: AbortController = new AbortController();
   readonly #child: Deno.ChildProcess;
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
   readonly #output: AsyncIterator<string>;
 
-  constructor({ runtime, folder, env }: Installation, setup: Setup) {
+  constructor({ runtime, folder, env }: Installation, setup: Setup, { file, answerLimitMs }: SideProgram = CALLS) {
+    this.#answerLimitMs = answerLimitMs;
     const [program, ...flags] = runtime.run.split(" ");
     this.#child = new Deno.Command(program!, {
-      args: [...flags, "side.ts"],
+      args: [...flags, file],
       cwd: folder,
       env: { ...env, PAYLOADS_SETUP: JSON.stringify(setup) },
       stdin: "piped",
@@ -38,9 +46,9 @@ class Side implements AsyncDisposable {
   /** The next answer. It is `NaN` if the process has ended, or cannot send the value. */
   async answer(): Promise<number> {
     const timer = setTimeout(() => {
-      console.error(`A contender has not answered within ${ANSWER_LIMIT_MS} ms, and is ended`);
+      console.error(`A contender has not answered within ${this.#answerLimitMs} ms, and is ended`);
       this.#overdue.abort();
-    }, ANSWER_LIMIT_MS);
+    }, this.#answerLimitMs);
     const { done, value } = await this.#output.next();
     clearTimeout(timer);
     return done ? NaN : JSON.parse(value) ?? NaN;
