@@ -147,22 +147,26 @@ test("an address reaches nothing on a node that has restarted", async () => {
 });
 
 async function forwardFromNewcomer(seed: number): Promise<number> {
-  const { sim, a, b } = await open(seed);
   class Broker extends MethodActor {
+    #job!: AddrOf<Job>;
+
+    offer({ job }: { job: AddrOf<Job> }): boolean {
+      this.#job = job;
+      return job.isAlive;
+    }
+
     async place({ boss }: { boss: AddrOf<Boss> }): Promise<void> {
-      await ask(job).run({ boss, sizes: [1] });
+      await ask(this.#job).run({ boss, sizes: [1] });
     }
   }
-  const Brokers = protocol(Broker, ["place"]);
-  const broker = await startNode(
-    sim,
-    "broker",
-    ({ node, system }) => node.register("broker", system.spawn(() => new Broker()), Brokers),
-  );
-  const job = await sim.run(ask(broker.client.remoteAddr("agency", Hiring)).hire());
+  const Brokers = protocol(Broker, ["offer", "place"]);
+  const sim = new Simulation({ seed, delayMs: [0.2, 1] });
+  await startNode(sim, "a", ({ node, system }) => node.register("broker", system.spawn(() => new Broker()), Brokers));
+  // This node has no names, so the newcomer does not wait for it during its join.
+  const b = await startNode(sim, "b", ({ node }) => node.expose(Job, ["run"]));
+  await sim.run(ask(b.client.remoteAddr("broker", Brokers)).offer({ job: b.system.spawn(() => new Job()) }));
   await sim.advance(5_000);
-  sim.setDelay([0.2, 0.2]);
-  sim.setDelay([150, 150], [a.node.id, "new"], [b.node.id]);
+  sim.setDelay([150, 150], ["new"], ["b"]);
   const { client, system } = await startNode(sim, "new", ({ node }) => node.expose(Boss, ["result"]));
   const state = new Boss();
   await sim.run(ask(client.remoteAddr("broker", Brokers)).place({ boss: system.spawn(() => state) }));
