@@ -11,6 +11,8 @@ import { releaseBytes } from "../wire/buffer_pool.ts";
 import type { Fault, StreamFields } from "../wire/envelope.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import { concatenated } from "../wire/reply_parts.ts";
+import { RawPayload } from "../wire/raw_payload.ts";
+import { Slab } from "../wire/slab.ts";
 import { WireError } from "../wire/wire_error.ts";
 import type { StreamBudget } from "./budget.ts";
 import {
@@ -31,6 +33,9 @@ const ROUND_TRIP_MIN_MS = 4;
 
 /** What an ended stream costs besides its pieces, so that the budget also bounds the number of empty ones. */
 const ENDED_OVERHEAD = 1_024;
+
+/** From this many queued pieces on, their credit covers a slab, which is faster than a buffer for each. */
+const BURST_PIECES = 32;
 
 type Piece = EncodedChunk | { readonly kind: "part"; readonly bytes: Uint8Array };
 
@@ -59,6 +64,8 @@ export class IncomingStream {
   reserved = 0;
   share = 0;
   timed: TimedGrant | undefined;
+  /** Holds the small values of a burst. */
+  slab: Slab | undefined;
   /** What the program has of the stream; set by the driver. */
   readable: WeakRef<ReadableStream> | undefined;
   /** Continues a read that waits; set by the driver. */
@@ -137,10 +144,7 @@ export class StreamReceiver {
     }
     stream.received += length + PIECE_OVERHEAD;
     if (timed !== undefined && start >= timed.from && stream.received >= timed.to) this.#grow(stream, timed, length);
-    // A view would keep its whole buffer in memory, which the credit does not count. Readers may also transfer it.
-    const isWhole = length > 0 && payload.buffer.byteLength === length;
-    stream.pieces.push({ kind, bytes: isWhole ? payload : payload.slice() });
-    if (!isWhole) releaseBytes(payload);
+    stream.pieces.push({ kind, bytes: retained(stream, kind, payload) });
     stream.wake();
   }
 
@@ -245,4 +249,22 @@ export class StreamReceiver {
     this.#writer.append({ stream, fault });
     this.#effects.wantFlush();
   }
+}
+
+/**
+ * Returns the bytes to queue for a piece. A view would keep the frames of other streams in memory, which the credit
+ * does not count, and a reader may transfer the buffer of its bytes.
+ */
+function retained(stream: IncomingStream, kind: Piece["kind"], payload: Uint8Array): Uint8Array {
+  const { length } = payload;
+  const isSmallText = kind === "value" && length < PIECE_BYTES_MIN && !(payload instanceof RawPayload);
+  if (isSmallText && stream.pieces.length >= BURST_PIECES) {
+    const copy = (stream.slab ??= new Slab()).allocate(length);
+    copy.set(payload);
+    return copy;
+  }
+  if (length > 0 && payload.buffer.byteLength === length) return payload;
+  const copy = payload.slice();
+  releaseBytes(payload);
+  return copy;
 }

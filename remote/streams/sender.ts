@@ -7,6 +7,7 @@
  */
 
 import { Queue } from "../../src/spi.ts";
+import { borrowBytes, releaseBytes } from "../wire/buffer_pool.ts";
 import type { Fault } from "../wire/envelope.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import {
@@ -37,6 +38,8 @@ export interface ChunkSource {
 interface QueuedChunk {
   /** The bytes that are not written yet. */
   rest: Uint8Array;
+  /** The borrowed copy of bytes that had to wait. */
+  copy: Uint8Array | undefined;
   readonly kind: ChunkKind;
   /** The kind of each piece but the last. */
   readonly partKind: ChunkKind | "part";
@@ -116,7 +119,7 @@ export class StreamSender {
         `Cannot send a chunk of ${bytes.length} bytes: the reader's frameBytesMax is ${this.#frameBytesMax}`,
       );
     }
-    const chunk: QueuedChunk = { rest: bytes, kind, partKind: isTooLarge ? kind : "part" };
+    const chunk: QueuedChunk = { rest: bytes, copy: undefined, kind, partKind: isTooLarge ? kind : "part" };
     stream.chunks.push(chunk);
     stream.queued += bytes.length + PIECE_OVERHEAD;
     // Small chunks have more room, so that they need not take turns with a transfer.
@@ -124,7 +127,10 @@ export class StreamSender {
     if (hasRoom && stream.chunks.length === 1 && stream.sent < stream.limit) this.#writePiece(stream);
     else this.#advance(stream);
     // The source may fill its buffer again.
-    if (stream.chunks.length > 0 && kind !== "value") chunk.rest = new Uint8Array(chunk.rest);
+    if (stream.chunks.length === 0 || kind === "value") return;
+    chunk.copy = borrowBytes(chunk.rest.length);
+    chunk.copy.set(chunk.rest);
+    chunk.rest = chunk.copy;
   }
 
   /** Sends the end after the chunks. The stream counts until its release, so that a close cannot cut it short. */
@@ -204,6 +210,7 @@ export class StreamSender {
     stream.queued -= payload.length + (isLast ? PIECE_OVERHEAD : 0);
     stream.sent += payload.length + PIECE_OVERHEAD;
     this.#writer.appendPiece(isLast ? chunk.kind : chunk.partKind, stream.id, payload);
+    if (isLast && chunk.copy !== undefined) releaseBytes(chunk.copy);
     this.#effects.wantFlush();
     this.#advance(stream);
   }

@@ -17,7 +17,8 @@ const COPY_LOOP_BYTES_MAX = 48;
 
 const UTF8 = new TextEncoder();
 
-class Slab {
+/** Hands out views of one buffer after another. */
+export class Slab {
   #buffer = new ArrayBuffer(0);
   #used = 0;
 
