@@ -1,6 +1,6 @@
 // Calls of `authenticate` and `allow` that queue, and ones that must not be mistaken for a queue.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertLess } from "@std/assert";
 import { recordLog } from "../../support/recorded_log.ts";
 import { Rooms } from "./kinds.ts";
 import { poolOf } from "./pool.ts";
@@ -66,6 +66,7 @@ Deno.test("subscriptions keep their places while allow() queues for over 30 s, b
   const replies = Array.from({ length: 25 }, (_, n) => collect(page.at("room", `${n}`).live({ type: "count" })));
   await site.clock.advance(1);
   const { status } = await site.http("POST", "room/r", '{"type":"count"}');
+  assertLess(replies.flat().length, 25, "The call must not wait for the end of the queue");
   await site.clock.advance(25_000);
   assertEquals(
     { status, replies: replies.flat().length, retries: page.retries },

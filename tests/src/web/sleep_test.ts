@@ -10,7 +10,9 @@ Deno.test("a call with a timeout of a week is retried when the page's clock has 
   await using site = await Site.open();
   const page = site.page("ada");
   await site.run(page.at("room", "r").send(SAY));
+  page.wires[0]!.stall();
   const call = page.at("room", "r").send(SAY, { timeout: 7 * DAY_MS });
+  await site.clock.advance(100);
   page.device.skewMs = 2 * DAY_MS;
   page.wires[0]!.cut();
   assertEquals(await site.run(call), 2);
