@@ -12,10 +12,17 @@ const GATHER_MICROTASKS = 64;
 /** The pause also ends after this time, so that a sender that computes between its messages is not held back. */
 const GATHER_MS = 1;
 
-/** Waits for the next batch to fill. The clock is read at doubling intervals, since it costs more than a microtask. */
-export async function gather(): Promise<void> {
-  const until = systemClock.now() + GATHER_MS;
-  for (let step = 1; step < GATHER_MICROTASKS && systemClock.now() < until; step *= 2) {
-    for (let n = 0; n < step; n++) await undefined;
+/** Reading the clock costs more than a microtask. A sender that computes can do a round of work in each of these. */
+const MICROTASKS_PER_CHECK = 3;
+
+/** One pause. The write itself awaits its microtasks, because a promise of the pause would add another. */
+export class GatherPause {
+  readonly #until: number = systemClock.now() + GATHER_MS;
+  #microtasks = 0;
+
+  /** Whether to wait for one more microtask. */
+  goesOn(): boolean {
+    const passed = this.#microtasks++;
+    return passed < GATHER_MICROTASKS && (passed % MICROTASKS_PER_CHECK !== 1 || systemClock.now() < this.#until);
   }
 }

@@ -7,7 +7,7 @@
 import type { Address } from "../../remote/mod.ts";
 import type { FrameConnection } from "../../remote/spi.ts";
 import { CinemaError } from "../../src/spi.ts";
-import { gather } from "./gather.ts";
+import { GatherPause } from "./gather.ts";
 import { BUFFER_BYTES } from "./limits.ts";
 
 /** What goes over the port: bytes, the number of bytes that were read, or the end. */
@@ -58,7 +58,7 @@ export class PortConnection implements FrameConnection {
       this.#room -= chunk.length;
       this.#post(chunk);
     }
-    await gather();
+    for (const pause = new GatherPause(); pause.goesOn();) await undefined;
   }
 
   close(): void {

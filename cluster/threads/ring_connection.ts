@@ -7,7 +7,7 @@
 import type { Address } from "../../remote/mod.ts";
 import { type FrameConnection, WORD_BYTES } from "../../remote/spi.ts";
 import { CinemaError, systemClock } from "../../src/spi.ts";
-import { gather } from "./gather.ts";
+import { GatherPause } from "./gather.ts";
 import { BYTES_PER_TURN, POLL_MS, READS_PER_TURN, SLEEPS_AFTER_POLL } from "./limits.ts";
 
 /** A turn of the event loop that takes this long shows that the thread is busy, so its reader must catch up. */
@@ -96,7 +96,7 @@ export class RingConnection implements FrameConnection {
       if (ring.used === ring.capacity) await ring.sleep(WRITER_SLEEPS, ring.capacity);
       else at += ring.put(at === 0 ? bytes : bytes.subarray(at));
     }
-    await gather();
+    for (const pause = new GatherPause(); pause.goesOn();) await undefined;
   }
 
   close(): void {
