@@ -73,3 +73,14 @@ Deno.test("subscriptions keep their places while allow() queues for over 30 s, b
     { status: 503, replies: 25, retries: [] },
   );
 });
+
+Deno.test("a token that expires while its login is queued does not count as refused", async () => {
+  using _log = recordLog();
+  await using site = new Site();
+  const query = poolOf(site.clock, 4_000);
+  await site.start("a", { authenticate: (token) => query().then(() => ({ id: "ada", expiresAt: Number(token) })) });
+  const expired = await site.socket(`${site.clock.now()}`);
+  const expiring = await site.socket(`${site.clock.now() + 7_000}`);
+  await site.clock.advance(9_000);
+  assertEquals([expired.code, expiring.code], [4401, 4504]);
+});
