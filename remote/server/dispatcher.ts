@@ -19,7 +19,7 @@ import { OutgoingReferences } from "../references.ts";
 import type { ConnectionStreams } from "../streams/streams.ts";
 import type { WireEnvelope } from "../wire/envelope.ts";
 import { NOTHING } from "../wire/frame.ts";
-import { asText } from "../wire/raw_payload.ts";
+import { forProgram } from "../wire/raw_payload.ts";
 import type { FaultReason, Inbound, ServerSide } from "../wire/server_session.ts";
 import type { DefaultRoute, NoRoute, Route, Routes } from "./router.ts";
 import { IncomingCall, type Service, type Services } from "./service.ts";
@@ -234,7 +234,7 @@ export class Dispatcher {
     const { node } = this.#options;
     let payload: Uint8Array;
     try {
-      payload = asText(message.envelope.payload);
+      payload = forProgram(message.envelope.payload);
     } catch (error) {
       return this.#refuse(message, describe("refused", error), error);
     }

@@ -11,6 +11,7 @@ import { decodeWith, encodeWith, json } from "../json.ts";
 import { IncomingReferences, OutgoingReferences } from "../references.ts";
 import type { Fault } from "../wire/envelope.ts";
 import type { EncodedChunk } from "./pieces.ts";
+import { RawPayload } from "../wire/raw_payload.ts";
 
 const VALUES = json();
 
@@ -64,6 +65,8 @@ export class ChunkCodec {
   /** Decodes a chunk whose bytes have a buffer of their own. */
   decode({ kind, bytes }: EncodedChunk): unknown {
     if (kind === "value") return decodeWith(VALUES, bytes, this.references);
+    // Only a value can be raw. Parts with that mark were joined in a borrowed buffer, which has other data too.
+    if (bytes instanceof RawPayload) bytes = new Uint8Array(bytes);
     return kind === "buffer" && globals.Buffer !== undefined ? globals.Buffer.from(bytes.buffer) : bytes;
   }
 

@@ -6,7 +6,6 @@
  */
 
 import type * as NodeCrypto from "node:crypto";
-import { borrowBytes } from "../wire/buffer_pool.ts";
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -38,7 +37,8 @@ export class TrafficKey {
 
   /** Returns a record: the header, which is authenticated, the ciphertext, and the tag. */
   async seal(iv: Bytes, header: Bytes, plain: Bytes): Promise<Uint8Array> {
-    const record = borrowBytes(header.length + plain.length + TAG_BYTES);
+    // The buffer is not borrowed, because a transport of the program may keep the record.
+    const record = new Uint8Array(header.length + plain.length + TAG_BYTES);
     record.set(header);
     if (plain.length > this.#syncBytesMax) {
       const sealed = await crypto.subtle.encrypt({ name: "AES-GCM", iv, additionalData: header }, this.#webKey, plain);

@@ -5,8 +5,9 @@
  */
 
 import { base64Of, type LiveReader, type RawParts, TAGGED, typedArrayOf, type ValueType } from "../../src/spi.ts";
+import { releaseBytes } from "./buffer_pool.ts";
 import { FrameDecoder, HEADER_BYTES, NOTHING } from "./frame.ts";
-import { utf8Of } from "./slab.ts";
+import { PIECE_BYTES_MAX, utf8Of } from "./slab.ts";
 import { decodeText } from "./utf8.ts";
 
 /** Fewer bytes gain nothing. A receiver rejects smaller sections, because millions could fit in a frame. */
@@ -157,6 +158,18 @@ export class RawReader implements LiveReader {
 export function asText(payload: Uint8Array): Uint8Array {
   if (!(payload instanceof RawPayload)) return payload;
   return payload.text ??= encoder.encode(inlined(new RawReader(payload)));
+}
+
+/**
+ * Like {@linkcode asText}, for a received payload that the program gets. A large one is moved out of its frame, whose
+ * buffer may have any alignment, and the remains of other frames.
+ */
+export function forProgram(payload: Uint8Array): Uint8Array {
+  const bytes = asText(payload);
+  if (bytes.length <= PIECE_BYTES_MAX || bytes.length === bytes.buffer.byteLength) return bytes;
+  const copy = new Uint8Array(bytes);
+  releaseBytes(bytes);
+  return copy;
 }
 
 function inlined(reader: RawReader): string {

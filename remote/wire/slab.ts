@@ -7,7 +7,7 @@
 const SLAB_BYTES = 8_192;
 
 /** Larger payloads get a buffer of their own, so that a few of them do not waste most of a shared one. */
-const PIECE_BYTES_MAX = 1_024;
+export const PIECE_BYTES_MAX = 1_024;
 
 /** Up to this size, the slab's own code is faster than `encodeInto` or a writer's `finish`. */
 const SHORT_BYTES_MAX = 128;

@@ -3,7 +3,15 @@ import { deepStrictEqual } from "node:assert";
 import { Buffer } from "node:buffer";
 import { ActorSystem, MessageRefusedError, type MessagesOf, MethodActor, registerClass } from "../../mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
-import { json, MessageRouter, protocol, RemoteClient, RemoteServer, ReplyLostError } from "../../remote/mod.ts";
+import {
+  json,
+  MemoryNetwork,
+  MessageRouter,
+  protocol,
+  RemoteClient,
+  RemoteServer,
+  ReplyLostError,
+} from "../../remote/mod.ts";
 import { asRaw } from "../../remote/wire/raw_payload.ts";
 import { Files, FileService, marked } from "../support/file_service.ts";
 import { amongOlder } from "../support/older_peers.ts";
@@ -168,4 +176,24 @@ test("bytes that exceed sendBytesMax only as base64 may still wait beside other 
   const lengths = [5e6, 13e6];
   const asks = lengths.map((length) => client.remoteAddr("json", Putting).send({ type: "put", bytes: marked(length) }));
   assertEquals(await files.sim.run(Promise.all(asks)), lengths);
+});
+
+test("another codec, a default route and sendEnvelope() get large bytes in a buffer of their own", async () => {
+  const buffers: number[] = [];
+  const see = (bytes: Uint8Array) => (buffers.push(bytes.buffer.byteLength), bytes);
+  const request = { encode: () => bytesOf(40_000), decode: () => ({ value: 0 }) };
+  const Viewing = protocol<MessagesOf<Echo> & { type: "echo" }>({
+    echo: { name: "echo", request, reply: { encode: request.encode, decode: see } },
+  });
+  const network = new MemoryNetwork({ faults: { split: true } });
+  const endpoint = { hostname: "127.0.0.1", port: 1, transport: network };
+  await using _server = await RemoteServer.bind(
+    endpoint,
+    new MessageRouter().defaultRoute(({ payload }) => see(payload)),
+  );
+  await using client = await RemoteClient.connect(endpoint);
+  const addr = client.remoteAddr("any", Viewing);
+  await addr.send(messageOf(0));
+  see((await addr.sendEnvelope(messageOf(0))).payload);
+  assertEquals(buffers, Array(4).fill(40_000));
 });

@@ -22,7 +22,7 @@ async function blockedNode() {
   const service = servicesOf(node).open<FilesMessage>(options);
   const fault = sim.blockConnections(["leaver"], ["server"]);
   assertEquals(service.tryTell("server", PUT, { key: "" }), "sent");
-  return { sim, seen, node, fault };
+  return { sim, seen, node, service, fault };
 }
 
 test("leave() takes under 2 s if only a tell of a service waits for a connection", async () => {
@@ -38,4 +38,13 @@ test("leave() waits for a slow connection if a tell of the program needs it", as
   fault.heal();
   await sim.run(left);
   assertEquals(seen, [1, 7]);
+});
+
+test("leave() waits for a slow connection if an ask of a service needs it", async () => {
+  const { sim, seen, node, service, fault } = await blockedNode();
+  const done = Promise.all([service.ask("server", PUT, { key: "" }), node.leave()]);
+  await sim.advance(2_500);
+  fault.heal();
+  await sim.run(done);
+  assertEquals(seen, [1, 1]);
 });

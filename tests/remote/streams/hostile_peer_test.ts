@@ -3,8 +3,10 @@ import { ManualClock } from "../../../cluster/testing/mod.ts";
 import { OutgoingReferences } from "../../../remote/references.ts";
 import { StreamBudget } from "../../../remote/streams/budget.ts";
 import { ConnectionStreams } from "../../../remote/streams/streams.ts";
+import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
 import { STREAM_KINDS, type StreamFields } from "../../../remote/wire/envelope.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
+import { asRaw } from "../../../remote/wire/raw_payload.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { envelopeOf, readFrames } from "../../support/frames.ts";
 import { test } from "../../support/pure.ts";
@@ -64,6 +66,20 @@ test("a piece beyond the credit, a tiny part, and more streams than a payload ca
   peer.send("bytes", 1, 5_200);
   assertThrows(() => peer.send("bytes", 1), WireError, "without credit");
   assertThrows(() => peer.send("open", 2, 100, 10), WireError, "cannot have 10");
+});
+
+test("bytes whose parts are marked as raw do not arrive with the remains of other frames", async () => {
+  for (const last of ["buffer", "bytes"] as const) {
+    const peer = new Peer();
+    const reader = peer.upload(1).getReader();
+    releaseBytes(borrowBytes(36_864).fill(7));
+    for (const kind of ["part", last] as const) {
+      const payload = asRaw(new Uint8Array(16_500));
+      peer.streams.receive(envelopeOf({ stream: { kind, id: 1, count: 0 }, payload }), { receive() {} });
+    }
+    const chunk = (await reader.read()).value!;
+    assertEquals([chunk.length, chunk.buffer.byteLength, chunk.at(-1)], [33_000, 33_000, 0]);
+  }
 });
 
 test("a tag gives only a stream that its frame has announced, and only once", () => {

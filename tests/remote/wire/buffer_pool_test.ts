@@ -2,6 +2,8 @@ import { assert, assertEquals, assertFalse } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { ActorSystem, type Message, MethodActor } from "../../../mod.ts";
 import { json, MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import { EncryptedConnection } from "../../../remote/transport/encrypted.ts";
+import { TrafficKey } from "../../../remote/transport/traffic_key.ts";
 import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
 import { test } from "../../support/pure.ts";
 
@@ -56,3 +58,17 @@ for (const options of [{}, { key: "0123456789abcdef".repeat(4) }]) {
     assertEquals(kept.map((bytes) => Buffer.compare(bytes, filled(bytes.length))), Array(72).fill(0));
   });
 }
+
+test("a transport may keep the encrypted records that it was given", async () => {
+  const key = await TrafficKey.import(new Uint8Array(32));
+  const records: Uint8Array[] = [];
+  const inner = {
+    remote: { hostname: "peer", port: 1 },
+    read: () => Promise.resolve(records.shift()),
+    write: (record: Uint8Array) => Promise.resolve(void records.push(record)),
+    close() {},
+  };
+  const connection = new EncryptedConnection(inner, { sendKey: key, receiveKey: key, rest: new Uint8Array(0) });
+  for (const mark of [1, 2]) await connection.write(new Uint8Array(40_000).fill(mark));
+  for (const mark of [1, 2]) assertEquals((await connection.read())![0], mark);
+});
