@@ -40,11 +40,11 @@ export class StreamBudget {
   }
 
   /**
-   * Whether a stream may add to its incomplete chunk; if not, it is woken later. Beyond the limit only the oldest chunk
-   * grows, so that one always completes.
+   * Whether a stream may add to its incomplete chunk; if not, it is woken later. Beyond the limit only the two oldest
+   * chunks grow, so that one completes even if the other has a slow sender.
    */
   mayJoin(joiner: Joiner): boolean {
-    if (this.#joinedBytes < this.#bytesMax || this.#oldest === joiner) return true;
+    if (this.#joinedBytes < this.#bytesMax || this.#oldest.includes(joiner)) return true;
     this.#paused.add(joiner);
     return false;
   }
@@ -60,11 +60,11 @@ export class StreamBudget {
     this.#joinedBytes -= this.#joiners.get(joiner) ?? 0;
     this.#joiners.delete(joiner);
     this.#paused.delete(joiner);
-    const next = this.#joinedBytes < this.#bytesMax ? [...this.#paused] : [this.#oldest!];
+    const next = this.#joinedBytes < this.#bytesMax ? [...this.#paused] : this.#oldest;
     return next.filter((one) => this.#paused.delete(one));
   }
 
-  get #oldest(): Joiner | undefined {
-    return this.#joiners.keys().next().value;
+  get #oldest(): Joiner[] {
+    return this.#joiners.keys().take(2).toArray();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What both ends of a stream must agree on: the sizes and costs of the pieces in which its chunks travel. See `Stream`
- * in `proto/envelope.proto`.
+ * What both ends of a stream must agree on: the sizes and costs of the pieces in which its chunks travel. See "Streams"
+ * in `proto/README.md`.
  * @module
  */
 

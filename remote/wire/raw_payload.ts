@@ -1,6 +1,6 @@
 /**
  * The form of a `json()` payload in which large bytes and strings stand beside the text, so that they pass through
- * neither base64 nor JSON. `is_raw` in `proto/envelope.proto` has the layout.
+ * neither base64 nor JSON. `proto/README.md` has the layout.
  * @module
  */
 

@@ -208,7 +208,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
           nodes.map((node) => node.getBoundingClientRect()).map(({ left, right }) => [left, right])
         );
         assertEquals(axis, bar);
-        assertMatch((await page.locator(".axis text").allTextContents()).join("|"), /^0(\|\d+ m?s){1,4}$/);
+        assertMatch((await page.locator(".axis text").allTextContents()).join("|"), /^0(\|[\d,]+ m?s){1,4}$/);
       }
       await page.goto(`${world.url}#/workflow?kind=review&key=waits`);
       await page.getByText('Waiting for the message "approve" or "reject"').waitFor();

@@ -212,3 +212,16 @@ test("random frames cause a WireError at most, and leave nothing behind", () =>
     assertEquals({ gauge, reserved, shared }, { gauge: 0, reserved: 0, shared: 0 });
     assert(sources.every(({ isCancelled }) => isCancelled));
   }));
+
+test("one slow sender does not hold up the large chunks of others", async () => {
+  const peer = new Peer(100_000);
+  drain(peer.upload(1));
+  let length;
+  peer.upload(2).getReader().read().then(({ value }) => length = value!.length);
+  await settle();
+  peer.send("part", 1, 2_000);
+  for (let n = 0; n < 10; n++) peer.send("part", 2, 10_000);
+  peer.send("bytes", 2, 1);
+  await settle();
+  assertEquals(length, 100_001);
+});

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects, fail } from "@std/assert";
 import { ask, MessageRefusedError, MethodActor, registerClass, Rejection } from "../../../mod.ts";
-import { ConnectionLostError, protocol, ReplyLostError } from "../../../remote/mod.ts";
+import { ConnectionLostError, protocol, RemoteClient, ReplyLostError } from "../../../remote/mod.ts";
 import { amongOlder } from "../../support/older_peers.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
@@ -320,4 +320,16 @@ test("a medium reply passes another actor's download", async () => {
   const page = () => ask(client.remoteAddr("pages", FilesProtocol)).get({}, { timeout: 1_000 });
   await sim.run(Promise.all([page(), page()]));
   assertEquals(`${await sim.run(download)}`.length, 15e6);
+});
+
+test("a full server that works off the messages of many clients fails no stream", async () => {
+  const { sim, files, actor, slow } = await open({ bind: { serverReceiveBytesMax: 100_000 }, spawn: { capacity: 1 } });
+  await sim.run(files.keep({ value: slow(20).stream }));
+  const reading = drain(actor.kept[0] as ReadableStream);
+  const message = { type: "get", afterMs: 7_000, padding: "x".repeat(20_000) } as const;
+  for (let n = 0; n < 15; n++) {
+    const client = await sim.start(`client${n}`, (process) => RemoteClient.connect("server:7000", process));
+    client.remoteAddr("main", FilesProtocol).doSend(message);
+  }
+  assertEquals((await sim.run(reading, 200_000)).chunks.length, 20);
 });
