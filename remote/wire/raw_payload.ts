@@ -16,12 +16,15 @@ const SECTION_BYTES_MIN = 4_096;
 /** Added to each buffer, so that the short text after a large section does not double it. */
 const SPARE_BYTES = 1_024;
 
+// This folder is also checked without the types of a runtime.
+const globals = globalThis as unknown as { Buffer: { from(buffer: ArrayBuffer): Uint8Array } };
+
 /** Reads a section, by the name of its tag. Each array gets a buffer of its own, so that it can be transferred. */
 const SECTION_READERS: ReadonlyMap<string, (section: Uint8Array) => unknown> = new Map(Object.entries({
   "raw string": decodeText,
   "raw Uint8Array": (section: Uint8Array) => new Uint8Array(section),
   "raw ArrayBuffer": (section: Uint8Array) => new Uint8Array(section).buffer,
-  "raw Buffer": (section: Uint8Array) => globalThis.Buffer.from(new Uint8Array(section).buffer),
+  "raw Buffer": (section: Uint8Array) => globals.Buffer.from(new Uint8Array(section).buffer),
 }));
 
 // These cannot match within a string, where quotes are escaped, nor confuse a tag with a field, whose `$` is doubled.
