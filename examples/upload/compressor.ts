@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type AddrOf, type ContextOf, type MessagesOf, MethodActor, tell } from "@cinema/cinema";
+import { type AddrOf, type ContextOf, type MessagesOf, MethodActor, replyStream, tell } from "@cinema/cinema";
 import { type Protocol, protocol } from "@cinema/cinema/remote";
 
 const REPORT_EVERY_BYTES = 1_000_000;
@@ -35,7 +35,10 @@ export class Compressor extends MethodActor {
    * Returns immediately, so files are compressed concurrently, and the ask's timeout does not limit their size. If the
    * upload breaks, the result fails. If the result is cancelled, so is the upload.
    */
-  compress({ file, progress }: { file: ReadableStream<Bytes>; progress: AddrOf<Progress> }): ReadableStream<Bytes> {
+  compress(
+    { file, progress }: { file: ReadableStream<Bytes>; progress: AddrOf<Progress> },
+    ctx: ContextOf<Compressor>,
+  ): ReadableStream<Bytes> {
     let bytes = 0;
     let reportAt = REPORT_EVERY_BYTES;
     const meter = new TransformStream<Bytes, Bytes>({
@@ -50,7 +53,7 @@ export class Compressor extends MethodActor {
         await tell(progress).finished({ bytes });
       },
     });
-    return file.pipeThrough(meter).pipeThrough(new CompressionStream("gzip"));
+    return replyStream(ctx, () => file.pipeThrough(meter).pipeThrough(new CompressionStream("gzip")));
   }
 }
 

@@ -32,6 +32,11 @@ export class ActorContext implements Context<AnyMessage> {
     this.#incarnation = incarnation;
   }
 
+  /** The actor and the instance behind a context. */
+  static partsOf(context: ActorContext): { readonly cell: Cell; readonly incarnation: Incarnation } {
+    return { cell: context.#cell, incarnation: context.#incarnation };
+  }
+
   get address(): Addr<AnyMessage> {
     return this.#cell.addr;
   }

@@ -8,15 +8,27 @@
 
 import type { Cell } from "../life/cell.ts";
 
+/** Work of an actor that none of its handlers waits for. It has a context of its own, which names that actor too. */
+export class SideWork {
+  readonly cell: Cell;
+  asyncContext: object | undefined;
+
+  constructor(cell: Cell) {
+    this.cell = cell;
+  }
+}
+
+type Owner = Cell | SideWork;
+
 /** Switches between async contexts. */
 interface Contexts {
   /**
-   * Calls a method in the context of `cell`, or in that of no actor, and then restores the caller's context. It gets no
-   * arguments, because passing one through an `AsyncResource` adds a twentieth to an ask on Bun.
+   * Calls a method in the context of `owner`, or in that of no actor, and then restores the caller's context. It gets
+   * no arguments, because passing one through an `AsyncResource` adds a twentieth to an ask on Bun.
    */
-  run<T>(cell: Cell | undefined, method: (this: T) => void, self: T): void;
-  /** The actor whose context is the current one. */
-  owner(): Cell | undefined;
+  run<T>(owner: Owner | undefined, method: (this: T) => void, self: T): void;
+  /** The owner of the current context. */
+  owner(): Owner | undefined;
 }
 
 /** The part of an `AsyncResource` that is used here: a captured context. */
@@ -45,7 +57,7 @@ interface NodeFrames {
 
 /** The primitives on which Deno builds `AsyncLocalStorage`. A context is an object with a key for each variable. */
 interface DenoCore {
-  getAsyncContext(): { readonly cinemaActor?: Cell; readonly cinemaCopy?: object } | undefined;
+  getAsyncContext(): { readonly cinemaActor?: Owner; readonly cinemaCopy?: object } | undefined;
   setAsyncContext(context: unknown): void;
   readonly AsyncVariable: new () => { enter(value: unknown): unknown; get(): unknown };
 }
@@ -67,9 +79,9 @@ function contextsOfDeno(): Contexts | undefined {
   // Another copy of this library uses the same keys, and must not mistake this copy's actors for its own.
   const cinemaCopy = {};
   return {
-    run(cell, method, self) {
+    run(owner, method, self) {
       const outer = getAsyncContext();
-      setAsyncContext(cell === undefined ? undefined : cell.asyncContext ??= { cinemaActor: cell, cinemaCopy });
+      setAsyncContext(owner === undefined ? undefined : owner.asyncContext ??= { cinemaActor: owner, cinemaCopy });
       try {
         method.call(self);
       } finally {
@@ -134,43 +146,43 @@ function framesOf(hooks: AsyncHooks, storage: Storage): NodeFrames | undefined {
 }
 
 function contextsOfFrames({ current, set }: NodeFrames, storage: Storage): Contexts {
-  function enterNewFrame(cell: Cell): void {
+  function enterNewFrame(owner: Owner): void {
     set(undefined);
-    storage.enterWith(cell);
-    cell.asyncContext = current();
+    storage.enterWith(owner);
+    owner.asyncContext = current();
   }
   return {
-    run(cell, method, self) {
+    run(owner, method, self) {
       const outer = current();
-      if (cell !== undefined && cell.asyncContext === undefined) enterNewFrame(cell);
-      else set(cell?.asyncContext);
+      if (owner !== undefined && owner.asyncContext === undefined) enterNewFrame(owner);
+      else set(owner?.asyncContext);
       try {
         method.call(self);
       } finally {
         set(outer);
       }
     },
-    owner: () => storage.getStore() as Cell | undefined,
+    owner: () => storage.getStore() as Owner | undefined,
   };
 }
 
 /** Uses only public calls. Each actor keeps a captured context, which is quicker to enter than a new one. */
 function contextsOfScopes(hooks: AsyncHooks, storage: Storage): Contexts {
   const capture = (): AsyncScope => new hooks.AsyncResource("Cinema");
-  function captureAs(this: Cell): AsyncScope {
+  function captureAs(this: Owner): AsyncScope {
     storage.enterWith(this);
     return capture();
   }
   const root = capture();
   // Without context frames, `enterWith` changes the scope that it runs in, so it gets a copy of the root.
-  const scopeFor = (cell: Cell): AsyncScope =>
-    root.runInAsyncScope(capture, undefined).runInAsyncScope(captureAs, cell);
+  const scopeFor = (owner: Owner): AsyncScope =>
+    root.runInAsyncScope(capture, undefined).runInAsyncScope(captureAs, owner);
   return {
-    run(cell, method, self) {
-      const scope = cell === undefined ? root : (cell.asyncContext ??= scopeFor(cell)) as AsyncScope;
+    run(owner, method, self) {
+      const scope = owner === undefined ? root : (owner.asyncContext ??= scopeFor(owner)) as AsyncScope;
       scope.runInAsyncScope(method, self);
     },
-    owner: () => storage.getStore() as Cell | undefined,
+    owner: () => storage.getStore() as Owner | undefined,
   };
 }
 
@@ -180,7 +192,7 @@ const NO_CONTEXTS: Contexts = { run: (_, method, self) => method.call(self), own
 const contexts: Contexts = contextsOfDeno() ?? contextsOfAsyncHooks() ?? NO_CONTEXTS;
 
 /** Calls a method of `self` in the async context of an actor. */
-export const runAs: <T>(cell: Cell, method: (this: T) => void, self: T) => void = contexts.run;
+export const runAs: <T>(owner: Owner, method: (this: T) => void, self: T) => void = contexts.run;
 
 /** Calls `callback` in an async context that belongs to no actor and no request. */
 export function runOutside(callback: () => void): void {
@@ -188,7 +200,15 @@ export function runOutside(callback: () => void): void {
 }
 
 /** The actor that has started the code that is running; undefined if none has, or the platform cannot tell. */
-export const contextOwner: () => Cell | undefined = contexts.owner;
+export function contextOwner(): Cell | undefined {
+  const owner = contexts.owner();
+  return owner instanceof SideWork ? owner.cell : owner;
+}
+
+/** Whether {@linkcode SideWork} has started the code that is running. */
+export function isSideWork(): boolean {
+  return contexts.owner() instanceof SideWork;
+}
 
 /** Makes a function run in the current async context, whoever calls it. */
 export function boundToContext<A extends unknown[], R>(act: (...args: A) => R): (...args: A) => R {

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { contextOwner, runAs } from "../platform/async_context.ts";
+import { contextOwner, runAs, type SideWork } from "../platform/async_context.ts";
 import type { Cell } from "../life/cell.ts";
 
 /** Every message writes this, and V8 reaches the fields of a constant faster than the variables of a module. */
@@ -49,6 +49,17 @@ export function abortAs(cell: Cell, controller: AbortController, reason?: unknow
   if (outer !== cell) running.cell = undefined;
   try {
     runAs(cell, () => controller.abort(reason), undefined);
+  } finally {
+    running.cell = outer;
+  }
+}
+
+/** Calls a method of `self` as side work, even if a handler is on the stack. */
+export function runSideWork<T>(work: SideWork, method: (this: T) => void, self: T): void {
+  const outer = running.cell;
+  running.cell = undefined;
+  try {
+    runAs(work, method, self);
   } finally {
     running.cell = outer;
   }
