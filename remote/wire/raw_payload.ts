@@ -78,6 +78,11 @@ export class RawWriter implements RawParts {
     return { "$raw string": this.#sections++ };
   }
 
+  /** Called only for plain JSON, whose sections are all strings. */
+  dropStrings(): void {
+    this.#length = this.#sections = 0;
+  }
+
   /** Returns the payload with this text. It is raw only if it has to be. */
   finish(text: string): Uint8Array {
     if (this.#sections === 0 && this.#typedArray === undefined) return utf8Of(text);

@@ -12,6 +12,8 @@ export interface RawParts {
   typeOf(part: object): ValueType | undefined;
   takeBytes(typeName: string, bytes: Uint8Array | ArrayBuffer): Record<string, number> | undefined;
   takeString(text: string): Record<string, number> | undefined;
+  /** Forgets the strings that were taken, because the text keeps them after all. */
+  dropStrings(): void;
 }
 
 /** Writes the references of one payload. */
@@ -38,6 +40,7 @@ export function streamRemedy(value: unknown): string {
     return ". Only a protocol() with plain json() carries streams; elsewhere, use an array or one message for each chunk";
   }
   if ("getWriter" in value) return ". A protocol() carries the readable side of a TransformStream";
+  if ("unpipe" in value) return ". A protocol() carries Readable.toWeb(it)";
   if ("arrayBuffer" in value) {
     return `. Use its bytes(), or in a protocol() its ${"body" in value ? "body" : "stream()"}`;
   }

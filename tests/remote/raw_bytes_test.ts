@@ -79,6 +79,13 @@ test("bytes and strings that would exceed frameBytesMax as JSON travel in both d
   await assertRejects(() => echo(bytesOf(FRAME_BYTES_MAX)), MessageRefusedError);
 });
 
+test("a long string beside an object with a hidden toJSON() is sent only once", async () => {
+  const { echo } = await connected();
+  const text = "x".repeat(200_000);
+  const author = Object.defineProperty({ id: 1 }, "toJSON", { value: () => ({ id: 1 }) });
+  assertEquals(await echo({ text, author }), { text, author: { id: 1 } });
+});
+
 test("each typed array arrives with its class, the bits that it had at the call, and a buffer of its own", async () => {
   const { echo } = await connected();
   const integers = [Int8Array, Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array];

@@ -1,11 +1,15 @@
 /** What the compiler accepts of streams in messages, and what it advises instead. */
 
+import type { Readable } from "node:stream";
+import type { ReadableStream as NodeStream } from "node:stream/web";
 import { MethodActor } from "../../mod.ts";
 import { type JsonLoss, protocol } from "../../remote/mod.ts";
 
 declare class Chat extends MethodActor {
   answer(_: { file: ReadableStream<Uint8Array> }): ReadableStream<{ token: string; at: Date }>;
   nested(): ReadableStream<{ inner: ReadableStream<string> }>;
+  download(): NodeStream<Uint8Array>;
+  downloadCallbacks(): NodeStream<() => void>;
   callbacks(): ReadableStream<() => void>;
 }
 
@@ -14,12 +18,15 @@ declare function advises<T, Remedy extends string>(
 ): void;
 
 export function streams(): void {
-  protocol(Chat, ["answer"]);
+  protocol(Chat, ["answer", "download"]);
   // @ts-expect-error A chunk has no streams.
   protocol(Chat, ["nested"]);
   // @ts-expect-error A chunk is checked like any other value.
   protocol(Chat, ["callbacks"]);
+  // @ts-expect-error So is a chunk of the stream type of Node.js.
+  protocol(Chat, ["downloadCallbacks"]);
 
+  advises<Readable, "Readable.toWeb(it)">(true);
   advises<AsyncGenerator<string>, "ReadableStream.from(it)">(true);
   advises<File, "its stream()">(true);
   advises<Response, "its body">(true);
