@@ -28,6 +28,7 @@ export function addressesOf(
   { core, own, locator }: { core: NodeStateMachine; own: OwnActors; locator: Locator },
   connections: ActorConnections,
   random: Random,
+  isLeaving: () => boolean,
 ): Addresses {
   const introduced = new WeakSet<MemberRecord>();
   const lastTells = new LastTells();
@@ -49,6 +50,7 @@ export function addressesOf(
     },
     lastTells: (client, watcher) =>
       lastTells.from(client, (name) => watcher !== undefined && watcher === actorNamed(name)),
+    flushForLeave: (node) => isLeaving() ? flushTells(contextsOf(connections.find(node))) : undefined,
     deadLetters: locator.deadLetters,
   });
   return addresses;

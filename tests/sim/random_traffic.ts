@@ -50,6 +50,8 @@ interface Transfer {
 interface Job {
   readonly id: number;
   readonly results: number;
+  /** How long the worker takes before its first result. */
+  readonly ms: number;
   readonly mayBeCut: boolean;
   received: number;
   state: "hiring" | "watching" | "ended";
@@ -62,7 +64,11 @@ export interface TrafficOptions {
 }
 
 class Worker extends MethodActor {
-  async work({ boss, results }: { boss: AddrOf<Boss>; results: number }, ctx: ContextOf<Worker>): Promise<void> {
+  async work(
+    { boss, results, ms }: { boss: AddrOf<Boss>; results: number; ms: number },
+    ctx: ContextOf<Worker>,
+  ): Promise<void> {
+    if (ms > 0) await ctx.sleep(ms);
     for (let index = 0; index < results; index++) await tell(boss).result({ index }, PATIENT);
     ctx.stop();
   }
@@ -81,7 +87,11 @@ class Boss extends MethodActor {
   async employ({ worker }: { worker: AddrOf<Worker> }, ctx: ContextOf<Boss>): Promise<void> {
     this.#job.state = "watching";
     ctx.watch(worker);
-    await tell(worker).work({ boss: ctx.address, results: this.#job.results }, PATIENT);
+    const { results, ms } = this.#job;
+    const order = { boss: ctx.address, results, ms };
+    // A leaving node waits only for asks.
+    if (ms > 0) ask(worker).work(order, PATIENT).catch((error) => this.#breach(`got no reply: ${error}`));
+    else await tell(worker).work(order, PATIENT);
   }
 
   result({ index }: { index: number }): void {
@@ -193,10 +203,12 @@ export class RandomTraffic {
   /** Hires a worker at `home`. A new boss in `system` gets its address by way of `broker`, and watches it work. */
   async job(
     system: ActorSystem,
-    { home, broker, mayBeCut = false }: TrafficOptions & { readonly home: DepotRef; readonly broker: DepotRef },
+    { home, broker, ms = 0, mayBeCut = false }:
+      & TrafficOptions
+      & Readonly<{ home: DepotRef; broker: DepotRef; ms?: number }>,
   ): Promise<void> {
     const results = this.#random.pick([0, 1, 5, 100]);
-    const job: Job = { id: this.#jobs.length, results, mayBeCut, received: 0, state: "hiring" };
+    const job: Job = { id: this.#jobs.length, results, ms, mayBeCut, received: 0, state: "hiring" };
     this.#jobs.push(job);
     const boss = system.spawn(() => new Boss(job, this.#breach), { capacity: this.#random.pick([2, 256]) });
     try {

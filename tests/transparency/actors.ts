@@ -10,6 +10,7 @@ import {
   LateReply,
   MethodActor,
   Rejection,
+  replyStream,
   SupervisorStrategy,
   tell,
   type Terminated,
@@ -30,6 +31,11 @@ export class Egg extends MethodActor {
 export class Cook extends MethodActor {
   order(_: object, ctx: ContextOf<Cook>): AddrOf<Egg> {
     return ctx.spawnChild(() => new Egg());
+  }
+  async boiled(_: object, ctx: ContextOf<Cook>): Promise<AddrOf<Egg>> {
+    const egg = this.order({}, ctx);
+    await Promise.all([tell(egg).ring(), egg.closed]);
+    return egg;
   }
   owns({ egg }: { egg: AddrOf<Egg> }, ctx: ContextOf<Cook>): boolean {
     return ctx.children.includes(egg);
@@ -73,9 +79,16 @@ export class Journal extends MethodActor {
     for (const line of lines) await tell(heir).add({ line });
     ctx.stop();
   }
-  child({ restarts = 0 }: { restarts?: number }, ctx: ContextOf<Journal>): AddrOf<Journal> {
+  /** Tells another journal a line, without waiting for room in its mailbox. */
+  forward({ to, line }: { to: AddrOf<Journal>; line: string }): void {
+    tell(to).add({ line });
+  }
+  child(
+    { restarts = 0, capacity = 256 }: { restarts?: number; capacity?: number },
+    ctx: ContextOf<Journal>,
+  ): AddrOf<Journal> {
     const strategy = restarts > 0 ? SupervisorStrategy.restart(restarts, Infinity) : SupervisorStrategy.stop;
-    return ctx.spawnChild(() => new Journal(), { strategy });
+    return ctx.spawnChild(() => new Journal(), { strategy, capacity });
   }
   quit(_: object, ctx: ContextOf<Journal>): void {
     ctx.stop();
@@ -143,15 +156,39 @@ export class Report extends MethodActor {
   row({ index }: { index: number }): string | undefined {
     return this.#rows[index];
   }
-  download(_: object, { address }: ContextOf<Report>): ReadableStream<string> {
-    let index = 0;
-    return new ReadableStream({
-      async pull(controller): Promise<void> {
-        const row = await ask(address).row({ index: index++ });
-        if (row === undefined) controller.close();
-        else controller.enqueue(row);
-      },
+  download(_: object, ctx: ContextOf<Report>): ReadableStream<string> {
+    return replyStream(ctx, async function* (signal) {
+      for (let index = 0;; index++) {
+        const row = await ask(ctx.address).row({ index }, { signal });
+        if (row === undefined) return;
+        yield row;
+      }
     });
+  }
+}
+
+/** Answers with a greeting, and then fails or waits for the end of its stream. */
+export class Chat extends MethodActor {
+  readonly #released = Promise.withResolvers<string>();
+
+  answer({ fails = false }: { fails?: boolean }, ctx: ContextOf<Chat>): ReadableStream<string> {
+    const { resolve } = this.#released;
+    return replyStream(ctx, async function* (signal) {
+      try {
+        yield "Hello";
+        if (fails) throw new Rejection("No credit");
+        await new Promise((aborted) => signal.addEventListener("abort", aborted));
+      } finally {
+        resolve(signal.reason?.name);
+      }
+    });
+  }
+  /** Waits until the first answer has ended, and names the reason of its signal. */
+  released(): Promise<string> {
+    return this.#released.promise;
+  }
+  quit(_: object, ctx: ContextOf<Chat>): void {
+    ctx.stop();
   }
 }
 

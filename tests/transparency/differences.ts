@@ -66,6 +66,31 @@ export const DIFFERENCES: readonly Difference[] = [
     node: 32,
   },
   {
+    name: "order",
+    async run({ start }) {
+      const parent = ask(await start(Journal));
+      const journal = await parent.child({ capacity: 1 });
+      const gate = new TransformStream<string, string>();
+      await tell(journal).pause({ gate: gate.readable });
+      for (const line of numerals(100)) tell(journal).add({ line });
+      await parent.forward({ to: journal, line: "detour" });
+      await gate.writable.close();
+      const lines = await ask(journal).lines({ count: 101 });
+      return { direct: lines.filter((line) => line !== "detour"), last: lines.at(-1) };
+    },
+    local: { direct: numerals(100), last: "detour" },
+    node: { direct: numerals(100), last: "99" },
+  },
+  {
+    name: "ends",
+    async run({ start }) {
+      const egg = await ask(await start(Cook)).boiled();
+      return { isAliveAtFirst: egg.isAlive, reason: (await egg.closed).reason, isAliveThen: egg.isAlive };
+    },
+    local: { isAliveAtFirst: false, reason: "stopped", isAliveThen: false },
+    node: { isAliveAtFirst: true, reason: "stopped", isAliveThen: false },
+  },
+  {
     name: "streams",
     async run({ start }) {
       const news = ask(await start(News));

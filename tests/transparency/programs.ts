@@ -4,7 +4,7 @@
  */
 
 import { ask, pool, Rejection, tell } from "@cinema/cinema";
-import { Cook, Files, Journal, Mirror, News, Report, Topic } from "./actors.ts";
+import { Chat, Cook, Files, Journal, Mirror, News, Report, Topic } from "./actors.ts";
 import { drain, errorOf, numerals, outcomeOf, streamOf } from "./observe.ts";
 import type { Stage } from "./stage.ts";
 
@@ -175,6 +175,24 @@ export const PROGRAMS: readonly Program[] = [
     name: "the manual's Report answers with a stream that asks its own actor",
     run: async ({ start }) => await drain(await ask(await start(Report)).download()),
     local: { chunks: ["north\n", "south\n"], ending: "end" },
+  },
+  {
+    name: "a replyStream() ends with its reader, with an error of its work, or with its actor",
+    async run({ start }) {
+      const chat = ask(await start(Chat));
+      for await (const _ of await chat.answer({})) break;
+      const afterReader = await chat.released();
+      const failed = await drain(await chat.answer({ fails: true }));
+      const reader = (await chat.answer({})).getReader();
+      await reader.read();
+      await chat.quit();
+      return { afterReader, failed, tellsOfStop: (await errorOf(reader.read())).message.includes("has stopped") };
+    },
+    local: {
+      afterReader: "AbortError",
+      failed: { chunks: ["Hello"], ending: "Rejection: No credit" },
+      tellsOfStop: true,
+    },
   },
   {
     name: "a file passes through two actors, and keeps its bytes and its chunks",

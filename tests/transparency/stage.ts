@@ -6,7 +6,7 @@
 import { type ActorRef, type ActorSystem, type AnyMessage, ask, type MessagesOf, MethodActor } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
 import { type Protocol, protocol, type RemoteServer } from "@cinema/cinema/remote";
-import { Cook, Egg, Files, Journal, Mirror, News, Report, Topic } from "./actors.ts";
+import { Chat, Cook, Egg, Files, Journal, Mirror, News, Report, Topic } from "./actors.ts";
 
 /** How the program is connected to its actors. Threads are nodes. */
 export type Link = "local" | "client" | "node";
@@ -31,10 +31,11 @@ export interface NameResolver {
 // A table of different classes has no common type of message.
 // deno-lint-ignore no-explicit-any
 const PROTOCOLS = new Map<new () => any, Protocol<any>>([
-  [Cook, protocol(Cook, ["order", "owns", "quit"])],
+  [Chat, protocol(Chat, ["answer", "released", "quit"])],
+  [Cook, protocol(Cook, ["order", "boiled", "owns", "quit"])],
   [Egg, protocol(Egg, ["boil"])],
   [Files, protocol(Files, ["rows", "endless", "pulledBytes", "idle", "cancellation", "collect", "copy", "eggs"])],
-  [Journal, protocol(Journal, ["add", "lines", "pause", "read", "follow", "bequeath", "child", "quit"])],
+  [Journal, protocol(Journal, ["add", "lines", "pause", "read", "follow", "bequeath", "forward", "child", "quit"])],
   [Mirror, protocol(Mirror, ["reflect"])],
   [News, protocol(News, ["subscribe", "publish", "quit"])],
   [Report, protocol(Report, ["download"])],

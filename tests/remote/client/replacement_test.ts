@@ -1,0 +1,111 @@
+import { assertAlmostEquals, assertEquals, assertRejects } from "@std/assert";
+import { ActorSystem, type AddrOf, ask, type ContextOf, MethodActor, replyStream, tell } from "../../../mod.ts";
+import { Simulation } from "../../../cluster/testing/mod.ts";
+import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import { test } from "../../support/pure.ts";
+import { recordAll } from "../../support/record.ts";
+import { drain } from "../stage.ts";
+
+class Chat extends MethodActor {
+  readonly notes: string[] = [];
+  answer({ seconds }: { seconds: number }, ctx: ContextOf<Chat>): ReadableStream<number> {
+    return replyStream(ctx, async function* () {
+      for (let n = 0; n < seconds; n++) yield await ctx.sleep(1_000).then(() => n);
+    });
+  }
+  async note({ text, afterMs = 0 }: { text: string; afterMs?: number }, ctx: ContextOf<Chat>): Promise<void> {
+    await ctx.sleep(afterMs);
+    this.notes.push(text);
+  }
+  job({ ms }: { ms: number }, ctx: ContextOf<Chat>): AddrOf<Chat> {
+    return ctx.spawnChild(() => new Chat(), { idleTimeout: ms });
+  }
+}
+const Chats = protocol(Chat, ["answer", "note", "job"]);
+
+/** A client with an answer of 20 s from a server that `replace` shuts down. */
+async function answering() {
+  const sim = new Simulation({ seed: 1 });
+  const there = await sim.start("server", (process) => process);
+  async function deploy() {
+    const actor = new Chat();
+    const server = await sim.run(RemoteServer.bind(there.addr, there));
+    server.register("chat", new ActorSystem(there).spawn(() => actor), Chats);
+    server.expose(Chat, Chats);
+    return { server, notes: actor.notes };
+  }
+  const old = await deploy();
+  const client = await sim.start("client", (process) => RemoteClient.connect(there.addr, process));
+  const chat = client.remoteAddr("chat", Chats);
+  const stream = await sim.run(ask(chat).answer({ seconds: 20 }));
+  const shutDown = () => old.server.shutdown({ timeout: 60_000 });
+  async function replace() {
+    shutDown();
+    await sim.advance(50);
+    return await deploy();
+  }
+  return { sim, old, client, chat, stream, deploy, shutDown, replace };
+}
+
+test("a client asks the replacement of its server while the old connection finishes a stream", async () => {
+  const { sim, client, chat, stream, replace } = await answering();
+  const events = recordAll(client.events);
+  const { notes } = await replace();
+  await sim.run(ask(chat).note({ text: "during" }));
+  assertEquals(await sim.run(drain(stream)), { chunks: [...Array(20).keys()] });
+  await sim.advance(1_000);
+  await sim.run(ask(chat).note({ text: "after" }));
+  assertEquals({ notes, isConnected: client.isConnected, events: events.map(({ kind }) => kind) }, {
+    notes: ["during", "after"],
+    isConnected: true,
+    events: ["closing", "disconnected", "connected"],
+  });
+});
+
+test("a message to a replacement does not overtake an ask that the old server still handles", async () => {
+  const { sim, old, chat, replace } = await answering();
+  const first = ask(chat).note({ text: "first", afterMs: 2_500 });
+  await sim.advance(50);
+  await replace();
+  await sim.run(ask(chat).note({ text: "second" }));
+  assertEquals(old.notes, ["first"]);
+  await first;
+});
+
+test("a tell waits for a replacement that comes later than outageTimeout, while a stream is open", async () => {
+  const { sim, chat, deploy, shutDown } = await answering();
+  shutDown();
+  await sim.advance(50);
+  const told = tell(chat).note({ text: "early" });
+  await sim.advance(15_000);
+  const { notes } = await deploy();
+  await sim.advance(2_000);
+  assertEquals({ result: await sim.run(told), notes }, { result: "sent", notes: ["early"] });
+});
+
+test("a replaced server reports the ends of its actors until its connection ends", async () => {
+  const { sim, chat, stream, replace } = await answering();
+  const job = (ms: number) => sim.run(ask(chat).job({ ms }));
+  const early = (await job(10_000)).closed;
+  const survivor = (await job(100_000)).closed;
+  const watchedLate = await job(10_000);
+  await replace();
+  await sim.advance(3_000);
+  const ofReplacement = (await job(30_000)).closed;
+  const ends = Promise.all([early, watchedLate.closed, survivor, ofReplacement]);
+  await assertRejects(() => sim.run(ask(watchedLate).note({ text: "too late" })));
+  await sim.run(drain(stream));
+  assertEquals((await sim.run(ends)).map(({ reason }) => reason), ["stopped", "stopped", "node-down", "stopped"]);
+});
+
+test("close() gives the streams of a replaced server their grace period, unless they have no reader", async () => {
+  for (const { isRead, expectedMs } of [{ isRead: true, expectedMs: 3_333 }, { isRead: false, expectedMs: 0 }]) {
+    const { sim, client, stream, replace } = await answering();
+    if (isRead) drain(stream);
+    await replace();
+    await sim.advance(3_000);
+    const since = sim.now;
+    await sim.run(client.close());
+    assertAlmostEquals(sim.now - since, expectedMs, 100);
+  }
+});
