@@ -16,6 +16,7 @@ export interface NodeSettings {
   readonly sharedMemory: boolean;
   readonly askTimeout: number | undefined;
   readonly frameBytesMax: number | undefined;
+  readonly maxStreams: number | undefined;
   readonly sendBytesMax: number | undefined;
 }
 

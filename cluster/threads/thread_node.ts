@@ -37,6 +37,7 @@ export class ThreadNode {
       hasTimeouts: false,
       ...settings.askTimeout === undefined ? {} : { askTimeout: settings.askTimeout },
       ...settings.frameBytesMax === undefined ? {} : { frameBytesMax: settings.frameBytesMax },
+      ...settings.maxStreams === undefined ? {} : { maxStreams: settings.maxStreams },
       ...settings.sendBytesMax === undefined ? {} : { sendBytesMax: settings.sendBytesMax },
     };
     this.node = new ClusterNode(id, `${id}:1`, options);

@@ -12,9 +12,21 @@ import type { StreamSender } from "./sender.ts";
 /** Cancels a received stream that the program has dropped. It holds its budget even if its connection is gone. */
 const dropped = new FinalizationRegistry<() => void>((cancel) => cancel());
 
+/** What the sources of one message or reply share. */
+export interface SourceHost {
+  readonly sender: StreamSender;
+  readonly codec: ChunkCodec;
+  /** Called when a source has given a chunk. */
+  readonly wasRead: (source: ReadableStream) => void;
+  /** Called with the error of a source. */
+  readonly failed: (error: unknown) => void;
+}
+
 /** Locks a source for good, and sends its chunks as the credit allows. */
-export function sendStream(source: ReadableStream, credit: number, sender: StreamSender, codec: ChunkCodec): void {
+export function sendStream(source: ReadableStream, credit: number, host: SourceHost): void {
+  const { sender, codec, wasRead, failed } = host;
   const reader = source.getReader();
+  reader.closed.catch(failed).catch(ignore("A getter of the error has thrown"));
   const cancel = (reason: unknown) => reader.cancel(reason).catch(ignore("The stream has no reader to tell"));
   let paused: PromiseWithResolvers<void> | undefined;
   const stream = sender.open(credit, {
@@ -34,6 +46,7 @@ export function sendStream(source: ReadableStream, credit: number, sender: Strea
         const { done, value } = await reader.read();
         if (done) return sender.end(stream);
         sender.send(stream, codec.encode(value));
+        wasRead(source);
       }
     } catch (error) {
       sender.end(stream, codec.faultOf(error));

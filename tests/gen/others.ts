@@ -14,6 +14,7 @@ await import("../security/replay_test.ts");
 await import("../soak/ledger_test.ts");
 await import("../std_test.ts");
 await import("../tidy/lint_plugin_test.ts");
+await import("../transparency/deployments_test.ts");
 await import("../transparency/lost_connections_test.ts");
 await import("../transparency/simulated_test.ts");
 await import("../unknown_options_test.ts");

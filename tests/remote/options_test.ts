@@ -1,5 +1,7 @@
-import { assertThrows } from "@std/assert";
+import { assertMatch, assertRejects, assertThrows } from "@std/assert";
+import { ConnectError, MemoryNetwork, RemoteClient } from "../../remote/mod.ts";
 import { checkOptions } from "../../remote/options.ts";
+import { recordLog } from "../support/recorded_log.ts";
 
 Deno.test("checkOptions() names the option that is wrong, and what it must be", () => {
   for (const [wrong, shown] of [[-1, "-1"], [NaN, "NaN"], ["5" as unknown as number, '"5"']] as const) {
@@ -7,6 +9,9 @@ Deno.test("checkOptions() names the option that is wrong, and what it must be", 
     assertThrows(() => checkOptions("listen", { maxConnections: wrong }), RangeError, "maxConnections");
   }
   assertThrows(() => checkOptions("listen", { maxAsks: 0 }), RangeError, "a number > 0");
+  for (const maxStreams of [0, 1.5, Infinity]) {
+    assertThrows(() => checkOptions("listen", { maxStreams }), RangeError, "maxStreams");
+  }
   for (const frameBytesMax of [0, 4_095, 2 ** 32]) {
     assertThrows(() => checkOptions("connect", { frameBytesMax }), RangeError, "between 4096 and 4294967295");
   }
@@ -15,4 +20,11 @@ Deno.test("checkOptions() names the option that is wrong, and what it must be", 
   assertThrows(() => checkOptions("listen", { key: [] }), TypeError, "empty list of keys");
   checkOptions("listen", { key: ["x".repeat(32), new Uint8Array(32)] });
   checkOptions("connect", { askTimeout: Infinity, maxWaiting: 0, frameBytesMax: 4_096 });
+});
+
+Deno.test("RemoteClient.connect() warns that it ignores options after an object", async () => {
+  using log = recordLog();
+  const options = { hostname: "127.0.0.1", port: 7000, transport: new MemoryNetwork() };
+  await assertRejects(() => RemoteClient.connect(options as never, { askTimeout: 1 }), ConnectError);
+  assertMatch(log.records[0]!.message, /ignores its second argument/);
 });

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects, fail } from "@std/assert";
+import { Readable } from "node:stream";
 import { ask, MessageRefusedError, MethodActor, registerClass, Rejection } from "../../../mod.ts";
 import { ConnectionLostError, protocol, RemoteClient, ReplyLostError } from "../../../remote/mod.ts";
 import { amongOlder } from "../../support/older_peers.ts";
@@ -185,12 +186,38 @@ test("a value like a stream is refused with what to write instead", async () => 
   const remedies = {
     "ReadableStream.from(it)": (async function* () {})(),
     "its stream()": new Blob([]),
+    "Readable.toWeb(it)": Readable.from([]),
     "its body": new Response(),
     "a TransformStream": new WritableStream(),
   };
   for (const [remedy, value] of Object.entries(remedies)) {
     await assertRejects(() => files.keep({ value }), MessageRefusedError, remedy);
   }
+});
+
+test("the lower maxStreams of the two sides counts in both directions, and the refusal names it", async () => {
+  using _ = recordLog();
+  const streams = (length: number) => Array.from({ length }, () => new ReadableStream());
+  for (const side of ["bind", "connect"]) {
+    const { sim, files, download } = await open({ [side]: { maxStreams: 2 } });
+    await assertRejects(() => sim.run(files.keep({ value: streams(3) })), MessageRefusedError, "raise maxStreams");
+    await assertRejects(() => download(streams(3)), ReplyLostError, "raise maxStreams");
+    await sim.run(files.keep({ value: await download(streams(2)) }));
+  }
+  const { download } = await open({ bind: { maxStreams: 4_097 }, connect: { maxStreams: 4_097 } });
+  await download(streams(4_097));
+});
+
+test("a waiting message locks its stream, and then sends it whole or cancels it", async () => {
+  const { sim, files, actor } = await open({ connect: { maxAsks: 1 } });
+  files.get({ afterMs: 1_000 });
+  const whole = new Source((n) => n, 3);
+  const late = idle();
+  const stored = files.store({ file: whole.stream });
+  const failed = assertRejects(() => files.store({ file: late.stream }, { timeout: 100 }));
+  assert(whole.stream.locked && late.stream.locked);
+  await sim.run(Promise.all([stored, failed]));
+  assertEquals({ stored: actor.stored, isCancelled: late.isCancelled }, { stored: [3], isCancelled: true });
 });
 
 test("a connection takes 4,096 streams, and logs once that it refuses more", async () => {
