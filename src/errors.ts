@@ -82,7 +82,7 @@ export class SystemClosedError extends CinemaError {
 /**
  * Thrown when a context is used after its actor has stopped or restarted: in a `stopped` hook, or by a handler that was
  * abandoned or left a promise behind. Nothing was started. It is also the reason with which {@linkcode Context.signal}
- * aborts.
+ * aborts, and the error of a `replyStream` whose actor has ended.
  *
  * @example
  * ```ts
