@@ -30,7 +30,7 @@ Deno.test("each program of the README has a command, and prints what the README 
     await Deno.symlink(ROOT, `${folder}/cinema`, { type: "dir" });
     await type(/^deno link .*/m.exec(readme)![0], project);
 
-    // The command of the quick start precedes its program.
+    // The command of the quick start is part of its installation.
     const [, command, greeting] = /^(deno run hello\.ts) +# prints: (.*)/m.exec(readme)!;
     const programs = [...readme.matchAll(/^```ts\n([^]*?)^```\n(?:\n```console\n([^]*?)^```)?/gm)];
     for (const [index, [, code, shown]] of programs.entries()) {
