@@ -2,6 +2,8 @@
 
 import { assert } from "@std/assert";
 import { SeededRandom } from "../../src/testing/mod.ts";
+import { inFolder } from "../src/durable/engines.ts";
+import { outliveDeadlyTimer } from "../support/deadly_timer.ts";
 import { payUnderKills } from "../support/payments_kills.ts";
 import { isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
@@ -21,3 +23,6 @@ for (const durability of isLong ? ["power-cut", "crash"] as const : ["power-cut"
     }
   });
 }
+
+Deno.test("an order ships although a timer on SQLite kills each process that runs it", () =>
+  inFolder((folder) => outliveDeadlyTimer(`${folder}/store.db`)));

@@ -1,6 +1,6 @@
 // Makes payments until it is killed, and writes the number of each one that was answered. See `payments.ts`.
 
-import { ActorSystem } from "@cinema/cinema";
+import { ActorSystem, setLogger } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
 import {
   AT_A_TIME,
@@ -19,6 +19,9 @@ const { path, durability, again, next }: Shift = JSON.parse(Deno.args[0]!);
 const encoder = new TextEncoder();
 // Writes synchronously, so that a kill cannot lose an acknowledgement in a buffer.
 const say = (text: string | number) => void Deno.stdout.writeSync(encoder.encode(`${text}\n`));
+
+// Kills in quick succession can make innocent tells suspects. Any other record fails the test.
+setLogger(({ code, message }) => code === "crash-suspect" || console.error(message));
 
 await using system = new ActorSystem();
 await using store = await SqliteStore.open(path, { durability });

@@ -65,8 +65,9 @@ export class ExportWriter {
     return this.#line(`${about(stream)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`);
   }
 
-  /** Formats the reply stored for an idempotency key. */
+  /** Formats the reply stored for an idempotency key. The notes of crashes share that table, and are left out. */
   answered(stream: string, { id, content, answer, at, until }: AnsweredRow): string {
+    if (stream.startsWith("cinema.shard/")) return "";
     const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;
     return this.#line(`${about(stream)},${key},"answer":${answer},"at":${at},"until":${until}`);
   }

@@ -1,0 +1,128 @@
+/**
+ * Postpones the stored timers and tells that may be killing the process, so that all other work gets its turn.
+ *
+ * A message that kills its process is still in the store, so the next process would die as soon as it starts. A
+ * _leftover_ is a timer or tell that was due before its shard was opened. While leftovers are in flight, the shard's
+ * `CrashNote` counts this process as crashed. A leftover that has outlasted three such crashes is a _suspect_. Its
+ * first delivery is refused, and it then waits like any failed one, so it holds no permit and can be repaired.
+ *
+ * Each actor waits for a different share of a growing period. Innocent suspects therefore soon come before the culprit,
+ * and fewer of them remain after each crash. Nothing is held, so a release with a fix needs no repair.
+ *
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { hash } from "../../internal/data/rendezvous.ts";
+import { SEND_AGAIN } from "../actor/messages/delivery.ts";
+import { AT_START, type TellRow, type TimerRow } from "../store/turn.ts";
+import type { CrashNote } from "./crash_note.ts";
+import { Postponement } from "./delivery_retries.ts";
+import type { CrashSuspect, SuspectLog } from "./suspect_log.ts";
+
+/** The number of crashes that make a leftover a suspect. */
+const SUSPECT_CRASHES = 3;
+
+/** A suspect waits for half to all of this period, which grows by `factor` with each further crash. */
+const PERIOD = { minMs: 4_000, factor: 4, maxMs: 1_024_000 } as const;
+
+type MessageRow = TimerRow | TellRow;
+
+export interface CrashBackoffOptions {
+  readonly clock: Clock;
+  /** Returns the store's current Unix time in ms. */
+  readonly now: () => number;
+  readonly note: CrashNote;
+  readonly log: SuspectLog;
+}
+
+/** The wait of an actor's suspects, and the suspect that started it. */
+interface ActorWait {
+  readonly postponement: Postponement;
+  readonly row: MessageRow;
+}
+
+/** Sends a message to its actor's mailbox. The handler must not start before `recording` has resolved. */
+type Deliver = (recording?: Promise<void>) => Promise<unknown>;
+
+/** Counts the crashes that a shard's leftovers have outlasted, and postpones those that have outlasted several. */
+export class CrashBackoff {
+  readonly #options: CrashBackoffOptions;
+  /** The actors with suspects, by stream. Each actor is postponed once at most. */
+  readonly #waits: Map<string, ActorWait | "admitted"> = new Map();
+  /** The leftovers that are no longer counted: they have failed without a crash, or are no longer stored. */
+  readonly #harmless: WeakSet<MessageRow> = new WeakSet();
+  #leftoversInFlight = 0;
+
+  constructor(options: CrashBackoffOptions) {
+    this.#options = options;
+  }
+
+  /** Calls `deliver` immediately, or throws a {@linkcode Postponement}. A wait here would let asks overtake tells. */
+  run(stream: string, row: MessageRow, deliver: Deliver): Promise<unknown> {
+    const { note } = this.#options;
+    const dueAt = "dueAt" in row ? row.dueAt : row.at ?? AT_START;
+    const isLeftover = dueAt > AT_START && dueAt < note.openedAt;
+    // The built-in kinds run no code of the program, and much work waits for a queue.
+    if (!isLeftover || stream.startsWith("cinema.") || this.#harmless.has(row)) return deliver();
+    const crashes = note.crashesSince(dueAt);
+    if (crashes >= SUSPECT_CRASHES) this.#admit({ stream, row, crashes });
+    return this.#runLeftover(row, crashes, deliver);
+  }
+
+  /** Ends the wait for a timer that its actor has meanwhile run, cancelled or replaced, so it is no longer listed. */
+  timersChanged(stream: string, timers: ReadonlyMap<string, unknown>): void {
+    const wait = this.#waits.get(stream);
+    if (wait === undefined || wait === "admitted") return;
+    if (!("name" in wait.row && timers.has(wait.row.name))) return;
+    this.#harmless.add(wait.row);
+    wait.postponement.end();
+  }
+
+  /** Records that the shard has not crashed, and cancels the timers of all waits. */
+  close(): void {
+    this.#options.note.retract();
+    for (const wait of this.#waits.values()) if (wait !== "admitted") wait.postponement.end();
+  }
+
+  async #runLeftover(row: MessageRow, crashes: number, deliver: Deliver): Promise<unknown> {
+    const { note } = this.#options;
+    if (this.#leftoversInFlight === 0) note.record();
+    this.#leftoversInFlight++;
+    try {
+      const reply = await deliver(note.recording);
+      // A process that gets further than the last one is in no crash loop, however it ends.
+      if (crashes > 0 && reply !== SEND_AGAIN) note.retract();
+      return reply;
+    } catch (error) {
+      this.#harmless.add(row);
+      throw error;
+    } finally {
+      this.#leftoversInFlight--;
+      if (this.#leftoversInFlight === 0) note.retract();
+    }
+  }
+
+  /** Throws the postponement of a suspect's actor, unless that is over. */
+  #admit(suspect: CrashSuspect): void {
+    const wait = this.#waits.get(suspect.stream) ?? this.#postpone(suspect);
+    if (wait === "admitted") return;
+    if (!wait.postponement.isOver) throw wait.postponement;
+    this.#waits.set(suspect.stream, "admitted");
+    this.#options.log.running(suspect);
+  }
+
+  #postpone(suspect: CrashSuspect): ActorWait {
+    const { clock, now, note, log } = this.#options;
+    const { stream, row, crashes } = suspect;
+    const share = 0.5 + hash(`${note.lastCrashAt} ${stream}`) % 1_000 / 2_000;
+    const periodMs = Math.min(PERIOD.minMs * PERIOD.factor ** (crashes - SUSPECT_CRASHES), PERIOD.maxMs);
+    // The second bound is for processes that never live for a whole period.
+    const waitMs = Math.min(note.openedAt + share * periodMs, note.lastCrashAt + PERIOD.maxMs) - now();
+    if (waitMs > 0) log.postponed(suspect, waitMs);
+    const reason = `The message is postponed, because it has outlasted ${crashes} crashes and may cause them`;
+    const wait = { postponement: new Postponement(reason, clock, waitMs), row };
+    this.#waits.set(stream, wait);
+    return wait;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The stored record of the crashes that a shard's overdue messages have outlasted; see `crash_backoff.ts`.
+ *
+ * It is one row of the answers table, with the stream `cinema.shard/<shard id>` and the id `crashes`, so earlier
+ * releases ignore it. It has no key or data of the program, and expires a day after the last crash. It is valid only in
+ * its own store, so exports and imports leave it out.
+ *
+ * @module
+ */
+
+import { ignore } from "../../internal/waiting/ignore.ts";
+import type { EntityHost } from "../actor/entity_host.ts";
+import { ANSWER_KEPT_MS } from "../common/limits.ts";
+import { streamOf, Turn } from "../store/turn.ts";
+
+const NOTE_ID = "crashes";
+
+/** The number of crashes in a note. Further ones would not lengthen the backoff. */
+const CRASHES_MAX = 7;
+
+/** The JSON of a note. Times are the store's Unix time in ms. */
+interface StoredCrashes {
+  /** When each of the crashed processes opened the shard, oldest first. */
+  readonly opened: readonly number[];
+  /** When the last of those processes wrote the note. */
+  readonly at: number;
+}
+
+type NoteHost = Pick<EntityHost, "store" | "gate" | "now">;
+
+/** A shard's record of crashes. A process cannot record its death, so it records a crash ahead, and retracts it. */
+export class CrashNote {
+  /** The stream of the note. No actor has this name. */
+  readonly stream: string;
+  /** When this process opened the shard. */
+  readonly openedAt: number;
+  readonly #host: NoteHost;
+  #earlier: StoredCrashes = { opened: [], at: 0 };
+  #reading: Promise<void> | undefined;
+  #recording: Promise<void> | undefined;
+
+  /** Starts to read the note. A store that is not shared has no shard id. */
+  constructor(host: NoteHost, shardId = "") {
+    this.stream = streamOf("cinema.shard", shardId);
+    this.openedAt = Math.floor(host.now());
+    this.#host = host;
+    this.#reading = this.#read().catch(ignore("The scans report a store that cannot be read")).then(() => {
+      this.#reading = undefined;
+    });
+  }
+
+  /** When the last crash of an earlier process was recorded. */
+  get lastCrashAt(): number {
+    return this.#earlier.at;
+  }
+
+  /** The commit that counts this process as crashed, unless that was retracted. It never rejects. */
+  get recording(): Promise<void> | undefined {
+    return this.#recording;
+  }
+
+  /** Delays a page of timers or tells until the note is read, so that their deliveries need not wait for the read. */
+  afterRead<T>(page: Promise<T>): Promise<T> {
+    return this.#reading === undefined ? page : Promise.all([page, this.#reading]).then(() => page);
+  }
+
+  /** Counts the crashed processes that opened the shard after `time`. */
+  crashesSince(time: number): number {
+    return this.#earlier.opened.filter((openedAt) => time < openedAt).length;
+  }
+
+  /** Counts this process as crashed. */
+  record(): void {
+    const opened = [...this.#earlier.opened, this.openedAt].slice(-CRASHES_MAX);
+    this.#recording = this.#write({ opened, at: Math.floor(this.#host.now()) });
+  }
+
+  /** Restores the earlier note. The row is never deleted, because a commit applies its deletions after its writes. */
+  retract(): void {
+    if (this.#recording !== undefined) this.#write(this.#earlier);
+    this.#recording = undefined;
+  }
+
+  async #read(): Promise<void> {
+    const row = await this.#host.store.answered(this.stream, NOTE_ID);
+    if (row !== undefined) this.#earlier = JSON.parse(row.answer);
+  }
+
+  /** A failed commit is not repeated, because it only leaves the count wrong by one. */
+  #write(crashes: StoredCrashes): Promise<void> {
+    const turn = new Turn(this.stream);
+    // The store replaces only a row that has expired by the `at` of the new row.
+    const at = Math.floor(this.#host.now()) + 2 * ANSWER_KEPT_MS;
+    const until = crashes.at + ANSWER_KEPT_MS;
+    turn.answered = { id: NOTE_ID, content: "", answer: JSON.stringify(crashes), at, until };
+    return new Promise((resolve) => this.#host.gate.push(this.stream, turn, () => resolve()));
+  }
+}

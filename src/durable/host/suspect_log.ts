@@ -1,0 +1,67 @@
+/**
+ * Logs the timers and tells that may be killing the process; see `crash_backoff.ts`.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { lineOf } from "../../internal/data/short_text.ts";
+import { LOGGED_CHARS_MAX } from "../../limits.ts";
+import { warn } from "../../log.ts";
+import type { TellRow, TimerRow } from "../store/turn.ts";
+import { typeOfMessage } from "../value/storable.ts";
+
+/** Within this time, the log names one postponed suspect, and at most `RUNNING_LINES_MAX` suspects that run. */
+const WINDOW_MS = 60_000;
+const RUNNING_LINES_MAX = 5;
+
+/** A stored message that has outlasted several crashes. */
+export interface CrashSuspect {
+  /** The target actor. */
+  readonly stream: string;
+  readonly row: TimerRow | TellRow;
+  readonly crashes: number;
+}
+
+/**
+ * Logs the suspects of all shards in a few lines. The usual count of repeats would not do: an operator reads the last
+ * line of a killed process, which must name the last suspect that ran, or say that it may not.
+ */
+export class SuspectLog {
+  readonly #clock: Clock;
+  #postponedAt = -Infinity;
+  #window = { startedAt: -Infinity, running: 0 };
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Reports a suspect that starts to wait. */
+  postponed(suspect: CrashSuspect, waitMs: number): void {
+    const now = this.#clock.now();
+    if (now - this.#postponedAt < WINDOW_MS) return;
+    this.#postponedAt = now;
+    const seconds = Math.ceil(waitMs / 1_000);
+    warnOf(suspect, `It is postponed for ${seconds} s. troubles() lists all such messages, for retry() or drop()`);
+  }
+
+  /** Reports a suspect that is about to be delivered. */
+  running(suspect: CrashSuspect): void {
+    const now = this.#clock.now();
+    if (now - this.#window.startedAt >= WINDOW_MS) this.#window = { startedAt: now, running: 0 };
+    this.#window.running++;
+    if (this.#window.running < RUNNING_LINES_MAX) {
+      warnOf(
+        suspect,
+        "It now runs. If the process dies, deploy a fix, drop() the message, or terminate() the workflow",
+      );
+    } else if (this.#window.running === RUNNING_LINES_MAX) {
+      warnOf(suspect, "It is one of many suspects, and for up to a minute, further ones run without being logged");
+    }
+  }
+}
+
+function warnOf({ stream, row, crashes }: CrashSuspect, outlook: string): void {
+  const message = lineOf(`"${typeOfMessage(row.text)}" to /${stream}`, LOGGED_CHARS_MAX);
+  const text = `The stored message ${message} has outlasted ${crashes} crashes, and may cause them. ${outlook}`;
+  warn("crash-suspect", `/${stream}`, text);
+}
