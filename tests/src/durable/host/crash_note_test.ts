@@ -1,0 +1,91 @@
+// A stored note of crashes, beside the command line, backups and erasure.
+
+import { assertEquals, assertFalse, assertMatch } from "@std/assert";
+import { observer } from "../../../../cluster/observer/mod.ts";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { json, ok, serve, TOKEN, withEnv } from "../../../cluster/cli/support.ts";
+import { needs } from "../../../support/permissions.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { inFolder } from "../engines.ts";
+import { runInFile, sqlOf } from "../sqlite_file.ts";
+import { hostPreviews } from "./fixtures/previews.ts";
+
+needs("net", "read", "write");
+
+async function openCrashed(folder: string): Promise<SqliteStore> {
+  runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("fixtures/crashed.sql", import.meta.url)));
+  return await SqliteStore.open(`${folder}/store.db`);
+}
+
+/** Runs a release with a fix, a second after the last crash. */
+async function runFixed(
+  store: SqliteStore,
+  act: (service: { system: ActorSystem; clock: ManualClock }) => Promise<void>,
+): Promise<{ renders: number; logged: string[] }> {
+  using log = recordLog();
+  const clock = new ManualClock(5_000);
+  await using system = new ActorSystem({ clock });
+  await using entities = await Entities.open(system, { store });
+  let renders = 0;
+  hostPreviews(entities, () => renders++);
+  await clock.advance(0);
+  await act({ system, clock });
+  await clock.advance(0);
+  return { renders, logged: log.records.map(({ code }) => code) };
+}
+
+Deno.test("a stored note postpones its timer, which the command line shows and retries", () =>
+  inFolder(async (folder) => {
+    await using store = await openCrashed(folder);
+    const outcome = await runFixed(store, async ({ system }) => {
+      using page = observer(system, { token: TOKEN, history: false, admin: true });
+      await using server = serve(page);
+      const cinema = withEnv({ CINEMA_SERVICE: server.url, CINEMA_TOKEN: TOKEN });
+      assertMatch(await ok(cinema("show preview ada.pdf")), /postponed, because it has outlasted 3 crashes/);
+      const [{ pending }] = await json(cinema("show preview ada.pdf --json"));
+      await ok(cinema(["retry", "preview", "ada.pdf", "--id", pending[0].id]));
+    });
+    assertEquals(outcome, { renders: 1, logged: ["crash-suspect", "crash-suspect"] });
+  }));
+
+Deno.test("an export has the timer but not the note, so a restored store postpones nothing", () =>
+  inFolder(async (folder) => {
+    await using store = await openCrashed(folder);
+    assertFalse((await new Response(store.export()).text()).includes("cinema.shard"));
+    await using restored = await SqliteStore.open(`${folder}/restored.db`);
+    await restored.import(store.export());
+    assertEquals(await runFixed(restored, async () => {}), { renders: 1, logged: [] });
+  }));
+
+Deno.test("a store with a note imports an earlier release's export that has one too", () =>
+  inFolder(async (folder) => {
+    await using store = await openCrashed(folder);
+    const lines = [
+      { format: "cinema-durable", version: 2, unicode: "é€😀" },
+      { kind: "preview", key: "bob.pdf", state: { uploads: 1 }, seq: 0, version: 0 },
+      {
+        kind: "cinema.shard",
+        key: "",
+        answered: "crashes",
+        content: "",
+        answer: { opened: [], at: 0 },
+        at: 0,
+        until: 1,
+      },
+      { end: true, lines: 4 },
+    ];
+    await store.import(new Blob(lines.map((line) => `${JSON.stringify(line)}\n`)).stream());
+    assertMatch(await new Response(store.export()).text(), /bob\.pdf/);
+  }));
+
+Deno.test("erasing a former suspect leaves no trace of its key in the store", () =>
+  inFolder(async (folder) => {
+    {
+      await using store = await openCrashed(folder);
+      await runFixed(store, ({ clock }) => clock.advance(4_000));
+      assertEquals((await store.compact({ onlyDeleted: true })).isErased, true);
+    }
+    assertFalse(sqlOf(`${folder}/store.db`).includes("ada.pdf"));
+  }));
