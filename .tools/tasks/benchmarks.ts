@@ -56,6 +56,11 @@ export const BENCHMARKS: Choices = {
       "The throughput of 1, 2, 4 and 8 worker processes on PostgreSQL under each limit; in four minutes; takes the ms of a job, and then the numbers of workers",
     commands: ["run --quiet --allow-all bench/workers/main.ts"],
   },
+  "long-jobs": {
+    description:
+      "How long jobs of minutes wait on 8 and 32 simulated workers with 64 and 1,024 shards, beside an ideal queue; takes one number of each",
+    commands: ["run bench/long_jobs.ts"],
+  },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
     commands: ["run --allow-read --allow-write bench/schedules.ts"],

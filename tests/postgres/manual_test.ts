@@ -1,10 +1,13 @@
 // The examples that the gate's step for snippets leaves out, because they need a PostgreSQL in `DATABASE_URL`.
 
 import { assert, assertEquals } from "@std/assert";
+import { delay } from "@std/async";
 import postgres from "postgres";
 import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
 import { readSources, readText } from "../../.tools/lint/source_tree.ts";
+import { cinema, ok } from "../cluster/cli/support.ts";
+import { sharedStoreOf } from "../src/durable/engines.ts";
 import { newDatabase } from "./clients.ts";
 
 const PAGES = ["examples/guide/sql/start_from_a_transaction.md", "examples/guide/sql/transaction_steps.md"];
@@ -93,4 +96,47 @@ Deno.test("the SQL of the manual runs, and its trigger starts a workflow for eac
       await sql`rollback`;
     });
   }
+});
+
+Deno.test("the recipe for many workers makes 1,024 shards, in which restored workflows go on", async () => {
+  await using database = await newDatabase();
+  const page = await readText("examples/guide/workflows/fleet_of_workers.md");
+  const [, recipe] = /## Many workers[^]*?```ts ignore\n([^]*?)```/.exec(page)!;
+  const program = `import postgres from "postgres";
+    import { PostgresStore } from "@cinema/cinema/durable";
+    await using sql = postgres(process.env.DATABASE_URL!, { onnotice() {} });
+    ${recipe}`;
+  await run(program, database.url);
+
+  const Videos = workflow<void, string, { type: "approved" }>("video");
+  const keys = Array.from({ length: 20 }, (_, n) => `${n}`);
+  let transcodes = 0;
+  async function openWorker(url: string): Promise<Entities> {
+    const entities = await Entities.open(url);
+    entities.host(Videos, async (_, { key, step, receive }) => {
+      await step("transcode", () => transcodes++);
+      await receive("approved");
+      return key;
+    });
+    return entities;
+  }
+  {
+    await using entities = await openWorker(database.url);
+    await Promise.all(keys.map(async (key) => {
+      const video = entities.at(Videos, key);
+      await video.start();
+      while ((await video.status()).waits !== "receive approved") await delay(5);
+    }));
+  }
+
+  const movedUrl = `${database.url}?schema=video`;
+  const backup = await ok(cinema(["backup", "-"], { env: { CINEMA_DB: database.url } }));
+  await ok(cinema(["restore", "-"], { env: { CINEMA_DB: movedUrl }, stdin: backup }));
+  await using entities = await openWorker(movedUrl);
+  const results = await Promise.all(keys.map(async (key) => {
+    await entities.at(Videos, key).send({ type: "approved" });
+    return await entities.at(Videos, key).result();
+  }));
+  const { shards } = sharedStoreOf(entities.store!);
+  assertEquals({ shards, results, transcodes }, { shards: 1_024, results: keys, transcodes: keys.length });
 });
