@@ -19,6 +19,8 @@ export interface Service {
    * actor.
    */
   readonly receive: (message: AnyMessage, call: IncomingCall) => unknown;
+  /** Returns the type of the user's message that a message wraps. The log names it for the streams of the reply. */
+  readonly innerTypeOf?: ((message: AnyMessage) => string) | undefined;
 }
 
 /** Finds the service of a name. */

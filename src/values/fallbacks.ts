@@ -7,7 +7,7 @@
 import { warnOnce } from "../log.ts";
 import { typeOfValue } from "./classes.ts";
 import { classOf } from "./json_loss.ts";
-import { streamRemedy } from "./live.ts";
+import { isActorRef, streamRemedy } from "./live.ts";
 
 /** Returns what is written in place of a part: `undefined` to leave it out, or the part itself to refuse it. */
 export type Fallback = (part: unknown) => unknown;
@@ -49,15 +49,17 @@ export function asReportedJson(part: unknown): unknown {
 }
 
 /** Warns that an object reaches another process without its class, once for each class. */
-export function warnOfLostClass(value: object): void {
+export function warnOfLostClass(value: object, remedy: string = lostClassRemedy(value)): void {
   const name = classOf(value);
-  warnOnce(
-    "lost-class",
-    name,
-    `An object of ${name} is sent to another process, where it arrives without its class. ` +
-      "Call registerClass() for it in every process, or convert it to plain data yourself" +
-      streamRemedy(value),
-  );
+  const loss = `An object of ${name} is sent to another process, where it arrives without its class`;
+  warnOnce("lost-class", name, `${loss}. ${remedy}`);
+}
+
+function lostClassRemedy(value: object): string {
+  let remedy = "Call registerClass() for it in every process";
+  if (isActorRef(value)) remedy = "Send the actor's key or registered name";
+  if (value instanceof ReadableStream) remedy = "Leave it out";
+  return `${remedy}, or convert it to plain data yourself${streamRemedy(value)}`;
 }
 
 /**

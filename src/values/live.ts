@@ -30,6 +30,14 @@ export interface LiveReader {
   typeNamed(name: string): { decode(data: unknown): unknown } | undefined;
 }
 
+/** Marks an internal codec whose `encode` takes a `LiveWriter`, and whose `decode` takes a `LiveReader`. */
+export const TAKES_REFERENCES: unique symbol = Symbol("takes references");
+
+/** Whether a value is any kind of `ActorRef`: that of one actor, a name, a pool or an entity. */
+export function isActorRef(value: unknown): boolean {
+  return typeof value === "object" && value !== null && "trySend" in value && "doSend" in value;
+}
+
 /**
  * Returns a sentence to append where a stream, or a value like one, is refused; for other values it is empty.
  * `JsonLoss` gives the same advice.

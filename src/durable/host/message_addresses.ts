@@ -1,0 +1,54 @@
+/**
+ * Addresses in messages to entities, which only in-memory actors take. A sender need not know how a kind is hosted, so
+ * it marks its copy of the message, and the first node that knows the kind to be durable refuses that.
+ * @module
+ */
+
+import { watchableOf } from "../../internal/life/watchable.ts";
+import { cellOf } from "../../internal/sending/sending.ts";
+import type { AnyMessage } from "../../message.ts";
+import { MessageRefusedError } from "../../message_errors.ts";
+import { valueOfText } from "../../values/decode.ts";
+import type { LiveWriter } from "../../values/live.ts";
+import { Delivery } from "../actor/messages/delivery.ts";
+import { encode } from "../value/storable.ts";
+
+/** The copies of messages that have addresses. A mark on the message itself would be visible to its handler. */
+export const withAddresses: WeakSet<AnyMessage> = new WeakSet();
+
+/** Keeps the addresses of one message, while the rest of it is copied through its text. */
+export class MessageAddresses implements LiveWriter {
+  readonly raw = undefined;
+  readonly #found: object[] = [];
+
+  tagOf(part: object): Record<string, unknown> | undefined {
+    const isOfOneActor = cellOf(part as never) !== undefined || watchableOf(part)?.knowsLife;
+    return isOfOneActor ? { $Addr: this.#found.push(part) - 1 } : undefined;
+  }
+
+  /** Decodes the text that was written with this writer, and puts the addresses back. */
+  copyFrom(text: string): AnyMessage {
+    const type = { decode: (at: unknown) => this.#found[at as number] };
+    const copy = valueOfText(text, { typeNamed: (name) => name === "Addr" ? type : undefined }) as AnyMessage;
+    if (this.#found.length > 0) withAddresses.add(copy);
+    return copy;
+  }
+}
+
+/** Throws if a message has addresses, as if its sender had tried to store it. */
+export function refuseAddresses(stream: string, received: AnyMessage): void {
+  const message = received instanceof Delivery ? received.message : received;
+  if (!withAddresses.has(message)) return;
+  try {
+    encode(message, "the message");
+  } catch (cause) {
+    throw refusalOf(stream, message, cause);
+  }
+}
+
+/** The error for a message that cannot be copied or stored. */
+export function refusalOf(stream: string, message: AnyMessage, cause: unknown): MessageRefusedError {
+  const about = { target: `/${stream}`, messageType: String(message?.type), cause };
+  const why = cause instanceof Error ? cause.message : String(cause);
+  return new MessageRefusedError(`Cannot send "${about.messageType}" to ${about.target}: ${why}`, about);
+}
