@@ -23,19 +23,28 @@ export async function flushBeforeLeave(connections: ActorConnections, clock: Clo
   limit.end();
 }
 
+/** What the addresses need of their node. */
+interface AddressNode {
+  readonly core: NodeStateMachine;
+  readonly own: OwnActors;
+  readonly locator: Locator;
+  readonly handshakeUids: ReadonlySet<number>;
+  readonly isLeaving: boolean;
+}
+
 /** Creates the addresses of a node. They lead only to members, so no message makes it dial another host. */
-export function addressesOf(
-  { core, own, locator }: { core: NodeStateMachine; own: OwnActors; locator: Locator },
-  connections: ActorConnections,
-  random: Random,
-  isLeaving: () => boolean,
-): Addresses {
+export function addressesOf(engine: AddressNode, connections: ActorConnections, random: Random): Addresses {
+  const { core, own, locator } = engine;
   const introduced = new WeakSet<MemberRecord>();
   const lastTells = new LastTells();
   const actorNamed = (name: string) => addresses.refOf(name) ?? routesOf(own.router).refOf(name);
   const addresses: Addresses = new Addresses({
     random,
-    self: () => ({ node: core.self.id, uid: formatUid(core.self.uid) }),
+    self: () => {
+      const { id, uid } = core.self;
+      const formerUids = [...engine.handshakeUids].filter((former) => former !== uid).map(formatUid);
+      return { node: id, uid: formatUid(uid), ...formerUids.length > 0 && { formerUids } };
+    },
     reach: ({ node, uid }) => {
       const member = locator.hasLeft ? undefined : core.member(node);
       const isUp = member && isAlive(member) && formatUid(member.uid) === uid;
@@ -50,7 +59,10 @@ export function addressesOf(
     },
     lastTells: (client, watcher) =>
       lastTells.from(client, (name) => watcher !== undefined && watcher === actorNamed(name)),
-    flushForLeave: (node) => isLeaving() ? flushTells(contextsOf(connections.find(node))) : undefined,
+    flushForLeave: (node) => {
+      const client = engine.isLeaving ? connections.find(node) : undefined;
+      return client && flushTells(contextsOf(client));
+    },
     deadLetters: locator.deadLetters,
   });
   return addresses;

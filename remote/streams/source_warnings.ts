@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Clock, framesOf, isMachineTime, isReplyStream, realSetImmediate, warnOnce } from "../../src/spi.ts";
+import { type Clock, framesOf, isMachineTime, realSetImmediate, warnOnce } from "../../src/spi.ts";
 import type { Losses } from "../losses.ts";
 
 /** How long a source may be read without a turn of the event loop. A node that blocks longer may be declared down. */
@@ -31,7 +31,7 @@ export function warnIfBlocking(source: ReadableStream, messageType: string, cloc
   if (streak?.source !== source) streak = { source, readAt: now, durationMs: 0 };
   streak.durationMs += Math.min(now - streak.readAt, READ_MAX_MS);
   streak.readAt = now;
-  if (streak.durationMs <= BLOCKING_MS || isReplyStream(source)) return;
+  if (streak.durationMs <= BLOCKING_MS) return;
   const text = `A stream of "${messageType}" was read for over ${BLOCKING_MS} ms without a turn of the event loop, ` +
     "which stalls all actors, timers and sockets. If its source computes, create it with replyStream(), or let it " +
     "await a timer between chunks";

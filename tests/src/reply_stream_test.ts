@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { getEventListeners } from "node:events";
 import { assert, assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import {
   ask,
@@ -7,6 +8,7 @@ import {
   MethodActor,
   replyStream,
   SupervisorStrategy,
+  systemClock,
   tell,
   type UnobservedFailure,
 } from "../../mod.ts";
@@ -93,6 +95,24 @@ test("a reader that leaves aborts the signal and ends the generator, and no reje
   await reader.cancel("The tab was closed");
   await host.clock.advance(10_000);
   assertEquals({ reason: reason?.name, failures: host.failures() }, { reason: "AbortError", failures: [] });
+});
+
+test("a stream that is cancelled while its first read waits for a turn opens nothing", async () => {
+  await using host = start();
+  let opened = 0;
+  const reader = (await host.answer(() => [opened++])).getReader();
+  await host.clock.advance(0);
+  while (runtimeOf(host.system).scheduler.spend());
+  await Promise.all([reader.read(), reader.cancel()]);
+  await host.clock.advance(0);
+  assertEquals(opened, 0);
+});
+
+test("a reply stream that has ended leaves no listener on the signal of its context", async () => {
+  const { signal } = new AbortController();
+  await Array.fromAsync(replyStream({ id: "/test", signal, sleep: () => Promise.resolve() }, () => "hi"));
+  await systemClock.yield();
+  assertEquals(getEventListeners(signal, "abort"), []);
 });
 
 test("a source that opens after its reader has left is cancelled, and a failed clean-up is reported", async () => {

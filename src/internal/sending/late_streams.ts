@@ -10,7 +10,7 @@ import { isReplyStream } from "../../reply_stream.ts";
 export function warnOfLateStream(messageType: string, reply: unknown): void {
   if (!hasPlainStream(reply)) return;
   const text = `The reply to "${messageType}" came after its ask had failed, so no caller reads or cancels its ` +
-    "stream. If that holds a file or a request, open it inside replyStream()";
+    "stream. If that holds a file or a request, open and pipe it inside replyStream(), and return that stream itself";
   warnOnce("late-stream", messageType, text);
 }
 

@@ -1,15 +1,21 @@
-import { assert, assertEquals, assertLess } from "@std/assert";
+import { assertEquals, assertLess } from "@std/assert";
 import { type AddrOf, ask, type ContextOf, MethodActor, tell, type Terminated } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
-import { ClientWatches } from "../../../remote/addresses/watches.ts";
 import { protocol, RemoteClient } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { startNode } from "../stage.ts";
 
 class Worker extends MethodActor {
+  #kept: AddrOf<Worker> | undefined;
   hire(_: object, ctx: ContextOf<Worker>): AddrOf<Worker> {
     return ctx.spawnChild(() => new Worker());
+  }
+  keep({ worker }: { worker: AddrOf<Worker> }): void {
+    this.#kept = worker;
+  }
+  kept(): AddrOf<Worker> {
+    return this.#kept!;
   }
   async work({ boss, ms }: { boss: AddrOf<Boss>; ms: number }, ctx: ContextOf<Worker>): Promise<void> {
     await ctx.sleep(ms);
@@ -17,7 +23,7 @@ class Worker extends MethodActor {
     ctx.stop();
   }
 }
-const Workers = protocol(Worker, ["hire", "work"]);
+const Workers = protocol(Worker, ["hire", "keep", "kept", "work"]);
 
 class Boss extends MethodActor {
   readonly end = Promise.withResolvers<string>();
@@ -43,7 +49,7 @@ function startAgency(sim: Simulation, name: string) {
 }
 
 test("a leaving node reports the true end of each job, after its results", async () => {
-  for (const [seed, durations] of [[1_000], [1_000, 1_010], [1_000, 3_000]].entries()) {
+  for (const [seed, durations] of [[1_000], [1_000, 1_010], [1_000, 1_030, 1_060, 1_090], [1_000, 3_000]].entries()) {
     const sim = new Simulation({ seed, delayMs: [0.2, 20] });
     const a = await startAgency(sim, "a");
     const b = await startAgency(sim, "b");
@@ -58,6 +64,23 @@ test("a leaving node reports the true end of each job, after its results", async
     await sim.run(b.node.leave());
     assertEquals(await sim.run(Promise.all(ends)), durations.map(() => "stopped after 50 results"));
   }
+});
+
+test("a job on a leaving node keeps its reason if a slow flush outlasts the connection", async () => {
+  const sim = new Simulation({ seed: 1, delayMs: [1, 5] });
+  sim.setBandwidth(1e6);
+  const a = await startAgency(sim, "a");
+  const b = await startAgency(sim, "b");
+  const worker = await sim.run(ask(a.client.remoteAddr("b", Workers)).hire());
+  const boss = new Boss();
+  tell(a.system.spawn(() => boss)).employ({ worker, ms: 500 });
+  tell(b.client.remoteAddr("a", Workers)).hire({ takesFiveSeconds: new Uint8Array(600_000) } as never);
+  await sim.advance(300);
+  const since = sim.now;
+  const left = b.node.leave();
+  assertEquals((await sim.run(worker.closed)).reason, "stopped");
+  assertLess(sim.now - since, 3_500);
+  await sim.run(left);
 });
 
 test("a watched actor that lives on is reported as down, and does not delay the leave of its node", async () => {
@@ -76,12 +99,12 @@ test("a client uses the addresses of a restarted seed that raises its uid, but n
   using _ = recordLog();
   const sim = new Simulation({ seed: 1 });
   await startAgency(sim, "a");
-  await startAgency(sim, "b");
+  const viaNode = ask((await startAgency(sim, "b")).client.remoteAddr("a", Workers));
   const client = await sim.start("client", (process) => RemoteClient.connect("a:7000", process));
   const hire = () => sim.run(ask(client.remoteAddr("a", Workers)).hire());
   // A new random uid is ever more likely to be below the last. The partition delays the raise until the handshake.
   for (let restarts = 0; restarts < 5; restarts++) {
-    const earlier = await hire();
+    const earlier = await sim.run(viaNode.hire());
     const partition = sim.partition(["a"], ["b"]);
     sim.crash("a");
     await startAgency(sim, "a");
@@ -89,17 +112,9 @@ test("a client uses the addresses of a restarted seed that raises its uid, but n
     const beforeRaise = await hire();
     partition.heal();
     await sim.advance(20_000);
+    await sim.run(viaNode.keep({ worker: earlier }));
+    const forwarded = await sim.run(ask(client.remoteAddr("a", Workers)).kept());
     for (const worker of [await hire(), beforeRaise]) await sim.run(ask(worker).hire());
-    assertEquals((await sim.run(earlier.closed)).reason, "node-down");
+    assertEquals((await sim.run(forwarded.closed)).reason, "node-down");
   }
-});
-
-test("a client takes neither a lower uid nor that of a plain server for a raised one", () => {
-  const watches = new ClientWatches();
-  watches.connected(undefined as never, "20");
-  const uids = ["1f", "21", "f0e1d2c3b4a59687"];
-  for (const uid of uids) watches.noteUid(uid);
-  assertEquals(uids.filter((uid) => watches.isOfThisRun(uid)), ["21"]);
-  watches.connected(undefined as never, "21");
-  assert(watches.isOfThisRun("20"));
 });

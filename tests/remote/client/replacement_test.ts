@@ -83,6 +83,33 @@ test("a tell waits for a replacement that comes later than outageTimeout, while 
   assertEquals({ result: await sim.run(told), notes }, { result: "sent", notes: ["early"] });
 });
 
+test("a tell waits for the rollback of a failed replacement, while the old stream is open", async () => {
+  const { sim, chat, stream, deploy, replace } = await answering();
+  const { server } = await replace();
+  await sim.advance(2_000);
+  await sim.run(server.shutdown());
+  const told = tell(chat).note({ text: "early" });
+  await sim.advance(10_000);
+  const { notes } = await deploy();
+  await sim.run(drain(stream));
+  await sim.advance(30_000);
+  await sim.run(ask(chat).note({ text: "late" }));
+  assertEquals({ result: await told, notes }, { result: "sent", notes: ["early", "late"] });
+});
+
+test("close() ends promptly at each moment of the handshake with a replacement", async () => {
+  for (let afterMs = 1_000; afterMs < 1_400; afterMs += 50) {
+    const { sim, client, stream, replace } = await answering();
+    sim.setDelay([50, 50]);
+    drain(stream);
+    await replace();
+    await sim.advance(afterMs);
+    const since = sim.now;
+    await sim.run(client.close());
+    assertAlmostEquals(sim.now - since, 3_333, 200);
+  }
+});
+
 test("a replaced server reports the ends of its actors until its connection ends", async () => {
   const { sim, chat, stream, replace } = await answering();
   const job = (ms: number) => sim.run(ask(chat).job({ ms }));

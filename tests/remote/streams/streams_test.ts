@@ -208,6 +208,13 @@ test("the lower maxStreams of the two sides counts in both directions, and the r
   await download(streams(4_097));
 });
 
+test("an upload whose source fails with a TypeError, as a broken request does, is not logged", async () => {
+  using log = recordLog();
+  const { sim, files, actor } = await open();
+  await sim.run(files.store({ file: new Source(() => Promise.reject(new TypeError("Aborted"))).stream }));
+  assertEquals({ stored: actor.stored, log: log.records }, { stored: ["Aborted"], log: [] });
+});
+
 test("a waiting message locks its stream, and then sends it whole or cancels it", async () => {
   const { sim, files, actor } = await open({ connect: { maxAsks: 1 } });
   files.get({ afterMs: 1_000 });
