@@ -16,5 +16,6 @@ await import("../std_test.ts");
 await import("../tidy/lint_plugin_test.ts");
 await import("../transparency/deployments_test.ts");
 await import("../transparency/lost_connections_test.ts");
+await import("../transparency/moving_shards_test.ts");
 await import("../transparency/simulated_test.ts");
 await import("../unknown_options_test.ts");

@@ -1,6 +1,7 @@
 // The law in real time: in threads, between processes, and on each kind of connection.
 
 import { ActorSystem } from "@cinema/cinema";
+import { Entities } from "@cinema/cinema/durable";
 import { Threads } from "@cinema/cinema/threads";
 import { assertEquals } from "@std/assert";
 import { deadline } from "@std/async";
@@ -10,6 +11,7 @@ import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { DIFFERENCES } from "./differences.ts";
+import { keyedStage } from "./keyed_stage.ts";
 import { assertLaw } from "./law.ts";
 import { assertLawOver } from "./over_connection.ts";
 import { remoteStages, serve } from "./stage.ts";
@@ -19,10 +21,12 @@ needs("net", "read", "run");
 
 Deno.test("the programs observe what they should in threads", async () => {
   using _ = recordLog();
-  await using system = new ActorSystem();
+  await using system = new ActorSystem({ askTimeout: HANG_MS });
   await using threads = await Threads.start(Hosts, { count: 2, askTimeout: HANG_MS });
   serve(system, threads.node, []);
-  await assertLaw(remoteStages("node", system, threads.client), (running) => deadline(running, HANG_MS));
+  await using entities = await Entities.open(system, { node: threads.node });
+  const stages = [...remoteStages("node", system, threads.client), keyedStage(entities)];
+  await assertLaw(stages, (running) => deadline(running, HANG_MS));
 });
 
 Deno.test("the programs observe what they should between two processes with --allow-net alone", async () => {

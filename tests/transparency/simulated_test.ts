@@ -1,11 +1,13 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
+import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { RemoteClient, RemoteServer } from "@cinema/cinema/remote";
 import { type SimulatedProcess, Simulation } from "@cinema/cinema/testing";
 import { isLong } from "../support/long.ts";
 import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { forSeeds } from "../support/seeded.ts";
+import { hostByKey, keyedStage } from "./keyed_stage.ts";
 import { assertLaw } from "./law.ts";
 import { type HostName, localStage, remoteStages, serve, type Stage } from "./stage.ts";
 
@@ -56,4 +58,19 @@ testPlace("through the pools of a cluster", 1, async (sim) => {
   await startNode(sim, "there");
   await startNode(sim, "elsewhere");
   return await startNode(sim, "here", "pool");
+});
+
+testPlace("by key on three replicas", isLong ? 20 : 1, async (sim) => {
+  const store = new MemoryStore({ shards: 2 });
+  const open = (name: HostName | "here") =>
+    sim.start(name, async (process) => {
+      const node = new ClusterNode(name, process.addr, process);
+      await node.join(["there:7000"]);
+      const entities = await Entities.open(systemOf(process), { node, store: process.reach(store) });
+      hostByKey(entities, name);
+      return entities;
+    });
+  await open("there");
+  await open("elsewhere");
+  return [keyedStage(await open("here"))];
 });

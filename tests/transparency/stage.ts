@@ -30,7 +30,7 @@ export interface NameResolver {
 
 // A table of different classes has no common type of message.
 // deno-lint-ignore no-explicit-any
-const PROTOCOLS = new Map<new () => any, Protocol<any>>([
+export const PROTOCOLS: ReadonlyMap<new () => any, Protocol<any>> = new Map<new () => any, Protocol<any>>([
   [Chat, protocol(Chat, ["answer", "released", "quit"])],
   [Cook, protocol(Cook, ["order", "boiled", "owns", "quit"])],
   [Egg, protocol(Egg, ["boil"])],

@@ -3,9 +3,13 @@
  * @module
  */
 
+import { Entities } from "@cinema/cinema/durable";
 import { type ThreadModule, threadModule } from "@cinema/cinema/threads";
+import { hostByKey } from "./keyed_stage.ts";
 import { serve } from "./stage.ts";
 
-export const Hosts: ThreadModule = threadModule(import.meta.url, ({ system, node }) => {
-  serve(system, node, [node.id === "thread-1" ? "there" : "elsewhere"]);
+export const Hosts: ThreadModule = threadModule(import.meta.url, async ({ system, node, use }) => {
+  const host = node.id === "thread-1" ? "there" : "elsewhere";
+  serve(system, node, [host]);
+  hostByKey(use(await Entities.open(system, { node })), host);
 });

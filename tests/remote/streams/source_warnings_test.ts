@@ -2,7 +2,9 @@
 
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MethodActor, replyStream, systemClock } from "../../../mod.ts";
+import { ClusterNode } from "../../../cluster/mod.ts";
 import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import { Entities, entity } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { drain, serve } from "../stage.ts";
@@ -64,6 +66,31 @@ test("only a plain source that blocks the event loop for over a second is logged
   assertEquals(Object.entries(quiet).filter(([, log]) => log.length > 0), []);
   const log = await logOf(() => [ReadableStream.from(slow())]);
   assertMatch(log.join("\n"), /^blocking-stream: A stream of "answer".*replyStream\(\).*$/);
+});
+
+test("a blocking source of an actor by key is logged with the name of its method", async () => {
+  class Poet extends MethodActor {
+    compose(): ReadableStream<number> {
+      return ReadableStream.from(tokens(...Array(40).fill(40)));
+    }
+  }
+  const Poets = entity<Poet>("poet");
+  using log = recordLog();
+  await using stack = new AsyncDisposableStack();
+  const { now } = systemClock;
+  stack.defer(() => void Object.assign(systemClock, { now }));
+  systemClock.now = () => now.call(systemClock) + computedMs;
+  const transport = new MemoryNetwork();
+  async function open(port: number): Promise<Entities> {
+    const system = stack.use(new ActorSystem({ askTimeout: Infinity }));
+    const node = stack.use(new ClusterNode(`node-${port}`, `127.0.0.1:${port}`, { transport }));
+    await node.join(["127.0.0.1:7000"]);
+    return stack.use(await Entities.open(system, { node }));
+  }
+  (await open(7000)).hostInMemory(Poets, () => new Poet());
+  const caller = await open(7001);
+  await Array.fromAsync(await ask(caller.at(Poets, "ada")).compose());
+  assertEquals(log.records.filter(({ code }) => code === "blocking-stream").map(({ subject }) => subject), ["compose"]);
 });
 
 test("a bug in a source is logged with its frames but not its text, and a deliberate error is not logged", async () => {

@@ -1,0 +1,69 @@
+// Needs its own isolate: it reads warnings that are logged once in a process.
+
+import { ActorSystem, ask as askActor, type ContextOf, MethodActor } from "@cinema/cinema";
+import { ask, connect } from "@cinema/cinema/client";
+import { ClusterNode } from "@cinema/cinema/cluster";
+import { Entities, entity } from "@cinema/cinema/durable";
+import { gateway } from "@cinema/cinema/web";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { HANG_MS } from "../../support/patience.ts";
+import { needs } from "../../support/permissions.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+
+needs("net");
+
+class Guest extends MethodActor {}
+
+class Room extends MethodActor {
+  readonly #log = new ReadableStream<string>();
+  status(_: object, ctx: ContextOf<Room>): unknown {
+    return { self: ctx.address, log: this.#log };
+  }
+  invite(_: object, ctx: ContextOf<Room>): unknown {
+    return ctx.spawnChild(() => new Guest());
+  }
+  isLogLocked(): boolean {
+    return this.#log.locked;
+  }
+}
+const Rooms = entity<Room>("room");
+
+async function openNode(stack: AsyncDisposableStack, id: string, seeds: string[]) {
+  const system = stack.use(new ActorSystem({ askTimeout: HANG_MS, onUnobservedFailure() {} }));
+  const node = stack.use(new ClusterNode(id, "127.0.0.1:0"));
+  await node.join(seeds);
+  const entities = stack.use(await Entities.open(system, { node }));
+  const api = gateway(entities, {
+    origins: [],
+    authenticate: () => ({ id: "ada" }),
+    kinds: ({ expose, accept }) => ({ room: expose(Rooms, { allow: () => true, send: { status: accept() } }) }),
+  });
+  const server = stack.use(Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (r) => api.fetch(r)));
+  stack.defer(() => api.close());
+  const url = `http://127.0.0.1:${server.addr.port}/api`;
+  const page = connect<typeof api>(url, () => "token");
+  stack.defer(() => page.close());
+  return { node, entities, url, lobby: ask(page.at("room", "lobby")) };
+}
+
+Deno.test("a page gets no address or stream from an in-memory actor, and each warning names a remedy", async () => {
+  using log = recordLog();
+  await using stack = new AsyncDisposableStack();
+  const owner = await openNode(stack, "owner", []);
+  const other = await openNode(stack, "other", [owner.node.addr]);
+  owner.node.expose(Room, ["status"]);
+  owner.entities.hostInMemory(Rooms, () => new Room());
+  const room = askActor(other.entities.at(Rooms, "lobby"));
+  await room.invite();
+
+  const reply = { self: "/room/lobby", log: {} };
+  assertEquals(await other.lobby.status(), reply);
+  const headers = { authorization: "Bearer token", "content-type": "application/json" };
+  const response = await fetch(`${other.url}/room/lobby`, { method: "POST", headers, body: '{"type":"status"}' });
+  assertEquals(await response.json(), { reply });
+  await assertRejects(() => owner.lobby.status());
+  assertEquals(await room.isLogLocked(), false);
+
+  const warnings = log.records.filter(({ code }) => code === "lost-class").map(({ message }) => message);
+  assertMatch(warnings.join("\n"), /^.*call expose\(Guest.*\n.*ReadableStream.*Leave it out.*$/);
+});
