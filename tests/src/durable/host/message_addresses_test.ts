@@ -138,7 +138,7 @@ test("an unexposed address, an entity's address and an unregistered class are ea
   const value = caller.system.spawn(() => new Room());
   assertRemedy(await sim.run(errorOf(lobby.echo({ value }))), /call expose\(Room/);
   assertRemedy(await sim.run(errorOf(tell(room).echo({ value }))), /call expose\(Room/);
-  assertRemedy(await errorOf(lobby.echo({ value: room })), USE_KEY);
+  assertRemedy(await sim.run(errorOf(lobby.echo({ value: room }))), USE_KEY);
   await assertRejects(() => lobby.echo({ value: new Viewer() }), MessageRefusedError, "passed to registerClass()");
 });
 
