@@ -149,7 +149,12 @@ Deno.test("a node that may not connect to another logs that once, with the addre
     import { ClusterNode } from "@cinema/cinema/cluster";
     for (const id of ["one", "two"]) {
       await using node = new ClusterNode(id, "127.0.0.1:${own}");
-      await node.join(["127.0.0.1:${other}"], { signal: AbortSignal.timeout(300) }).catch(() => {});
+      const { events } = node;
+      const stop = new AbortController();
+      const joining = node.join(["127.0.0.1:${other}"], { signal: stop.signal }).catch(() => {});
+      for await (const { kind } of events) if (kind === "unreachable") break;
+      stop.abort();
+      await joining;
     }`;
   const linesWith = async (ports: number[]) => {
     const { stderr } = await runText([`--allow-net=${ports.map((port) => `127.0.0.1:${port}`)}`], text);

@@ -14,12 +14,14 @@ interface Scene {
   readonly programs: Readonly<Record<string, string>>;
   /** The ports that they listen on by default. */
   readonly ports?: readonly number[];
-  readonly play?: (...programs: Program[]) => Promise<void>;
+  /** The option that sets another port, if that is not a plain argument. */
+  readonly portOption?: string;
+  readonly play?: (programs: readonly Program[], ports: readonly number[]) => Promise<void>;
 }
 
 /** The examples whose header does not have their whole output. */
 const SCENES: readonly Scene[] = [
-  { programs: { "chat/main.ts": "Join with: nc" }, ports: [8080] },
+  { programs: { "chat/main.ts": "Join with: nc" }, ports: [8080], portOption: "--port" },
   {
     programs: { "remote_calculator/server.ts": "client.ts 8080", "remote_calculator/client.ts": "divide by zero" },
     ports: [8080],
@@ -29,7 +31,7 @@ const SCENES: readonly Scene[] = [
     ports: [9002],
   },
   { programs: { "upload/worker.ts": "web.ts 9003", "upload/web.ts": "Try: curl" }, ports: [9003] },
-  { programs: { "observer/main.ts": "Look at" }, ports: [8000] },
+  { programs: { "observer/main.ts": "Look at" }, ports: [8000], portOption: "--port" },
   { programs: { "shop/main.ts": "Try: curl" }, ports: [8000] },
   { programs: { "signup/main.ts": "curl -X POST" }, ports: [8000] },
   { programs: { "import/main.ts": "%" } },
@@ -38,14 +40,18 @@ const SCENES: readonly Scene[] = [
   {
     programs: { "distributed_kv/main.ts": "ready" },
     ports: [7001, 7002, 7003],
-    async play(_first, second, third) {
-      await ask(second, "set user:1 alice", "user:1 = alice");
-      await ask(third, "get user:1", "alice");
-      await ask(third, "members", "node-2  127.0.0.1:7002  up");
-      await ask(third, "actors", "kv-store  Store  node-1");
+    portOption: "--port",
+    async play([, second, third], ports) {
+      await ask(second!, "set user:1 alice", "user:1 = alice");
+      await ask(third!, "get user:1", "alice");
+      await ask(third!, "members", `node-2  127.0.0.1:${ports[1]}  up`);
+      await ask(third!, "actors", "kv-store  Store  node-1");
     },
   },
-  { programs: { "session_cache/node.ts": "listens at" }, play: (node) => ask(node, "put ada tea", "kept by node-1") },
+  {
+    programs: { "session_cache/node.ts": "listens at" },
+    play: ([node]) => ask(node!, "put ada tea", "kept by node-1"),
+  },
 ];
 
 /** The examples that a test of their own starts, with `commandOf`. */
@@ -85,30 +91,36 @@ function isFree(port: number): boolean {
   }
 }
 
+function freePorts(count: number): number[] {
+  using stack = new DisposableStack();
+  return Array.from({ length: count }, () => stack.use(Deno.listen({ hostname: "127.0.0.1", port: 0 })).addr.port);
+}
+
 const texts = isGranted ? await readExamples() : new Map<string, string>();
 const commands = isGranted ? await readCommands() : new Map<string, string[][]>();
 const inScenes = SCENES.flatMap(({ programs }) => Object.keys(programs));
 
-for (const { programs, ports = [], play } of SCENES) {
-  Deno.test({
-    name: `examples/${Object.keys(programs).join(" and ")}: the command on the page works`,
-    // A client must not talk to whatever else listens there.
-    ignore: isGranted && !ports.every(isFree),
-    async fn() {
-      await using stack = new AsyncDisposableStack();
-      const started: Program[] = [];
-      for (const [path, text] of Object.entries(programs)) {
-        assert(commands.has(path), `No page says how to start ${path}`);
-        for (const args of commands.get(path)!) {
-          // In a folder of its own, because some write to data/.
-          const cwd = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
-          const placed = args.map((arg) => arg === `examples/${path}` ? new URL(path, EXAMPLES).href : arg);
-          started.push(stack.use(new Program({ cwd }, ...placed)));
-          await started.at(-1)!.until(text);
-        }
+for (const { programs, ports: defaults = [], portOption, play } of SCENES) {
+  Deno.test(`examples/${Object.keys(programs).join(" and ")}: the command on the page works`, async () => {
+    // If another program has a default port, the examples get other ports, as they would from a user.
+    const ports = defaults.every(isFree) ? defaults : freePorts(defaults.length);
+    const withPorts = (text: string) =>
+      defaults.reduce((all, port, at) => all.replace(new RegExp(`\\b${port}$`), `${ports[at]}`), text);
+    await using stack = new AsyncDisposableStack();
+    const started: Program[] = [];
+    for (const [path, text] of Object.entries(programs)) {
+      assert(commands.has(path), `No page says how to start ${path}`);
+      for (const args of commands.get(path)!) {
+        // In a folder of its own, because some write to data/.
+        const cwd = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
+        const placed = args.map((arg) => arg === `examples/${path}` ? new URL(path, EXAMPLES).href : withPorts(arg));
+        const port = `${ports[started.length] ?? ports[0]}`;
+        if (ports !== defaults && !placed.includes(port)) placed.push(portOption ? `${portOption}=${port}` : port);
+        started.push(stack.use(new Program({ cwd }, ...placed)));
+        await started.at(-1)!.until(withPorts(text));
       }
-      await play?.(...started);
-    },
+    }
+    await play?.(started, ports);
   });
 }
 

@@ -1,8 +1,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { among, gather } from "../support/node_process.ts";
 import { startHosts } from "./network.ts";
+import { HANG_MS } from "../support/patience.ts";
 
-Deno.test("a firewall that forgets every connection makes no node suspect, and asks work again within 5 s", async () => {
+// `tests/cluster/node/firewall_test.ts` checks in virtual time how quickly the nodes recover.
+Deno.test("asks and gossip work again after a real firewall forgets every connection, and no node goes down", async () => {
   const hosts = await startHosts(3);
   const nodes = gather(hosts.map((host, i) => host.node(`node-${i + 1}`, { seeds: ["10.0.0.1:7000"] })));
   await among(nodes, async ([one, two, three]) => {
@@ -17,10 +19,14 @@ Deno.test("a firewall that forgets every connection makes no node suspect, and a
     const forgottenAt = performance.now();
     // The first asks are lost with their connection.
     while (await one!.call("actor", "after").catch(() => "none") !== "node-3: after") {
-      assert(performance.now() - forgottenAt < 5_000, "No ask works again within 5 s");
+      assert(performance.now() - forgottenAt < HANG_MS, "No ask works again");
     }
-    // Long enough for a suspicion to come to an end.
-    await new Promise((resolve) => setTimeout(resolve, 5_000));
-    assertEquals(all.map((node, i) => node.events(marks[i])), [[], [], []]);
+    for (const node of all) await node.ask({ kind: "register", name: `of ${node.id}` });
+    for (const node of all) {
+      for (const { id } of all) await node.event("registered", `of ${id}`);
+      await node.sees(all.map(({ id }) => `${id} up`));
+    }
+    const events = all.flatMap((node, i) => node.events(marks[i]));
+    assertEquals(events.filter((event) => /^(down|unregistered) /.test(event)), []);
   });
 });

@@ -1,33 +1,37 @@
 // Actors of a store that several processes share, while one of them is killed and another one shuts down.
 
 import { assert, assertEquals } from "@std/assert";
+import { delay } from "@std/async";
 import { ActorSystem, MessageError } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
 import { Program } from "../support/program.ts";
 import { inStore, serverUrl } from "./clients.ts";
 import { Counters } from "./counters.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 const CLIENTS = 8;
 const PROGRAM = "tests/postgres/cluster_process.ts";
 const CONFIG = ["--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
 
+/** How many keys each client uses in turn. */
+const KEYS = 20;
+
 /** Counts on a few keys until it is told to end, and compares each answer with what it knows. */
 class Client {
-  readonly tookMs: number[] = [];
   readonly problems: string[] = [];
+  calls = 0;
   unknown = 0;
   isOver = false;
 
   async run(entities: Entities, name: number): Promise<void> {
     const counts = new Map<string, { known: number; unknown: number }>();
     for (let n = 0; !this.isOver; n++) {
-      const key = `${name} ${n % 20}`;
+      const key = `${name} ${n % KEYS}`;
       const count = counts.get(key) ?? { known: 0, unknown: 0 };
       counts.set(key, count);
-      const startedAt = performance.now();
       try {
-        const answer = await entities.at(Counters, key).send({ type: "add" }, { timeout: 20_000 });
+        const answer = await entities.at(Counters, key).send({ type: "add" }, { timeout: HANG_MS });
         const most = count.known + 1 + count.unknown;
         if (answer <= count.known || answer > most) this.problems.push(`${key}: ${answer} after ${count.known}`);
         count.known = answer;
@@ -37,7 +41,7 @@ class Client {
         count.unknown++;
         this.unknown++;
       }
-      this.tookMs.push(performance.now() - startedAt);
+      this.calls++;
     }
   }
 }
@@ -56,14 +60,17 @@ Deno.test("no answered change is lost when a process of a cluster is killed, and
     const clients = Array.from({ length: CLIENTS }, () => new Client());
     const running = Promise.all(clients.map((client, name) => client.run(entities, name)));
     const failures = () => clients.reduce((sum, { unknown }) => sum + unknown, 0);
-    const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+    const everyKeyCalled = async () => {
+      const goals = clients.map(({ calls }) => calls + KEYS + 1);
+      while (clients.some(({ calls }, at) => calls < goals[at]!)) await delay(10);
+    };
 
-    await pause(500);
+    await everyKeyCalled();
     await second.type("end");
     assertEquals((await second.ended()).code, 0);
     assertEquals(failures(), 0, "a node that shuts down hands over first");
     third.signal("SIGKILL");
-    await pause(1_000);
+    await everyKeyCalled();
     for (const client of clients) client.isOver = true;
     await running;
     assertEquals(clients.flatMap(({ problems }) => problems), []);

@@ -9,6 +9,7 @@ import { add, Kept, live } from "../src/durable/accounts.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 import { CLIENTS, inStore, isLong, serverUrl } from "./clients.ts";
 import { type Fate, PostgresProxy } from "./proxy.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 async function claimIn(store: SharedStore): Promise<{ shard: ShardStore; claim: Claim }> {
   const shard = store.shard("k", 0);
@@ -28,6 +29,9 @@ for (const [at, [name, client]] of Object.entries(CLIENTS).entries()) {
   for (const fate of isLong ? FATES : FATES.filter((_, index) => index % 2 === at)) {
     Deno.test(`The outcome of a commit whose connection dies is resolved: ${fate} (${name})`, async () => {
       await using proxy = new PostgresProxy(serverUrl());
+      // Only silence needs a short timeout, and the tables are created without it.
+      const schema = await inStore(({ schema }) => Promise.resolve(schema));
+      const timeout = fate === "silent" ? 2_000 : HANG_MS;
       await inStore(async ({ engine }) => {
         const { shard, claim } = await claimIn(engine);
         const text = `"${fate} statement"`;
@@ -41,7 +45,7 @@ for (const [at, [name, client]] of Object.entries(CLIENTS).entries()) {
         assertEquals((await shard.load("k/a")).state?.text, isStored[fate] ? text : undefined);
         const again = await shard.commit(next!, batch(next!, turn("k/a", { state: state("2") })));
         assertEquals([again.kind, (await shard.load("k/a")).state?.text], ["stored", "2"]);
-      }, { client, url: proxy.url, timeout: 1_000 });
+      }, { client, url: proxy.url, schema, timeout });
     });
   }
 }

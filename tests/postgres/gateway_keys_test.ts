@@ -6,6 +6,7 @@ import { DurableActor, Entities, entity, workflow } from "@cinema/cinema/durable
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { gateway } from "../../src/web/mod.ts";
 import { inStore } from "./clients.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 type Add = Message<number> & { type: "add" };
 const [Stored, Volatile] = [entity<Add>("stored"), entity<Add>("volatile")];
@@ -73,7 +74,7 @@ Deno.test("A gateway refuses a key only if PostgreSQL cannot index it, or the ou
     const outcomes = await Promise.all([repeated, ...lengths.map(noise)].map(async (key) => {
       const outcome = await call("PUT", `talking/${key}`);
       if (outcome !== 200) return outcome;
-      const items = entities.at(Talking, key).output({ signal: AbortSignal.timeout(30_000) });
+      const items = entities.at(Talking, key).output({ signal: AbortSignal.timeout(HANG_MS) });
       return (await Array.fromAsync(items)).at(-1)!.type;
     }));
     assertEquals([outcomes[0], ...new Set(outcomes.slice(1))], ["ended", "ended", "refused"]);

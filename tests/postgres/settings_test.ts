@@ -5,8 +5,9 @@ import { PostgresStore, StoreError } from "@cinema/cinema/durable";
 import { batch, sharedStoreOf, state, turn } from "../src/durable/engines.ts";
 import { CLIENTS, inStore, newSchema, pgPool, postgresJs, serverUrl, type TestClient } from "./clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "./pgbouncer.ts";
+import { HANG_MS } from "../support/patience.ts";
 
-const timeout = 30_000;
+const timeout = HANG_MS;
 
 function withQuery(query: string, server = serverUrl()): string {
   const url = new URL(server);

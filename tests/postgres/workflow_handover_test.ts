@@ -5,6 +5,7 @@ import { ActorSystem, type Message, Rejection } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore, workflow, type WorkflowCode } from "@cinema/cinema/durable";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 type Go = Message & { type: "go" };
 const Trips = workflow<void, string, Go>("trip");
@@ -51,7 +52,7 @@ async function startNode(id: string, schema: string, seeds: string[], reports: u
 }
 
 async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 60_000;
+  const deadline = performance.now() + HANG_MS;
   while (!await isTrue()) {
     assert(performance.now() < deadline, `${isTrue} has not become true`);
     await new Promise((resolve) => setTimeout(resolve, 10));

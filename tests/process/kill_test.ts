@@ -9,9 +9,12 @@ needs("run");
 
 const LOCAL = { options: { preset: "local" } } as const;
 
-/** All of a node's events about members that were not well. */
+/** A node's events about members that were not well, without the suspicions that a slow member has refuted. */
 function doubts(node: NodeProcess): string[] {
-  return node.events().filter((event) => /^(suspect|down|left) /.test(event));
+  return node.events().filter((event, at, events) => {
+    const [kind, id] = event.split(" ");
+    return kind === "suspect" ? !events.includes(`up ${id}`, at) : kind === "down" || kind === "left";
+  });
 }
 
 /** Whether an ask failed because nobody was there, so that nothing can have happened to the message. */
@@ -25,9 +28,10 @@ for (const count of isLong ? [3, 5, 12] : [3]) {
     await among(startCluster(count, { options: { preset: "lan" } }), async (nodes) => {
       const [victim, rest] = [nodes.at(-1)!, nodes.slice(0, -1)];
       await victim.kill();
+      const view = [...rest.map(({ id }) => `${id} up`), `${victim.id} down`].sort();
       const seen: string[][] = [];
       for (const node of rest) {
-        await node.event("down", victim.id);
+        await node.sees(view);
         seen.push(doubts(node));
       }
       const inTurn = [`suspect ${victim.id}`, `down ${victim.id}`];
@@ -35,8 +39,6 @@ for (const count of isLong ? [3, 5, 12] : [3]) {
       for (const events of seen) assertEquals(events, events.length === 1 ? inTurn.slice(1) : inTurn);
       const suspecting = seen.filter(({ length }) => length === 2).length;
       assert(suspecting >= Math.min(count - 1, 3), `Only ${suspecting} suspected it before it was down`);
-      const view = [...rest.map(({ id }) => `${id} up`), `${victim.id} down`].sort();
-      for (const node of rest) assertEquals(await node.view(), view);
     });
   });
 }

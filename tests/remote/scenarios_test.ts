@@ -107,7 +107,7 @@ longTest(
 );
 
 Deno.test("bursts of large messages neither drop the connection nor starve small messages", async () => {
-  await using office = await Office.open({ silenceTimeout: 1_000 });
+  await using office = await Office.open();
   office.addDesk("large");
   const client = await office.connect();
   const events = recordAll(client.events);

@@ -61,7 +61,7 @@ Deno.test("a LateReply from another copy of the library resolves, rejects and se
   const shop = system.spawn(() => actor);
   const giveUp = new AbortController();
   const asked = [1, 2, 3].map((n) => shop.send({ type: "take" }, n === 3 ? { signal: giveUp.signal } : {}));
-  await new Promise((resolve) => setTimeout(resolve, 5));
+  while (actor.replies.length < asked.length) await first.systemClock.yield();
   const [answered, rejected, abandoned] = actor.replies;
   answered!.resolve(1);
   rejected!.reject(new Error("Sold out"));

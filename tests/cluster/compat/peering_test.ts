@@ -8,10 +8,12 @@ import { needs } from "../../support/permissions.ts";
 import { rustFrame, RustNode } from "../../support/rust_node.ts";
 import { toHex } from "../../support/frames.ts";
 import { KvProtocol, KvStore, RUST_STORE } from "./stage.ts";
+import { HANG_MS } from "../../support/patience.ts";
 
 needs("net");
 
-const FAST = { interval: 20, suspectTimeout: 400 } as const;
+/** Gossips often, and suspects no peer that only waits for a core. */
+const FAST = { interval: 20, suspectTimeout: HANG_MS } as const;
 
 /** The first event that passes. */
 async function until(
@@ -132,7 +134,7 @@ Deno.test("a Cinema-rs node that dies is suspect, then down: its actors are gone
   await node.join([]);
   const rust = await RustNode.start({ id: "rust-1", ...RUST_STORE });
   const found = node.waitForActor("rust-store");
-  await node.startCompatServer(0, { ...FAST, seeds: [rust.addr] });
+  await node.startCompatServer(0, { ...FAST, suspectTimeout: 400, seeds: [rust.addr] });
   await found;
   const notices: string[] = [];
   const ended = Promise.withResolvers<void>();

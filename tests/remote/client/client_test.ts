@@ -253,11 +253,11 @@ Deno.test("a client disconnects from a silent server after silenceTimeout", asyn
 
 Deno.test("heartbeats keep an idle connection open", async () => {
   const clock = new ManualClock();
-  await using office = await Office.open({ silenceTimeout: 60 });
+  await using office = await Office.open({ transport: new MemoryNetwork({ clock }), clock, silenceTimeout: 60 });
   // The client's own time stands still: all it does is to answer.
-  const client = await office.connect({ clock });
+  const client = await office.connect({ clock: new ManualClock() });
   const events = recordAll(office.server.events);
-  await new Promise((resolve) => setTimeout(resolve, 200));
+  await clock.advance(200);
   assertEquals([client.isConnected, events], [true, []]);
 });
 

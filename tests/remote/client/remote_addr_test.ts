@@ -1,6 +1,7 @@
 import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import {
   ActorFailedError,
+  ActorSystem,
   type AnyMessage,
   AskTimeoutError,
   MailboxClosedError,
@@ -9,10 +10,11 @@ import {
   type SendResult,
 } from "../../../mod.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "../../../remote/mod.ts";
-import { DeskProtocol, Office, roundTrip, untyped } from "../../support/desk.ts";
+import { Desk, DeskProtocol, Office, roundTrip, untyped } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { recordAll } from "../../support/record.ts";
 import { CountingSignal } from "../../support/signals.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
 
 needs("net");
 
@@ -199,13 +201,20 @@ Deno.test("a remote ask times out, and its late reply is dropped", async () => {
 });
 
 Deno.test("the server skips an ask whose deadline passes before its handler starts", async () => {
-  await using office = await Office.open();
-  const desk = await office.desk();
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  await using office = await Office.open({ clock });
+  const timed = system.spawn(() => new Desk(office.notes, office.gates));
+  office.router.route(DeskProtocol, office.node.handler(timed, { name: "timed" }));
+  const client = await office.connect();
+  const desk = client.remoteAddr("timed", DeskProtocol);
   const first = desk.send({ type: "wait", gate: "go" });
-  await assertRejects(() => desk.send({ type: "note", n: 1 }, { timeout: 20 }), AskTimeoutError);
+  const late = assertRejects(() => desk.send({ type: "note", n: 1 }, { timeout: 20 }), AskTimeoutError);
+  await roundTrip(client);
+  await clock.advance(20);
+  await late;
   const last = desk.send({ type: "note", n: 2 });
-  // The deadline over there may be met a tick or two later than here.
-  await new Promise((resolve) => setTimeout(resolve, 50));
+  await roundTrip(client);
   office.gates.open("go");
   await Promise.all([first, last]);
   assertEquals(office.notes, [2]);

@@ -10,6 +10,8 @@ import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { Seeded } from "../../support/seeded.ts";
+import { HANG_MS } from "../../support/patience.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
 
 needs("net");
 
@@ -155,7 +157,7 @@ Deno.test("an ask whose client is gone before its handler starts is never handle
 });
 
 Deno.test("serverReceiveBytesMax bounds the memory of incomplete frames across all connections", async () => {
-  await using office = await Office.open();
+  await using office = await Office.open({ clock: new ManualClock() });
   await office.bind({ port: 0, serverReceiveBytesMax: 65_536 });
   const begin = new Uint8Array(40_004);
   begin[1] = 0x0F; // a frame of nearly 1 MB
@@ -172,8 +174,8 @@ Deno.test("serverReceiveBytesMax bounds the memory of incomplete frames across a
   assertEquals((await other.receive())?.handshake !== undefined, true);
   await roundTrip(client);
   await other.write(begin);
-  // At once: not because it is silent for so long.
-  await deadline(other.closed(), 5_000);
+  // The clock stands still, so it is not disconnected for its silence.
+  await deadline(other.closed(), HANG_MS);
   await roundTrip(client);
   const events = recordAll(office.server.events);
   one.close();
@@ -198,14 +200,15 @@ Deno.test("random bytes instead of a handshake end the connection, and never the
 });
 
 Deno.test("a client that trickles bytes of a frame is eventually disconnected", async () => {
-  await using office = await Office.open({ silenceTimeout: 60 });
+  const clock = new ManualClock();
+  await using office = await Office.open({ clock, silenceTimeout: 60 });
   using peer = await RawPeer.greet(office.port);
   const closed = peer.closed();
   let isClosed = false;
   closed.then(() => isClosed = true);
   await peer.write(new Uint8Array([0, 0, 0xFF, 0xFF]));
   for (let byte = 0; byte < 1_000 && !isClosed; byte++) {
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    await clock.advance(5);
     if (!isClosed) await peer.write(new Uint8Array(1)).catch(closedMeanwhile);
   }
   assert(isClosed, "it may trickle for ever");
