@@ -250,3 +250,18 @@ Deno.test("neither the note nor a postponement emits an event", async () => {
   await sim.run(sim.entities.close());
   assertEquals(await events, ["committed"]);
 });
+
+Deno.test("postponed timers run as concurrently as other due timers", async () => {
+  using sim = await serviceWith("timer", upTo(150).map(String));
+  sim.renderMs = 10_000;
+  await sim.kill(4, 500);
+  await sim.advance(15_000);
+  assertEquals(sim.rendered.length, 150);
+});
+
+Deno.test("an overdue timer runs although the note cannot be read", async () => {
+  using sim = await serviceWith("timer", ["good"]);
+  sim.interceptor = { call: (call, method) => method === "answered" ? Promise.reject(new Error("No reply")) : call() };
+  await sim.kill(1, 1_500);
+  assertEquals(sim.rendered, ["good"]);
+});

@@ -1,0 +1,74 @@
+// Orders of events around a postponement that a whole service cannot be made to produce.
+
+import { assert, assertEquals, assertThrows } from "@std/assert";
+import { SEND_AGAIN } from "../../../../src/durable/actor/messages/delivery.ts";
+import { CrashBackoff } from "../../../../src/durable/host/crash_backoff.ts";
+import type { CrashNote } from "../../../../src/durable/host/crash_note.ts";
+import { Postponement } from "../../../../src/durable/host/delivery_retries.ts";
+import { Outbox } from "../../../../src/durable/host/outbox.ts";
+import { SuspectLog } from "../../../../src/durable/host/suspect_log.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+
+const TELL = { position: 1, n: 0, target: "preview/ada", text: '{"type":"render"}', at: 1 };
+
+/** A backoff whose leftovers have all outlasted `crashes`, and whether it counts this process as crashed. */
+function backoffAfter(crashes: number): { backoff: CrashBackoff; isRecorded: () => boolean } {
+  const clock = new ManualClock(1_000);
+  let isRecorded = false;
+  const note: Partial<CrashNote> = {
+    openedAt: 1_000,
+    lastCrashAt: 500,
+    crashesSince: () => crashes,
+    record: () => isRecorded = true,
+    retract: () => isRecorded = false,
+  };
+  const options = { clock, now: () => clock.now(), note: note as CrashNote, log: new SuspectLog(clock) };
+  return { backoff: new CrashBackoff(options), isRecorded: () => isRecorded };
+}
+
+const OUTCOMES = [
+  { what: "a tell left by the last crash is handled", crashes: 1, reply: undefined, isCounted: false },
+  { what: "a tell left by the last crash must be sent again", crashes: 1, reply: SEND_AGAIN, isCounted: true },
+  { what: "a newer tell is handled", crashes: 0, reply: undefined, isCounted: true },
+];
+
+for (const { what, crashes, reply, isCounted } of OUTCOMES) {
+  test(`a crash with a leftover in flight ${isCounted ? "counts" : "does not count"} after ${what}`, async () => {
+    const { backoff, isRecorded } = backoffAfter(crashes);
+    backoff.run(TELL.target, TELL, () => new Promise(() => {}));
+    await backoff.run(TELL.target, { ...TELL, n: 1 }, () => Promise.resolve(reply));
+    assertEquals(isRecorded(), isCounted);
+  });
+}
+
+test("close() ends a postponement whose retry is not yet scheduled, so no timer keeps the process alive", () => {
+  using _log = recordLog();
+  const { backoff } = backoffAfter(3);
+  const postponement = assertThrows(() => backoff.run(TELL.target, TELL, () => Promise.resolve()), Postponement);
+  backoff.close();
+  assert(postponement.isOver);
+});
+
+test("a wait for a tell ends its postponement, even before the tell's queue has backed off", async () => {
+  const clock = new ManualClock();
+  const postponement = new Postponement("It may crash", clock, 60_000);
+  const outbox = new Outbox({
+    clock,
+    timers: clock,
+    store: { tells: () => Promise.resolve([]) },
+    shard: undefined,
+    busy: undefined,
+    probe: undefined,
+    emit: () => {},
+    isHosted: () => true,
+    deliver() {
+      if (!postponement.isOver) throw postponement;
+      return Promise.resolve();
+    },
+  });
+  outbox.add([TELL]);
+  await outbox.progress(TELL.target, Infinity);
+  assertEquals(outbox.size, 0);
+});
