@@ -5,6 +5,7 @@
  * ```sh
  * deno task test:slow releases                       # all scenarios
  * deno task test:slow releases failing/ /kill        # those whose names match one of these regular expressions
+ * deno task test:slow releases --against=81aa9b73    # only one of the releases
  * deno task test:slow releases --seed=2 --cache=DIR  # DIR keeps the outcomes of the earlier releases for the next run
  * ```
  *
@@ -20,12 +21,13 @@ import { lossesOf, RELEASES, TOLERANCES, type TradeOff } from "./verdict.ts";
 const PROGRAM = "tests/releases/simulate.ts";
 const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/outcome.ts"];
 const FIGURES = Object.keys(TOLERANCES) as (keyof Outcome)[];
-const COLUMN_WIDTH = 5 * (RELEASES.length + 1) + 1;
 
 const option = (name: string) => Deno.args.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
 const [seed, cache] = [option("seed") ?? "1", option("cache")];
-const patterns = Deno.args.filter((arg) => !/^--(seed|cache)=/.test(arg));
+const patterns = Deno.args.filter((arg) => !/^--(seed|cache|against)=/.test(arg));
 const chosen = SCENARIOS.filter((name) => new RegExp(patterns.join("|")).test(name));
+const releases = RELEASES.filter((commit) => commit === (option("against") ?? commit));
+const columnWidth = Math.max(15, 5 * (releases.length + 1) + 1);
 
 /** The outcomes of scenarios in a checkout, in their order. */
 async function simulate(cwd: string, scenarios: readonly string[]): Promise<Outcome[]> {
@@ -64,16 +66,20 @@ async function outcomesOn(commit: string): Promise<Outcome[]> {
 
 function printRow(name: string, cells: readonly string[]): void {
   const width = Math.max(...chosen.map(({ length }) => length));
-  console.log([name.padEnd(width), ...cells.map((cell) => cell.padEnd(COLUMN_WIDTH))].join(" ").trimEnd());
+  console.log([name.padEnd(width), ...cells.map((cell) => cell.padEnd(columnWidth))].join(" ").trimEnd());
 }
 
+if (releases.length === 0) {
+  console.error(`No such release. These exist: ${RELEASES.join(", ")}`);
+  Deno.exit(2);
+}
 if (chosen.length === 0) {
   console.error(`No scenario matches. These exist:\n${SCENARIOS.join("\n")}`);
   Deno.exit(2);
 }
-console.log(`${chosen.length} scenarios with seed ${seed}. Each cell has: this checkout / ${RELEASES.join(" / ")}.`);
+console.log(`${chosen.length} scenarios with seed ${seed}. Each cell has: this checkout / ${releases.join(" / ")}.`);
 console.log("Times are in seconds. ! is clearly worse than on a release, and ~ is an accepted trade-off.\n");
-const [today, ...earlier] = await Promise.all([simulate(Deno.cwd(), chosen), ...RELEASES.map(outcomesOn)]);
+const [today, ...earlier] = await Promise.all([simulate(Deno.cwd(), chosen), ...releases.map(outcomesOn)]);
 
 const tradeOffs = new Set<TradeOff>();
 const failures: string[] = [];
@@ -81,7 +87,7 @@ printRow("", FIGURES);
 for (const [at, name] of chosen.entries()) {
   const [own, others] = [today[at]!, earlier.map((outcomes) => outcomes[at]!)];
   const marks: Partial<Record<keyof Outcome, string>> = {};
-  for (const { figure, against, before, accepted } of lossesOf(name, own, others)) {
+  for (const { figure, against, before, accepted } of lossesOf(name, own, others, releases)) {
     marks[figure] = accepted === undefined ? "!" : marks[figure] ?? "~";
     if (accepted !== undefined) tradeOffs.add(accepted);
     else failures.push(`${name}: ${figure} is ${own[figure]}, and ${before} on ${against}`);

@@ -2,7 +2,7 @@
  * A cluster of each released commit, on PostgreSQL and under load, is replaced node by node by this checkout. The first
  * new node migrates the tables, if need be, while the old ones go on, and then the script adds the tables for replicas.
  * Every request must be answered, and the history is checked as in `soak.ts`. It is a part of `deno task test:slow
- * rolling`.
+ * rolling`. When it is run alone, arguments can name the commits.
  *
  * @module
  */
@@ -15,7 +15,12 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { Trial, verdict } from "../postgres/chaos/trial.ts";
 
 /** The released commits, and whether their tables need the script. */
-const RELEASED = { "e1e60b14": false, "b955204": true, "cafcb1a": true };
+const RELEASED: Readonly<Record<string, boolean>> = {
+  "81aa9b73": false,
+  "e1e60b14": false,
+  "b955204": true,
+  "cafcb1a": true,
+};
 const PROGRAM = ["tests/postgres/chaos/node.ts", "tests/support/consistency/workload.ts", "tests/support/to_lines.ts"];
 
 /** Long enough for a new node to get its share of the shards. */
@@ -60,8 +65,8 @@ async function upgradeFrom(commit: string, needsScript: boolean): Promise<number
   return verdict([...await trial.audit(history), ...problems]);
 }
 
-for (const [commit, needsScript] of Object.entries(RELEASED)) {
-  const code = await upgradeFrom(commit, needsScript);
+for (const commit of Deno.args.length > 0 ? Deno.args : Object.keys(RELEASED)) {
+  const code = await upgradeFrom(commit, RELEASED[commit] ?? false);
   if (code !== 0) Deno.exit(code);
 }
 Deno.exit(0);
