@@ -14,7 +14,7 @@
 
 import type { Clock } from "../../clock.ts";
 import { hash } from "../../internal/data/rendezvous.ts";
-import { SEND_AGAIN } from "../actor/messages/delivery.ts";
+import { type AwaitedWrite, SEND_AGAIN } from "../actor/messages/delivery.ts";
 import { AT_START, type TellRow, type TimerRow } from "../store/turn.ts";
 import type { CrashNote } from "./crash_note.ts";
 import { Postponement } from "./delivery_retries.ts";
@@ -42,8 +42,8 @@ interface ActorWait {
   readonly row: MessageRow;
 }
 
-/** Sends a message to its actor's mailbox. The handler must not start before `recording` has resolved. */
-type Deliver = (recording?: Promise<void>) => Promise<unknown>;
+/** Sends a message to its actor's mailbox. The handler must not start while `write` is being committed. */
+type Deliver = (write?: AwaitedWrite) => Promise<unknown>;
 
 /** Counts the crashes that a shard's leftovers have outlasted, and postpones those that have outlasted several. */
 export class CrashBackoff {
@@ -62,7 +62,10 @@ export class CrashBackoff {
   run(stream: string, row: MessageRow, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
     const dueAt = "dueAt" in row ? row.dueAt : row.at ?? AT_START;
-    const isLeftover = dueAt > AT_START && dueAt < note.openedAt;
+    // A timer that resumes a workflow has no age, so it is not counted. It still waits for the note, or the workflow
+    // would retry a step while its overdue timeout or cancellation waits.
+    if (dueAt <= AT_START) return deliver(note);
+    const isLeftover = dueAt < note.openedAt;
     // The built-in kinds run no code of the program, and much work waits for a queue.
     if (!isLeftover || stream.startsWith("cinema.") || this.#harmless.has(row)) return deliver();
     const crashes = note.crashesSince(dueAt);
@@ -90,7 +93,7 @@ export class CrashBackoff {
     if (this.#leftoversInFlight === 0) note.record();
     this.#leftoversInFlight++;
     try {
-      const reply = await deliver(note.recording);
+      const reply = await deliver(note);
       // A process that gets further than the last one is in no crash loop, however it ends.
       if (crashes > 0 && reply !== SEND_AGAIN) note.retract();
       return reply;

@@ -10,6 +10,7 @@
 
 import { ignore } from "../../internal/waiting/ignore.ts";
 import type { EntityHost } from "../actor/entity_host.ts";
+import type { AwaitedWrite } from "../actor/messages/delivery.ts";
 import { ANSWER_KEPT_MS } from "../common/limits.ts";
 import { streamOf, Turn } from "../store/turn.ts";
 
@@ -29,7 +30,7 @@ interface StoredCrashes {
 type NoteHost = Pick<EntityHost, "store" | "gate" | "now">;
 
 /** A shard's record of crashes. A process cannot record its death, so it records a crash ahead, and retracts it. */
-export class CrashNote {
+export class CrashNote implements AwaitedWrite {
   /** The stream of the note. No actor has this name. */
   readonly stream: string;
   /** When this process opened the shard. */
@@ -37,7 +38,8 @@ export class CrashNote {
   readonly #host: NoteHost;
   #earlier: StoredCrashes = { opened: [], at: 0 };
   #reading: Promise<void> | undefined;
-  #recording: Promise<void> | undefined;
+  #commit: Promise<void> | undefined;
+  #isRecorded = false;
 
   /** Starts to read the note. A store that is not shared has no shard id. */
   constructor(host: NoteHost, shardId = "") {
@@ -54,9 +56,9 @@ export class CrashNote {
     return this.#earlier.at;
   }
 
-  /** The commit that counts this process as crashed, unless that was retracted. It never rejects. */
-  get recording(): Promise<void> | undefined {
-    return this.#recording;
+  /** The commit that counts this process as crashed, while it is in flight. */
+  get commit(): Promise<void> | undefined {
+    return this.#commit;
   }
 
   /** Delays a page of timers or tells until the note is read, so that their deliveries need not wait for the read. */
@@ -72,13 +74,17 @@ export class CrashNote {
   /** Counts this process as crashed. */
   record(): void {
     const opened = [...this.#earlier.opened, this.openedAt].slice(-CRASHES_MAX);
-    this.#recording = this.#write({ opened, at: Math.floor(this.#host.now()) });
+    const commit = this.#write({ opened, at: Math.floor(this.#host.now()) }).then(() => {
+      if (this.#commit === commit) this.#commit = undefined;
+    });
+    this.#commit = commit;
+    this.#isRecorded = true;
   }
 
   /** Restores the earlier note. The row is never deleted, because a commit applies its deletions after its writes. */
   retract(): void {
-    if (this.#recording !== undefined) this.#write(this.#earlier);
-    this.#recording = undefined;
+    if (this.#isRecorded) this.#write(this.#earlier);
+    this.#isRecorded = false;
   }
 
   async #read(): Promise<void> {

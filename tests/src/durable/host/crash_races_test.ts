@@ -1,13 +1,17 @@
-// Orders of events around a postponement that a whole service cannot be made to produce.
+// Orders of events around a postponement and its note.
 
 import { assert, assertEquals, assertThrows } from "@std/assert";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { ActorSystem } from "../../../../mod.ts";
 import { SEND_AGAIN } from "../../../../src/durable/actor/messages/delivery.ts";
 import { CrashBackoff } from "../../../../src/durable/host/crash_backoff.ts";
 import type { CrashNote } from "../../../../src/durable/host/crash_note.ts";
 import { Postponement } from "../../../../src/durable/host/delivery_retries.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { SuspectLog } from "../../../../src/durable/host/suspect_log.ts";
+import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
@@ -71,4 +75,30 @@ test("a wait for a tell ends its postponement, even before the tell's queue has 
   outbox.add([TELL]);
   await outbox.progress(TELL.target, Infinity);
   assertEquals(outbox.size, 0);
+});
+
+test("a workflow that has timed out during a downtime retries no step while the note is committed", async () => {
+  using _log = recordLog();
+  // With a constant delay, the scans find the timeout and the timer that resumes the workflow together.
+  const sim = new Simulation({ delayMs: [1, 1] });
+  const store = new AuditedStore();
+  const Orders = workflow<void, void>("order");
+  let attempts = 0;
+  function charge(): void {
+    attempts++;
+    throw new Error("The bank is down");
+  }
+  const start = () =>
+    sim.start("a", async (process) => {
+      const entities = await Entities.open(new ActorSystem(process), { store: process.reach(store) });
+      entities.host(Orders, (_, { step }) => step("charge", charge, { backoff: () => 2_000 }), { timeout: 5_000 });
+      return entities.at(Orders, "17");
+    });
+  await sim.run((await start()).start());
+  await sim.advance(500);
+  sim.crash("a");
+  await sim.advance(60_000);
+  const order = await start();
+  await sim.advance(1_000);
+  assertEquals({ status: (await sim.run(order.status())).kind, attempts }, { status: "undone", attempts: 1 });
 });
