@@ -48,11 +48,11 @@ export function asReportedJson(part: unknown): unknown {
   return asJson(part);
 }
 
-/** Warns that an object reaches another process without its class, once for each class. */
-export function warnOfLostClass(value: object, remedy: string = lostClassRemedy(value)): void {
+/** Warns that an object reaches another process without its class, once for each class or `subject`. */
+export function warnOfLostClass(value: object, remedy: string = lostClassRemedy(value), subject?: string): void {
   const name = classOf(value);
   const loss = `An object of ${name} is sent to another process, where it arrives without its class`;
-  warnOnce("lost-class", name, `${loss}. ${remedy}`);
+  warnOnce("lost-class", subject ?? name, `${loss}. ${remedy}`);
 }
 
 function lostClassRemedy(value: object): string {

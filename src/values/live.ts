@@ -45,7 +45,8 @@ export function isActorRef(value: unknown): boolean {
 export function streamRemedy(value: unknown): string {
   if (typeof value !== "object" || value === null) return "";
   if (value instanceof ReadableStream) {
-    return ". Only a protocol() with plain json() carries streams; elsewhere, use an array or one message for each chunk";
+    return ". Only a protocol() with plain json() carries streams; elsewhere, use an array or one message for each chunk" +
+      ". An actor of hostInMemory() may also reply with one";
   }
   if ("getWriter" in value) return ". A protocol() carries the readable side of a TransformStream";
   if ("unpipe" in value) return ". A protocol() carries Readable.toWeb(it)";

@@ -81,3 +81,11 @@ export function refusedKinds(): void {
     Join
   >;
 }
+
+declare class Till extends DurableMethodActor<object> {
+  pay(fields: { money: { plus(): number } }): void;
+}
+
+export async function uncheckedKinds(entities: Entities): Promise<void> {
+  await ask(entities.at(entity<Till>("till" as never), "1")).pay({ money: { plus: () => 1 } });
+}

@@ -120,6 +120,14 @@ test("addresses and streams also travel with an idempotency key, and in a step",
   assertEquals(await sim.run(caller.at(Visits, "1").result()), expected);
 });
 
+test("a replica that hosts an in-memory kind sends it addresses too", async () => {
+  using replicas = await twoReplicas();
+  const { sim, caller, viewer } = replicas;
+  caller.hostInMemory(Rooms, () => new Room());
+  await sim.advance(5_000);
+  for (const key of numerals(8)) assert(await sim.run(ask(caller.at(Rooms, key)).echo({ value: viewer })) === viewer);
+});
+
 test("a stream in a message by key is refused, and can still be sent to the actor's address", async () => {
   using replicas = await twoReplicas();
   const { sim, owner, caller, lobby } = replicas;
@@ -229,6 +237,7 @@ test("the observer shows no token, and cannot ask an in-memory actor for one", a
 test("an unexposed address in a reply arrives as its id, and a locked stream as an empty object", async () => {
   using replicas = await twoReplicas();
   assertEquals(await replicas.sim.run(replicas.lobby.unsendable()), { child: "/room/lobby/child", log: {} });
+  assertMatch(replicas.records.find(({ subject }) => subject === "Viewer")!.message, /call expose\(Viewer/);
 });
 
 test("an address ends with an idle stop, but a plain stream goes on", async () => {
