@@ -1,11 +1,11 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { ClusterNode, NoActorError } from "../cluster/mod.ts";
-import { Simulation } from "../cluster/testing/mod.ts";
-import { ActorSystem, type ContextOf, MethodActor, SupervisorStrategy } from "../mod.ts";
-import { ConnectionPool, LocalNode, RemoteClient, RemoteServer } from "../remote/mod.ts";
-import { Cluster } from "./support/cluster_nodes.ts";
-import { DeskProtocol } from "./support/desk.ts";
-import { recordLog } from "./support/recorded_log.ts";
+import { ClusterNode, NoActorError } from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
+import { ActorSystem, type ContextOf, MethodActor, SupervisorStrategy } from "../../mod.ts";
+import { ConnectionPool, LocalNode, RemoteClient, RemoteServer } from "../../remote/mod.ts";
+import { Cluster } from "../support/cluster_nodes.ts";
+import { DeskProtocol } from "../support/desk.ts";
+import { recordLog } from "../support/recorded_log.ts";
 
 class Idle extends MethodActor {}
 

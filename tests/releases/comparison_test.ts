@@ -1,8 +1,8 @@
 // The verdict and the figures of `deno task test:slow releases`.
 
 import { assertEquals } from "@std/assert";
-import { type Attempt, outcomeOf } from "./releases/outcome.ts";
-import { lossesOf, RELEASES } from "./releases/verdict.ts";
+import { type Attempt, outcomeOf } from "./outcome.ts";
+import { lossesOf, RELEASES } from "./verdict.ts";
 
 const PURE = { permissions: "none" } as const;
 

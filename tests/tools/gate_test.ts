@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { exampleProblems } from "../.tools/gate/doc_examples.ts";
-import { snippetsOf } from "../.tools/gate/snippets.ts";
-import { countTests, failedTests, permissionSkips } from "../.tools/gate/tally.ts";
+import { exampleProblems } from "../../.tools/gate/doc_examples.ts";
+import { snippetsOf } from "../../.tools/gate/snippets.ts";
+import { countTests, failedTests, permissionSkips } from "../../.tools/gate/tally.ts";
 
 Deno.test("countTests() reads the last summary of deno test", () => {
   assertEquals(countTests("ok | 3 passed | 0 failed (5ms)\n"), { passed: 3, failed: 0 });

@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { check, checkProjected, checkTellOrder } from "./support/consistency/checker.ts";
-import type { Operation, Result } from "./support/consistency/workload.ts";
+import { check, checkProjected, checkTellOrder } from "./checker.ts";
+import type { Operation, Result } from "./workload.ts";
 
 const counter = { kind: "counter", key: "a" } as const;
 const ADDED = { value: 101, version: 1, hasChanged: true };

@@ -11,11 +11,11 @@ import {
   LateReply,
   type SendResult,
   SupervisorStrategy,
-} from "../mod.ts";
-import { needs } from "./support/permissions.ts";
-import { deadLetters, recordEvents } from "./support/record.ts";
-import { act, boom, type Do, hang, noting, parentOf, Scripted, Stage } from "./support/scripted.ts";
-import { forSeeds } from "./support/seeded.ts";
+} from "../../mod.ts";
+import { needs } from "../support/permissions.ts";
+import { deadLetters, recordEvents } from "../support/record.ts";
+import { act, boom, type Do, hang, noting, parentOf, Scripted, Stage } from "../support/scripted.ts";
+import { forSeeds } from "../support/seeded.ts";
 
 needs("net");
 

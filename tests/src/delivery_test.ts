@@ -10,15 +10,15 @@ import {
   MessageError,
   SupervisorStrategy,
   type Terminated,
-} from "../mod.ts";
-import { json, MemoryNetwork, protocol, ReplyLostError } from "../remote/mod.ts";
-import { Cluster } from "./support/cluster_nodes.ts";
-import { type DeskMessage, DeskProtocol, type Note, Office, roundTrip } from "./support/desk.ts";
-import { deadLetters, recordAll, recordEvents } from "./support/record.ts";
-import { SeededRandom } from "../src/testing/mod.ts";
-import { storm } from "./support/storm.ts";
-import { act, boom, Scripted, Stage } from "./support/scripted.ts";
-import "./support/quiet.ts";
+} from "../../mod.ts";
+import { json, MemoryNetwork, protocol, ReplyLostError } from "../../remote/mod.ts";
+import { Cluster } from "../support/cluster_nodes.ts";
+import { type DeskMessage, DeskProtocol, type Note, Office, roundTrip } from "../support/desk.ts";
+import { deadLetters, recordAll, recordEvents } from "../support/record.ts";
+import { SeededRandom } from "../../src/testing/mod.ts";
+import { storm } from "../support/storm.ts";
+import { act, boom, Scripted, Stage } from "../support/scripted.ts";
+import "../support/quiet.ts";
 
 Deno.test("A tell that returns `sent` is not guaranteed to be handled.", async () => {
   await using stage = new Stage();

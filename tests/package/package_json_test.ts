@@ -1,8 +1,8 @@
 // package.json repeats parts of deno.json, so that npm and Bun can install the repository from its URL.
 
 import { assertEquals } from "@std/assert";
-import config from "../deno.json" with { type: "json" };
-import manifest from "../package.json" with { type: "json" };
+import config from "../../deno.json" with { type: "json" };
+import manifest from "../../package.json" with { type: "json" };
 
 Deno.test("package.json has the name, the version, the entries and the dependency ranges of deno.json", () => {
   assertEquals([manifest.name, manifest.version], [config.name, config.version]);

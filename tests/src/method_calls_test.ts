@@ -16,8 +16,8 @@ import { LocalNode, MessageRouter, RemoteClient, RemoteServer } from "@cinema/ci
 import { given, ManualClock } from "@cinema/cinema/testing";
 import { Threads } from "@cinema/cinema/threads";
 import { gateway, type StandardSchema } from "@cinema/cinema/web";
-import { Adding, Counter, Counters } from "./support/method_counter.ts";
-import { needs } from "./support/permissions.ts";
+import { Adding, Counter, Counters } from "../support/method_counter.ts";
+import { needs } from "../support/permissions.ts";
 
 needs("net", "read");
 

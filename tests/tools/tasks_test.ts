@@ -1,11 +1,11 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { BENCHMARKS } from "../.tools/tasks/benchmarks.ts";
-import { GENERATORS } from "../.tools/tasks/generate.ts";
-import { SLOW_TESTS } from "../.tools/tasks/slow_tests.ts";
-import { SOAKS } from "../.tools/tasks/soak.ts";
-import { needs } from "./support/permissions.ts";
-import { runProgram } from "./support/program.ts";
-import { isThere } from "../.tools/lint/source_tree.ts";
+import { BENCHMARKS } from "../../.tools/tasks/benchmarks.ts";
+import { GENERATORS } from "../../.tools/tasks/generate.ts";
+import { SLOW_TESTS } from "../../.tools/tasks/slow_tests.ts";
+import { SOAKS } from "../../.tools/tasks/soak.ts";
+import { needs } from "../support/permissions.ts";
+import { runProgram } from "../support/program.ts";
+import { isThere } from "../../.tools/lint/source_tree.ts";
 
 needs("read", "run");
 

@@ -3,11 +3,11 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ActorSystem, ask, MethodActor, tell } from "@cinema/cinema";
 import { DurableMethodActor, Entities, entity, workflow } from "@cinema/cinema/durable";
-import { ROOT } from "../.tools/lint/source_tree.ts";
-import { inFolder } from "./src/durable/engines.ts";
-import { longTest } from "./support/long.ts";
-import { needs } from "./support/permissions.ts";
-import { recordLog } from "./support/recorded_log.ts";
+import { ROOT } from "../../.tools/lint/source_tree.ts";
+import { inFolder } from "./durable/engines.ts";
+import { longTest } from "../support/long.ts";
+import { needs } from "../support/permissions.ts";
+import { recordLog } from "../support/recorded_log.ts";
 
 needs("read", "write", "run");
 

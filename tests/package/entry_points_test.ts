@@ -1,9 +1,9 @@
 // What each entry point loads when a program imports it. Imports of types and lazy imports do not count.
 
 import { assert, assertEquals } from "@std/assert";
-import config from "../deno.json" with { type: "json" };
-import { needs } from "./support/permissions.ts";
-import { ROOT } from "../.tools/lint/source_tree.ts";
+import config from "../../deno.json" with { type: "json" };
+import { needs } from "../support/permissions.ts";
+import { ROOT } from "../../.tools/lint/source_tree.ts";
 
 needs("read", "run");
 

@@ -3,12 +3,12 @@
 // that the table does not say.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { Authority } from "./support/certificates.ts";
-import config from "../deno.json" with { type: "json" };
-import { longTest } from "./support/long.ts";
-import { needs } from "./support/permissions.ts";
-import { Program, type Result, runProgram } from "./support/program.ts";
-import { HANG_MS } from "./support/patience.ts";
+import { Authority } from "../support/certificates.ts";
+import config from "../../deno.json" with { type: "json" };
+import { longTest } from "../support/long.ts";
+import { needs } from "../support/permissions.ts";
+import { Program, type Result, runProgram } from "../support/program.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 needs("net", "read", "run");
 
@@ -21,7 +21,7 @@ const DENO = `--allow-run=${Deno.execPath()}`;
 async function runText(permissions: readonly string[], text: string): Promise<Result> {
   const command = new Deno.Command(Deno.execPath(), {
     args: ["run", "--no-check", ...permissions, "-"],
-    cwd: new URL("../", import.meta.url),
+    cwd: new URL("../../", import.meta.url),
     env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" },
     stdin: "piped",
     stdout: "piped",

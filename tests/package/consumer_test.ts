@@ -2,10 +2,10 @@
 // know nothing of this repository: no import map, no `@std`, none of its files.
 
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import config from "../deno.json" with { type: "json" };
-import { longTest } from "./support/long.ts";
-import { Consumer, listedFiles, withFullSpecifiers } from "./support/pack.ts";
-import { needs } from "./support/permissions.ts";
+import config from "../../deno.json" with { type: "json" };
+import { longTest } from "../support/long.ts";
+import { Consumer, listedFiles, withFullSpecifiers } from "../support/pack.ts";
+import { needs } from "../support/permissions.ts";
 
 needs("net", "read", "run");
 
@@ -500,7 +500,7 @@ async function checkedAsItShould(t: Deno.TestContext, consumer: Consumer): Promi
 longTest("the package works in projects that import it by name, and leaves nothing behind here", async (t) => {
   let folder: string;
   {
-    const { HELLO } = await import("./runtimes/pages.ts");
+    const { HELLO } = await import("../runtimes/pages.ts");
     await using consumer = await Consumer.create({
       "app/deno.json": project(STRICT),
       ...sources("app", entries),
