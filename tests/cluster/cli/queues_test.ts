@@ -54,13 +54,20 @@ Deno.test("pausing a queue needs admin", async () => {
 type Hook = { url: string; secret?: string };
 type Pin = { type: "pin"; value: string };
 
-/** Hosts a kind whose key "a" has a failed run, an idle one and a waiting start, while "b" works and "c" waits. */
-async function hostHooks(entities: Entities): Promise<void> {
+/**
+ * Hosts a kind whose key "a" has a failed run, an idle one and a waiting start, while "b" works and "c" waits. Disposal
+ * ends the work, for which a shutdown would wait.
+ */
+async function hostHooks(entities: Entities): Promise<Disposable> {
+  const posted = Promise.withResolvers<void>();
   const working = Promise.withResolvers<void>();
   const Hooks = workflow("hook", async ({ url }: Hook, { step, sleep, receive }: StrictContext<Hook, Pin>) => {
     if (url === "gone" && await receive("pin")) throw new Rejection("410");
     if (url === "later") await sleep(3_600_000);
-    await step("post", () => new Promise(() => working.resolve()));
+    await step("post", () => {
+      working.resolve();
+      return posted.promise;
+    });
   });
   entities.host(Hooks, { rerun: "wait", queue: { concurrency: 1 } });
   const hook = entities.at(Hooks, "a");
@@ -70,11 +77,12 @@ async function hostHooks(entities: Entities): Promise<void> {
   for (const url of ["later", "next"]) await hook.start({ url, secret: "hush" });
   for (const key of "bc") await entities.at(Hooks, key).start({ url: "slow" });
   await working.promise;
+  return { [Symbol.dispose]: posted.resolve };
 }
 
 Deno.test("`cinema queues` and metrics count running, idle and waiting jobs, and `show` lists failed and next runs", async () => {
   await using shop = await openShop();
-  await hostHooks(shop.entities as Entities);
+  using _work = await hostHooks(shop.entities as Entities);
   assertMatch(await ok(shop.cinema("queues")), /SLOTS +RUNNING +IDLE +WAITING.*\nhook +active +1 +1 +1 +1 /);
   const metrics = await (await fetch(`${shop.url}/metrics`, { headers: { authorization: `Bearer ${TOKEN}` } })).text();
   for (const state of ["running", "idle", "waiting"]) {
@@ -87,7 +95,7 @@ Deno.test("`cinema queues` and metrics count running, idle and waiting jobs, and
 Deno.test("`cinema show` applies the data and hide options to failed runs and pending input", async () => {
   for (const options of [{ data: false, control: true }, { data: true, hide: ["secret", /pin/] }]) {
     await using shop = await openShop(undefined, options);
-    await hostHooks(shop.entities as Entities);
+    using _work = await hostHooks(shop.entities as Entities);
     const out = await ok(shop.cinema("show hook a --json"));
     const shown = ['"410"', '"gone"', '"next"', "hush"].map((text) => out.includes(text));
     assertEquals(shown, [true, options.data, options.data, false]);

@@ -8,7 +8,6 @@ import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
 import { Spans } from "../../../cluster/telemetry/spans.ts";
 import { MemoryTelemetry, type RecordedSpan } from "../../support/otel.ts";
 import { act, boom, hang, Scripted, Stage } from "../../support/scripted.ts";
-import { shortened } from "../../support/long.ts";
 
 const activeName = (otel: MemoryTelemetry): string | undefined => {
   const id = trace.getActiveSpan()?.spanContext().spanId;
@@ -269,7 +268,7 @@ Deno.test("telemetry truncates long types, ids and class names, and bounds the n
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();
-  const long = "x".repeat(shortened(100_000));
+  const long = "x".repeat(5_000);
   const kind = { [long]: class extends Scripted {} }[long]!;
   const strategy = SupervisorStrategy.resume;
   const first = stage.system.spawn(() => new kind(), { name: `${long}-1`, strategy });
