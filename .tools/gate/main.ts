@@ -1,6 +1,7 @@
 /**
- * Runs one half of the gate, which is everything that a change must pass: `check` for `deno task check`, or `test` for
- * `deno task test`. With `smoke` it runs the benchmarks briefly instead, for `deno task bench:smoke`.
+ * Runs a part of the gate, which is everything that a change must pass: `check` for `deno task check`, `test` for
+ * `deno task test`, or `heavy` for `deno task test:slow heavy`. With `smoke` it runs the benchmarks briefly instead,
+ * for `deno task bench:smoke`. `--verbose` prints the result of every test.
  *
  * It goes on after a failure, so that one run shows everything there is to put right. One step for each core runs at a
  * time. At the end it names each step and each test that has failed. Its last line is `N passed, N failed`: every test
@@ -9,9 +10,10 @@
  * @module
  */
 
+import { Progress } from "./progress.ts";
 import { type Result, runDeno } from "./run_deno.ts";
-import { checkSteps, smokeSteps, type Step, testSteps } from "./steps.ts";
-import { countTests, failedTests, permissionSkips, type Tally } from "./tally.ts";
+import { checkSteps, heavySteps, smokeSteps, type Step, testSteps } from "./steps.ts";
+import { countTests, failedTests, failureReport, permissionSkips, resultOf, type Tally } from "./tally.ts";
 
 const UNDECLARED = "A test file gets permissions only if it calls needs() of tests/support/permissions.ts, and must " +
   "not use them while it loads";
@@ -20,7 +22,13 @@ const UNDECLARED = "A test file gets permissions only if it calls needs() of tes
 const STEPS_MAX = navigator.hardwareConcurrency;
 
 /** What each argument runs. */
-const TASKS = new Map([["check", checkSteps], ["test", testSteps], ["smoke", smokeSteps]]);
+const TASKS = new Map([["check", checkSteps], ["test", testSteps], ["heavy", heavySteps], ["smoke", smokeSteps]]);
+
+const stepsOf = TASKS.get(Deno.args[0] ?? "");
+if (stepsOf === undefined) throw new TypeError(`The argument must be one of ${[...TASKS.keys()].join(", ")}`);
+const isVerbose = Deno.args.includes("--verbose");
+const directory = await Deno.makeTempDir();
+const progress = new Progress();
 
 /** The failed steps, each followed by its failed tests. */
 const failures: string[] = [];
@@ -29,7 +37,10 @@ const failures: string[] = [];
 async function perform(step: Step): Promise<Tally> {
   if (step.needsShell && Deno.build.os === "windows") return skip(step, "it needs a POSIX shell");
   const start = performance.now();
-  const result = await runDeno(step.args.flatMap((arg) => step.modules?.[arg] ?? arg));
+  const args = step.args.flatMap((arg) => step.modules?.[arg] ?? arg);
+  progress.steps.add(step.name);
+  const result = await runDeno(args, (line) => follow(step, line));
+  progress.steps.delete(step.name);
   const skipped = result.success ? /^skipped: (.*)/m.exec(result.output)?.[1] : undefined;
   if (skipped !== undefined) return skip(step, skipped);
   const problems = judge(step, result);
@@ -37,19 +48,30 @@ async function perform(step: Step): Promise<Tally> {
   const tests = step.countsTests ? countTests(result.output) : undefined;
   const tally = settle(tests, problems.length === 0);
   const detail = tests === undefined ? "" : `${tally.passed} passed, ${tally.failed} failed, `;
-  console.log(`${step.name}: ${tally.failed === 0 ? "ok" : "FAILED"} (${detail}${seconds} s)`);
+  progress.print(`${step.name}: ${tally.failed === 0 ? "ok" : "FAILED"} (${detail}${seconds} s)`);
   if (problems.length > 0) {
     failures.push(step.name, ...failedTests(result.output).map(indent));
     // What a successful command printed is no help in finding what else was wrong, and may be long.
-    if (!result.success) console.log(indent(withoutPassed(result.output)));
-    console.log(indent(problems.join("\n")));
-    console.log(indent(`To run this step alone: deno ${step.args.join(" ")}`));
+    if (!result.success) progress.print(indent(failureReport(result.output)));
+    progress.print(indent(problems.join("\n")));
+    const log = `${directory}/${step.name.replaceAll(/\W+/g, "_")}.log`;
+    await Deno.writeTextFile(log, result.output);
+    progress.print(indent(`Its whole output is in ${log}`));
+    progress.print(indent(`To run this step alone: deno ${step.args.join(" ")}`));
   }
   return tally;
 }
 
+/** Counts the test that a line of a running step reports, and prints a failure immediately. */
+function follow(step: Step, line: string): void {
+  const test = resultOf(line);
+  if (test === undefined) return;
+  if (!test.isStep && test.outcome !== "ignored") progress.count();
+  if (test.outcome === "FAILED" || isVerbose) progress.print(`${step.name}: ${test.name} ... ${test.outcome}`);
+}
+
 function skip(step: Step, why: string): Tally {
-  console.log(`${step.name}: skipped: ${why}`);
+  progress.print(`${step.name}: skipped: ${why}`);
   return { passed: 0, failed: 0 };
 }
 
@@ -65,11 +87,6 @@ function settle(tests: Tally | undefined, success: boolean): Tally {
   return success ? tests : { passed: tests.passed, failed: Math.max(1, tests.failed) };
 }
 
-/** Leaves out the tests that passed, between which the others would be hard to find. */
-function withoutPassed(output: string): string {
-  return output.replaceAll(/^.* \.\.\. ok \([^)]*\)\n/gm, "");
-}
-
 function indent(text: string): string {
   return text.trimEnd().replaceAll(/^(?=.)/gm, "    ");
 }
@@ -82,23 +99,17 @@ async function count(step: Step): Promise<void> {
   total.failed += failed;
 }
 
-const stepsOf = TASKS.get(Deno.args[0] ?? "");
-if (stepsOf === undefined) throw new TypeError(`The argument must be one of ${[...TASKS.keys()].join(", ")}`);
-const directory = await Deno.makeTempDir();
 const steps = await stepsOf(directory);
 console.log(`${steps.length} steps; each is printed when it ends`);
 const running = new Set<Promise<void>>();
-for (const step of steps.filter(({ runsAlone }) => !runsAlone)) {
+for (const step of steps) {
   while (running.size >= STEPS_MAX) await Promise.race(running);
   const counted = count(step).finally(() => running.delete(counted));
   running.add(counted);
 }
 await Promise.all(running);
-for (const step of steps.filter(({ runsAlone }) => runsAlone)) {
-  console.log(`${step.name}: running; this takes some minutes`);
-  await count(step);
-}
-// After a failure the generated modules stay, because the printed commands name them.
+progress.stop();
+// After a failure the generated modules and the logs stay, because the report names them.
 if (failures.length > 0) console.log(`\nFailed:\n${indent(failures.join("\n"))}\n`);
 else await Deno.remove(directory, { recursive: true });
 console.log(`${total.passed} passed, ${total.failed} failed`);

@@ -1,4 +1,5 @@
 import { deadline } from "@std/async";
+import { TextLineStream } from "@std/streams";
 
 /** What came of a command. */
 export interface Result {
@@ -26,8 +27,8 @@ const ENVIRONMENT = {
   DENO_V8_FLAGS: "--no-opt,--single-threaded-gc",
 };
 
-/** Runs this very `deno` (there may be none on the PATH) with the arguments given, and keeps what it prints. */
-export async function runDeno(args: readonly string[]): Promise<Result> {
+/** Runs this very `deno` (there may be none on the PATH) and keeps what it prints. `onLine` sees each line. */
+export async function runDeno(args: readonly string[], onLine: (line: string) => void): Promise<Result> {
   const command = new Deno.Command(Deno.execPath(), {
     args: [...args],
     env: ENVIRONMENT,
@@ -41,23 +42,27 @@ export async function runDeno(args: readonly string[]): Promise<Result> {
     timedOut = true;
     child.kill("SIGKILL");
   }, STEP_LIMIT_MS);
-  const pieces: string[] = [];
+  let output = "";
+  const keep = (line: string): void => {
+    output += `${line}\n`;
+    onLine(line);
+  };
   const stop = new AbortController();
-  const outputs = [child.stdout, child.stderr].map((stream) => keep(stream, pieces, stop.signal));
+  const outputs = [child.stdout, child.stderr].map((stream) => readLines(stream, keep, stop.signal));
   const { success } = await child.status;
   clearTimeout(limit);
   await deadline(Promise.all(outputs), DRAIN_LIMIT_MS).catch((reason) => stop.abort(reason));
-  return { success, timedOut, output: pieces.join("") };
+  return { success, timedOut, output };
 }
 
-async function keep(
+async function readLines(
   stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  pieces: string[],
+  write: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const sink = new WritableStream<string>({ write: (piece) => void pieces.push(piece) });
+  const lines = stream.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
   // An abort only means that enough was read.
-  await stream.pipeThrough(new TextDecoderStream()).pipeTo(sink, { signal }).catch((error) => {
+  await lines.pipeTo(new WritableStream({ write }), { signal }).catch((error) => {
     if (!signal.aborted) throw error;
   });
 }

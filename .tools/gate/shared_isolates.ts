@@ -7,10 +7,11 @@
 
 import type { SourceFile } from "../lint/shape.ts";
 import { readSources, ROOT } from "../lint/source_tree.ts";
+import { HEAVY, partOf, type TestPart } from "./heavy.ts";
 
 /**
- * The suites, whose test files share an isolate, by folder. The first match counts. The other tests mostly wait for
- * processes, so the gate runs their files side by side.
+ * The suites, whose test files share an isolate, by folder. The first match counts. In the gate, the other tests
+ * share one isolate for each folder.
  */
 const SUITES = Object.entries({
   "tests/src/durable/workflow/": "workflows",
@@ -60,14 +61,23 @@ const DECLARATION = /\b(?:needs|mayBench)\("/;
 
 interface ModuleOptions {
   readonly directory: string;
-  readonly count: number;
+  readonly part: TestPart;
   readonly excluded: readonly string[];
 }
 
-/** Returns modules that run every test of `tests/` once, except in `excluded`. They are written to `directory`. */
-export async function testModules(directory: string, excluded: readonly string[]): Promise<string[]> {
-  const groups = Map.groupBy(await testFiles(excluded), (file) => suiteOf(file) ?? file.path);
-  return (await Promise.all(groups.entries().map(([name, group]) => byPermissions(directory, name, group)))).flat();
+/**
+ * Returns modules that run each test of a part once, except in `excluded`, and writes them to `directory`. Deno starts
+ * the modules of one folder in the order of its arguments, so the long ones come first.
+ */
+export async function testModules({ directory, part, excluded }: ModuleOptions): Promise<string[]> {
+  const files = (await testFiles(excluded)).filter(({ path }) => partOf(path) === part);
+  const groups = Map.groupBy(files, (file) => {
+    return suiteOf(file) ?? (file.text.startsWith(OWN_ISOLATE) ? file.path : file.path.replace(/[^/]+$/, ""));
+  });
+  const rankOf = (group: SourceFile[]): number =>
+    part === "quick" ? -group.length : HEAVY.findIndex((start) => group.some(({ path }) => path.startsWith(start)));
+  const ordered = [...groups].sort(([, a], [, b]) => rankOf(a) - rankOf(b));
+  return (await Promise.all(ordered.map(([name, group]) => byPermissions(directory, name, group)))).flat();
 }
 
 /** The paths of the test files by suite, for plain `deno test`. Those that are in none form the suite "others". */
@@ -80,10 +90,11 @@ export async function testSuites(excluded: readonly string[]): Promise<Map<strin
   return new Map(groups.entries().map(([name, files]) => [name, files.map(({ path }) => path)]));
 }
 
-/** Returns `count` modules that run every test of `folder` once, except in `excluded`. Writes them to `directory`. */
-export async function modulesOf(folder: string, options: ModuleOptions): Promise<string[]> {
-  const { directory, count, excluded } = options;
-  const paths = (await testFiles(excluded)).map(({ path }) => path).filter((path) => isIn(path, [folder]));
+/** Like {@linkcode testModules}, but spreads the tests of one folder over `count` modules. */
+export async function modulesOf(folder: string, count: number, options: ModuleOptions): Promise<string[]> {
+  const { directory, part, excluded } = options;
+  const paths = (await testFiles(excluded)).map(({ path }) => path)
+    .filter((path) => path.startsWith(folder) && partOf(path) === part);
   const groups = Map.groupBy(paths, (_, at) => at % count);
   return await Promise.all(groups.entries().map(([at, group]) => combine(`${directory}/part_${at}.ts`, group)));
 }
@@ -116,8 +127,7 @@ async function testFiles(excluded: readonly string[]): Promise<SourceFile[]> {
 
 /** Files that declare no permissions get none, so that they fail here if they would fail in plain `deno test`. */
 async function byPermissions(directory: string, name: string, files: readonly SourceFile[]): Promise<string[]> {
-  // Deno starts modules in the order of their names, and one with many files must not be the last.
-  const stem = `${directory}/${999 - files.length}_${name.replaceAll(/\W/g, "_")}`;
+  const stem = `${directory}/${name.replaceAll(/\W/g, "_")}`;
   const groups = Map.groupBy(files, ({ text }) => DECLARATION.test(text));
   return await Promise.all(
     groups.entries().map(([declares, group]) => {
@@ -128,7 +138,6 @@ async function byPermissions(directory: string, name: string, files: readonly So
 }
 
 async function combine(module: string, paths: readonly string[]): Promise<string> {
-  if (paths.length === 1) return paths[0]!;
   await Deno.writeTextFile(module, paths.map((path) => `import "${new URL(path, ROOT)}";\n`).join(""));
   return module;
 }

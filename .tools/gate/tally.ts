@@ -4,6 +4,32 @@ export interface Tally {
   readonly failed: number;
 }
 
+/** The end of a test, or of a step of one. */
+export interface TestResult {
+  readonly name: string;
+  readonly outcome: string;
+  readonly isStep: boolean;
+}
+
+/** The result that a line of `deno test` reports, if any. An uncaught error counts as a failed test. */
+export function resultOf(line: string): TestResult | undefined {
+  const [, name, outcome] = /^(?:\S+\.ts => )?(.+) \.\.\. (ok|FAILED|ignored) \(.*\)$/.exec(line) ??
+    /^(Uncaught error from .+) (FAILED)$/.exec(line) ?? [];
+  if (name === undefined || outcome === undefined) return undefined;
+  return { name: name.trim(), outcome, isStep: name.startsWith(" ") || name.includes(" ... ") };
+}
+
+/**
+ * What a failed command printed, without the output of tests that have ended: the errors that `deno test` lists at its
+ * end, or else everything after the last result.
+ */
+export function failureReport(output: string): string {
+  const errors = /^ ERRORS \n([^]*)^ FAILURES $/m.exec(output)?.[1];
+  if (errors !== undefined) return errors;
+  const lines = output.split("\n");
+  return lines.slice(lines.findLastIndex((line) => resultOf(line) !== undefined) + 1).join("\n");
+}
+
 /** The lines of `output` that show that a test or a benchmark was skipped for lack of a permission. */
 export function permissionSkips(output: string): string[] {
   return output.match(/^(?:Skipped for lack of permissions: .*|.* \(needs --allow-.*\) \.\.\. ignored)/gm) ?? [];

@@ -3,8 +3,10 @@
  * one that is started for them. Where there is none for this machine, the last line says `skipped: ...` and why, and
  * nothing has failed.
  *
- * `--long` also runs what the gate has no time for: the examples, replicas, the command line, exports and imports, and
- * servers that are killed, full, read-only or away. Other arguments are for `deno test`.
+ * It runs the quick part of the gate, or with `--heavy` the files that `.tools/gate/heavy.ts` lists.
+ *
+ * `--long` runs both, and what the gate has no time for: the examples, replicas, the command line, exports and imports,
+ * and servers that are killed, full, read-only or away. Other arguments are for `deno test`.
  *
  * @module
  */
@@ -15,6 +17,7 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { modulesOf } from "../../.tools/gate/shared_isolates.ts";
 
 const isLong = Deno.args.includes("--long");
+const part = Deno.args.includes("--heavy") ? "heavy" : "quick";
 
 const FOLDER = "tests/postgres/";
 const ONLY_LONG = [
@@ -33,10 +36,10 @@ const ONLY_LONG = [
 async function test(url: string): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const directory = stack.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
-  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, { directory, count: 4, excluded: ONLY_LONG });
+  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, 2, { directory, part, excluded: ONLY_LONG });
   const args = ["--parallel", "--quiet", "--no-check", "--allow-all", "--config", `${FOLDER}deno.json`];
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["test", ...args, ...Deno.args.filter((arg) => arg !== "--long"), ...modules],
+    args: ["test", ...args, ...Deno.args.filter((arg) => arg !== "--long" && arg !== "--heavy"), ...modules],
     env: { DATABASE_URL: url, ...isLong ? { CINEMA_LONG_TESTS: "1" } : {} },
   }).spawn().status;
   return code;

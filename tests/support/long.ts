@@ -1,5 +1,5 @@
 /**
- * `deno task test` skips the slowest tests, and samples the seeds of others. `deno task test:slow long` runs all.
+ * The gate skips the slowest tests, and samples the seeds of others. `deno task test:slow long` runs all.
  * @module
  */
 

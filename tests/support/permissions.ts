@@ -39,7 +39,7 @@ export function reportSkipped(): void {
   const count = keys.reduce((sum, key) => sum + Number(localStorage.getItem(key)), 0);
   // Runs of single files leave their counts behind, so all are removed.
   localStorage.clear();
-  if (count > 0) console.log(`Skipped for lack of permissions: ${count} tests. "deno task test" runs them all.`);
+  if (count > 0) console.log(`Skipped for lack of permissions: ${count} tests. "deno test -A" runs them all.`);
 }
 
 /** The flags of those permissions that are not granted, or an empty string. */

@@ -8,7 +8,7 @@ needs("read");
 const read = (name: string) => Deno.readTextFile(new URL(`../../.github/workflows/${name}`, import.meta.url));
 
 Deno.test("every slow suite has a job in ci.yml or weekly.yml", async () => {
-  const jobs = await read("ci.yml") + await read("weekly.yml");
+  const jobs = await read("ci.yml") + await read("weekly.yml") + await read("../../.ci/run");
   const suites = new Set(jobs.match(/(?<=test:slow )[\w-]+/g));
   assertEquals([...suites].sort(), Object.keys(SLOW_TESTS).sort());
 });

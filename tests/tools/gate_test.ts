@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { exampleProblems } from "../../.tools/gate/doc_examples.ts";
 import { snippetsOf } from "../../.tools/gate/snippets.ts";
-import { countTests, failedTests, permissionSkips } from "../../.tools/gate/tally.ts";
+import { countTests, failedTests, failureReport, permissionSkips, resultOf } from "../../.tools/gate/tally.ts";
 
 Deno.test("countTests() reads the last summary of deno test", () => {
   assertEquals(countTests("ok | 3 passed | 0 failed (5ms)\n"), { passed: 3, failed: 0 });
@@ -23,6 +23,26 @@ Deno.test("failedTests() names the tests that failed, also in a run that was cut
   const slow = "'it waits' has been running for over (1m0s)\n";
   assertEquals(failedTests(running + slow + slow), ["it adds", "it waits (slow, or hangs)"]);
   assertEquals(failedTests("it is fine ... ok (1ms)\n\nok | 1 passed | 0 failed (5ms)\n"), []);
+});
+
+Deno.test("resultOf() reads the results of tests and steps, and uncaught errors, but no other output", () => {
+  assertEquals(resultOf("./a.ts => it adds ... ok (8µs)"), { name: "it adds", outcome: "ok", isStep: false });
+  assertEquals(resultOf("./a.ts => it ... adds ... ok (1ms)"), { name: "it ... adds", outcome: "ok", isStep: true });
+  assertEquals(resultOf("  adds ... ignored (0ms)"), { name: "adds", outcome: "ignored", isStep: true });
+  assertEquals(resultOf("it ... FAILED (due to 1 failed step) (3ms)"), {
+    name: "it",
+    outcome: "FAILED",
+    isStep: false,
+  });
+  assertEquals(resultOf("Uncaught error from ./a.ts FAILED")?.outcome, "FAILED");
+  assertEquals(resultOf("./a.ts => it adds ...----- output end -----"), undefined);
+});
+
+Deno.test("failureReport() leaves out the output of passed tests, also in a run that was cut short", () => {
+  const passed = "------- output -------\nnoise\n----- output end -----\nit is fine ... ok (1ms)\n";
+  assertEquals(failureReport(`${passed}\n ERRORS \nerror: 1 => 2\n FAILURES \nit adds\n`), "error: 1 => 2\n");
+  assertEquals(failureReport(`${passed}Out of memory\n`), "Out of memory\n");
+  assertEquals(failureReport("error: Type checking failed.\n"), "error: Type checking failed.\n");
 });
 
 Deno.test("permissionSkips() finds what was skipped for a permission, and nothing else that was ignored", () => {

@@ -5,7 +5,8 @@ import { SLOW_TESTS } from "../../.tools/tasks/slow_tests.ts";
 import { SOAKS } from "../../.tools/tasks/soak.ts";
 import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
-import { isThere } from "../../.tools/lint/source_tree.ts";
+import { isThere, readSources } from "../../.tools/lint/source_tree.ts";
+import { HEAVY } from "../../.tools/gate/heavy.ts";
 
 needs("read", "run");
 
@@ -25,4 +26,9 @@ Deno.test("a task lists its subcommands for a missing or unknown one, and forwar
   const { code, stderr } = await run("bench", "guard", "main", "--rounds=none");
   assertEquals(code, 2);
   assertStringIncludes(stderr, "Usage: deno task bench guard COMMIT");
+});
+
+Deno.test("every entry in the list of heavy tests matches a test file", async () => {
+  const files = await readSources("_test.ts");
+  assertEquals(HEAVY.filter((start) => !files.some(({ path }) => path.startsWith(start))), []);
 });

@@ -1,0 +1,91 @@
+/**
+ * Divides the gate's tests between `deno task test` and `deno task test:slow heavy`. CI runs both.
+ *
+ * @module
+ */
+
+/** The part of the gate's tests that a command runs. */
+export type TestPart = "quick" | "heavy";
+
+/**
+ * The test files that take seconds, by the start of their paths. A feature's ordinary tests, and one with a real kill,
+ * stay out of this list. Suites start in the order of their first entries, so the longest come first.
+ */
+export const HEAVY: readonly string[] = [
+  // The longest.
+  "tests/sim/healthy/",
+  "tests/examples/examples_",
+  "tests/src/durable/workflow/kills_",
+  "tests/src/durable/actor/messages/overload_",
+
+  // Many processes, threads or files.
+  "tests/src/durable/store/sqlite/bytes_",
+  "tests/src/durable/store/sqlite/locks_",
+  "tests/src/durable/store/sqlite/recipes_",
+  "tests/src/durable/store/sqlite/rows_",
+  "tests/examples/shop_",
+  "tests/examples/tracing_",
+  "tests/process/calls_",
+  "tests/process/node_process_",
+  "tests/security/permissions_",
+  "tests/transparency/real_",
+
+  // Random input, many seeds, and tables of cases.
+  "tests/sim/chaos_",
+  "tests/sim/durable_",
+  "tests/sim/process_faults_",
+  "tests/sim/sharding_",
+  "tests/cluster/directory/directory_exchange_",
+  "tests/cluster/guarantees_",
+  "tests/cluster/wire/hostile_",
+  "tests/examples/bad_days_",
+  "tests/remote/wire/fuzz_",
+  "tests/restarts/",
+  "tests/src/durable/actor/upgrade/deployments_",
+  "tests/src/durable/collection/model_",
+  "tests/src/durable/index/property_",
+  "tests/src/durable/workflow/history/lifecycle_",
+  "tests/src/durable/workflow/random_",
+  "tests/src/durable/workflow/run/variables_",
+  "tests/src/mailbox_model_",
+  "tests/src/traced_model_",
+  "tests/src/unobserved_model_",
+  "tests/transparency/lost_connections_",
+  "tests/values/table_",
+
+  // Large loads, and low memory.
+  "tests/cluster/busy_node_",
+  "tests/examples/large_batch_",
+  "tests/src/durable/common/time_slices_",
+  "tests/src/durable/host/memory_pressure_",
+  "tests/src/durable/host/slow_actors_",
+  "tests/src/durable/queue/ahead_",
+  "tests/src/durable/sharding/balancer_",
+  "tests/src/durable/workflow/run/heavy_backlog_",
+  "tests/src/durable/workflow/run/shard_drain_",
+  "tests/src/durable/workflow/run/short_heap_",
+  "tests/src/durable/workflow/run/waking_",
+  "tests/src/durable/workflow/steps/wide_failures_",
+  "tests/src/hostile_use_",
+  "tests/security/small_heap_",
+
+  // PostgreSQL: faults, further clients, the manual, and what the tests on SQLite also cover.
+  "tests/postgres/collections_",
+  "tests/postgres/compaction_",
+  "tests/postgres/connections_",
+  "tests/postgres/contexts_",
+  "tests/postgres/fixture_",
+  "tests/postgres/following_",
+  "tests/postgres/inbox_clients_",
+  "tests/postgres/integrity_",
+  "tests/postgres/jobs_",
+  "tests/postgres/manual_",
+  "tests/postgres/query_builders_",
+  "tests/postgres/settings_",
+  "tests/postgres/workflow_formats_",
+];
+
+/** The part that a test file belongs to. */
+export function partOf(path: string): TestPart {
+  return HEAVY.some((start) => path.startsWith(start)) ? "heavy" : "quick";
+}
