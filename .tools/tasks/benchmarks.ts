@@ -58,7 +58,7 @@ export const BENCHMARKS: Choices = {
   },
   "long-jobs": {
     description:
-      "How long jobs of minutes wait on 8 and 32 simulated workers with 64 and 1,024 shards, beside an ideal queue; takes one number of each",
+      "How long jobs of minutes wait on 8 and 32 simulated workers with 64 and 1,024 shards, beside an ideal queue; in a quarter of an hour; takes one number of each",
     commands: ["run bench/long_jobs.ts"],
   },
   "schedules": {
