@@ -41,7 +41,7 @@ export class SuspectLog {
     if (now - this.#postponedAt < WINDOW_MS) return;
     this.#postponedAt = now;
     const seconds = Math.ceil(waitMs / 1_000);
-    warnOf(suspect, `It is postponed for ${seconds} s. troubles() lists all such messages, for retry() or drop()`);
+    warnOf(suspect, `It is postponed for ${seconds} s. troubles() lists the actors with such messages`);
   }
 
   /** Reports a suspect that is about to be delivered. */
@@ -52,7 +52,8 @@ export class SuspectLog {
     if (this.#window.running < RUNNING_LINES_MAX) {
       warnOf(
         suspect,
-        "It now runs. If the process dies, deploy a fix, drop() the message, or terminate() the workflow",
+        "It now runs, with its actor's later messages. If the process dies, deploy a fix, terminate() the workflow, " +
+          "or find the cause among that actor's pending() messages and drop() it",
       );
     } else if (this.#window.running === RUNNING_LINES_MAX) {
       warnOf(suspect, "It is one of many suspects, and for up to a minute, further ones run without being logged");

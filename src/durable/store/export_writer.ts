@@ -67,7 +67,7 @@ export class ExportWriter {
 
   /** Formats the reply stored for an idempotency key. The notes of crashes share that table, and are left out. */
   answered(stream: string, { id, content, answer, at, until }: AnsweredRow): string {
-    if (stream.startsWith("cinema.shard/")) return "";
+    if (stream.startsWith("cinema.shard/") && id === "crashes" && content === "") return "";
     const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;
     return this.#line(`${about(stream)},${key},"answer":${answer},"at":${at},"until":${until}`);
   }

@@ -74,10 +74,13 @@ Deno.test("a store with a note imports an earlier release's export that has one 
         at: 0,
         until: 1,
       },
-      { end: true, lines: 4 },
+      { kind: "cinema.shard", key: "of a program", state: {}, seq: 0, version: 0 },
+      { end: true, lines: 5 },
     ];
     await store.import(new Blob(lines.map((line) => `${JSON.stringify(line)}\n`)).stream());
-    assertMatch(await new Response(store.export()).text(), /bob\.pdf/);
+    const exported = await new Response(store.export()).text();
+    assertMatch(exported, /bob\.pdf/);
+    assertMatch(exported, /of a program/);
   }));
 
 Deno.test("erasing a former suspect leaves no trace of its key in the store", () =>

@@ -5,11 +5,12 @@ import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { SEND_AGAIN } from "../../../../src/durable/actor/messages/delivery.ts";
 import { CrashBackoff } from "../../../../src/durable/host/crash_backoff.ts";
-import type { CrashNote } from "../../../../src/durable/host/crash_note.ts";
+import { CrashNote } from "../../../../src/durable/host/crash_note.ts";
 import { Postponement } from "../../../../src/durable/host/delivery_retries.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { SuspectLog } from "../../../../src/durable/host/suspect_log.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
+import type { Turn } from "../../../../src/durable/store/turn.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
@@ -46,6 +47,21 @@ for (const { what, crashes, reply, isCounted } of OUTCOMES) {
     assertEquals(isRecorded(), isCounted);
   });
 }
+
+test("concurrent leftovers write the note once, and then restore the earlier crashes", async () => {
+  const clock = new ManualClock(1_000);
+  const now = () => clock.now();
+  const written: number[][] = [];
+  const note = new CrashNote({
+    now,
+    store: { answered: () => Promise.resolve({ answer: '{"opened":[500],"at":500}' }) },
+    gate: { push: (_: string, turn: Turn) => written.push(JSON.parse(turn.answered!.answer).opened) },
+  } as never);
+  await note.afterRead(Promise.resolve());
+  const backoff = new CrashBackoff({ clock, now, note, log: new SuspectLog(clock) });
+  await Promise.all([0, 1, 2].map((n) => backoff.run(TELL.target, { ...TELL, n }, () => Promise.resolve())));
+  assertEquals(written, [[500, 1_000], [500]]);
+});
 
 test("close() ends a postponement whose retry is not yet scheduled, so no timer keeps the process alive", () => {
   using _log = recordLog();
