@@ -5,7 +5,7 @@
  */
 
 import { type Clock, type ClockTimer, ignore, waitAtMost } from "../../src/spi.ts";
-import type { ClientWatches } from "../addresses/watches.ts";
+import type { ClientWatches } from "../link/watches.ts";
 import { RENEWAL_MS } from "../limits.ts";
 import type { ClientLink } from "./client_link.ts";
 import type { Dialled, Dialler } from "./dialler.ts";
