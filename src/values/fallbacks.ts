@@ -49,10 +49,10 @@ export function asReportedJson(part: unknown): unknown {
 }
 
 /** Warns that an object reaches another process without its class, once for each class or `subject`. */
-export function warnOfLostClass(value: object, remedy: string = lostClassRemedy(value), subject?: string): void {
+export function warnOfLostClass(value: object, remedy?: string, subject?: string): void {
   const name = classOf(value);
   const loss = `An object of ${name} is sent to another process, where it arrives without its class`;
-  warnOnce("lost-class", subject ?? name, `${loss}. ${remedy}`);
+  warnOnce("lost-class", subject ?? name, `${loss}. ${remedy ?? lostClassRemedy(value)}`);
 }
 
 function lostClassRemedy(value: object): string {
