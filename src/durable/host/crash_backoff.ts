@@ -15,6 +15,7 @@
 import type { Clock } from "../../clock.ts";
 import { hash } from "../../internal/data/rendezvous.ts";
 import { type AwaitedWrite, SEND_AGAIN } from "../actor/messages/delivery.ts";
+import { POSTPONED } from "../common/errors.ts";
 import { AT_START, type TellRow, type TimerRow } from "../store/turn.ts";
 import type { CrashNote } from "./crash_note.ts";
 import { Postponement } from "./delivery_retries.ts";
@@ -123,7 +124,7 @@ export class CrashBackoff {
     // The second bound is for processes that never live for a whole period.
     const waitMs = Math.min(note.openedAt + share * periodMs, note.lastCrashAt + PERIOD.maxMs) - now();
     if (waitMs > 0) log.postponed(suspect, waitMs);
-    const reason = `The message is postponed, because it has outlasted ${crashes} crashes and may cause them`;
+    const reason = `${POSTPONED}, because it has outlasted ${crashes} crashes and may cause them`;
     const wait = { postponement: new Postponement(reason, clock, waitMs), row };
     this.#waits.set(stream, wait);
     return wait;

@@ -265,3 +265,12 @@ Deno.test("an overdue timer runs although the note cannot be read", async () => 
   await sim.kill(1, 1_500);
   assertEquals(sim.rendered, ["good"]);
 });
+
+Deno.test("the observer lists a workflow's postponed sleep without running its code", async () => {
+  using sim = await postponing("code after a sleep");
+  const { system } = sim.entities;
+  using page = observer(system, { clock: system.clock, token: TOKEN, data: true });
+  const { total } = await client(page, (request) => sim.run(request)).read("troubles.json");
+  await sim.advance(1_000);
+  assertEquals({ total, running: sim.running }, { total: 1, running: ["a"] });
+});
