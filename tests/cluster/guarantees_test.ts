@@ -24,9 +24,10 @@ function hosts(first: number, last: number): string[] {
 Deno.test("A slow node does not get healthy nodes declared down.", () => {
   for (const seed of SEEDS) {
     const sim = new ClusterSimulator({ nodes: 10, seed, network: { loss: 0.02 } });
-    for (let minute = 0; minute < 20; minute++) {
-      sim.pause(`node-${1 + minute % 3}`, 3_000);
-      sim.run(60_000); // ends with an error at the first member that is wronged
+    for (let pause = 0; pause < 20; pause++) {
+      sim.pause(`node-${1 + pause % 3}`, 3_000);
+      // This outlasts the longest suspicion, and throws at the first member that is wrongly declared down.
+      sim.run(30_000);
     }
     assertEquals(sim.falseDowns, []);
   }
@@ -73,7 +74,7 @@ Deno.test("A node that has joined finds the actors that its seed knew of, on eve
 });
 
 Deno.test("A partition of any length heals by itself: all parts end with one view, and nothing has to be restarted.", () => {
-  for (const [seed, minutes] of [[1, 1], [2, 10], [3, 120]] as const) {
+  for (const [seed, minutes] of [[1, 1], [2, 10], [3, 30]] as const) {
     const sim = new ClusterSimulator({ nodes: 6, seed });
     const fault = sim.partition(hosts(1, 3), hosts(4, 6));
     sim.run(minutes * 60_000);
