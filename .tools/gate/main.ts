@@ -67,7 +67,7 @@ function follow(step: Step, line: string): void {
   const test = resultOf(line);
   if (test === undefined) return;
   if (!test.isStep && test.outcome !== "ignored") progress.count();
-  if (test.outcome === "FAILED" || isVerbose) progress.print(`${step.name}: ${test.name} ... ${test.outcome}`);
+  if (test.outcome === "FAILED" || isVerbose) progress.print(`${step.name}: ${line.replace(/^\S+\.ts => /, "")}`);
 }
 
 function skip(step: Step, why: string): Tally {

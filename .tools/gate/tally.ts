@@ -6,17 +6,16 @@ export interface Tally {
 
 /** The end of a test, or of a step of one. */
 export interface TestResult {
-  readonly name: string;
   readonly outcome: string;
   readonly isStep: boolean;
 }
 
 /** The result that a line of `deno test` reports, if any. An uncaught error counts as a failed test. */
 export function resultOf(line: string): TestResult | undefined {
-  const [, name, outcome] = /^(?:\S+\.ts => )?(.+) \.\.\. (ok|FAILED|ignored) \(.*\)$/.exec(line) ??
+  const [, name, outcome] = /^(.+) \.\.\. (ok|FAILED|ignored) \(.*\)$/.exec(line) ??
     /^(Uncaught error from .+) (FAILED)$/.exec(line) ?? [];
   if (name === undefined || outcome === undefined) return undefined;
-  return { name: name.trim(), outcome, isStep: name.startsWith(" ") || name.includes(" ... ") };
+  return { outcome, isStep: name.startsWith(" ") || name.includes(" ... ") };
 }
 
 /**

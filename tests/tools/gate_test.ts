@@ -26,14 +26,10 @@ Deno.test("failedTests() names the tests that failed, also in a run that was cut
 });
 
 Deno.test("resultOf() reads the results of tests and steps, and uncaught errors, but no other output", () => {
-  assertEquals(resultOf("./a.ts => it adds ... ok (8µs)"), { name: "it adds", outcome: "ok", isStep: false });
-  assertEquals(resultOf("./a.ts => it ... adds ... ok (1ms)"), { name: "it ... adds", outcome: "ok", isStep: true });
-  assertEquals(resultOf("  adds ... ignored (0ms)"), { name: "adds", outcome: "ignored", isStep: true });
-  assertEquals(resultOf("it ... FAILED (due to 1 failed step) (3ms)"), {
-    name: "it",
-    outcome: "FAILED",
-    isStep: false,
-  });
+  assertEquals(resultOf("./a.ts => it adds ... ok (8µs)"), { outcome: "ok", isStep: false });
+  assertEquals(resultOf("./a.ts => it ... adds ... ok (1ms)"), { outcome: "ok", isStep: true });
+  assertEquals(resultOf("  adds ... ignored (0ms)"), { outcome: "ignored", isStep: true });
+  assertEquals(resultOf("it ... FAILED (due to 1 failed step) (3ms)"), { outcome: "FAILED", isStep: false });
   assertEquals(resultOf("Uncaught error from ./a.ts FAILED")?.outcome, "FAILED");
   assertEquals(resultOf("./a.ts => it adds ...----- output end -----"), undefined);
 });
