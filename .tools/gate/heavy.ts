@@ -29,6 +29,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/feed/sqlite_",
   "tests/src/durable/host/crash_note_",
   "tests/src/durable/index/sqlite_",
+  "tests/src/durable/reload/two_loads_",
   "tests/src/durable/store/sqlite/bytes_",
   "tests/src/durable/store/sqlite/copies_",
   "tests/src/durable/store/sqlite/fixture_",
@@ -36,6 +37,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/store/sqlite/recipes_",
   "tests/src/durable/store/sqlite/rows_",
   "tests/src/durable/store/sqlite/store_",
+  "tests/src/two_copies_",
   "tests/transparency/real_",
 
   // Random input, many seeds, and tables of cases.
