@@ -196,7 +196,9 @@ Deno.test("a program whose own `await` of an ask fails ends with that error", as
       const desk = system.spawn(() => new Desk());
       const ask = () => desk.send({ type: "order" });
       ${how}
-      await new Promise((resolve) => setTimeout(resolve, 50));`;
+      // Replies keep their order, so the first ask has failed after this one. The runtime reports it in a later turn.
+      await ask().catch(() => {});
+      await new Promise((resolve) => setTimeout(resolve, 0));`;
     const result = await runProgram("--quiet", `data:text/javascript,${encodeURIComponent(source)}`);
     assertEquals(result.code, code, how);
     assertMatch(result.stderr, /Not enough money/, how);
@@ -209,7 +211,9 @@ Deno.test("a failed ask that is never awaited is reported at shutdown", async ()
   const events = recordEvents(system);
   const shop = system.spawn(() => new Shop(false), { stopTimeout: 0 });
   shop.send({ type: "get" }, { timeout: 5 });
-  await new Promise((resolve) => setTimeout(resolve, 50));
+  // The first ask has timed out when this one has.
+  await shop.send({ type: "get" }, { timeout: 5 }).catch(String);
+  await new Promise((resolve) => setTimeout(resolve, 0));
   await system.shutdown();
   await new Promise((resolve) => setTimeout(resolve, 0));
   assertEquals(events.flatMap((event) => event.kind === "failed" ? [event.addr.id] : []), ["/Shop-1"]);
