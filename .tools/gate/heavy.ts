@@ -19,8 +19,12 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/actor/messages/overload_",
 
   // Many processes, threads or files.
+  "tests/cluster/cli/restore_",
+  "tests/cluster/cli/schedules_",
   "tests/cluster/cli/sqlite_",
   "tests/cluster/compat/rust_cluster_",
+  "tests/cluster/scenarios_",
+  "tests/examples/readme_",
   "tests/examples/shop_",
   "tests/examples/tracing_",
   "tests/process/calls_",
@@ -37,12 +41,15 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/store/sqlite/recipes_",
   "tests/src/durable/store/sqlite/rows_",
   "tests/src/durable/store/sqlite/store_",
+  "tests/src/durable/values/stored_",
   "tests/src/two_copies_",
   "tests/transparency/real_",
 
   // Random input, many seeds, and tables of cases.
   "tests/cluster/directory/directory_exchange_",
   "tests/cluster/guarantees_",
+  "tests/cluster/handover_",
+  "tests/cluster/membership/swim_faults_",
   "tests/cluster/testing/simulated_entities_",
   "tests/cluster/wire/hostile_",
   "tests/examples/bad_days_",
@@ -60,7 +67,9 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/host/crash_places_",
   "tests/src/durable/index/property_",
   "tests/src/durable/sharding/across_",
+  "tests/src/durable/sharding/deployment_",
   "tests/src/durable/sharding/sticky_shards_",
+  "tests/src/durable/workflow/faults_",
   "tests/src/durable/workflow/history/lifecycle_",
   "tests/src/durable/workflow/history/ranks_",
   "tests/src/durable/workflow/random_",
@@ -78,6 +87,8 @@ export const HEAVY: readonly string[] = [
 
   // Large loads, and low memory.
   "tests/cluster/busy_node_",
+  "tests/cluster/many_names_",
+  "tests/cluster/node/own_actors_memory_",
   "tests/examples/large_batch_",
   "tests/remote/ended_names_",
   "tests/remote/scenarios_",
@@ -89,7 +100,9 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/host/memory_pressure_",
   "tests/src/durable/host/slow_actors_",
   "tests/src/durable/queue/ahead_",
+  "tests/src/durable/queue/tenants_",
   "tests/src/durable/sharding/balancer_",
+  "tests/src/durable/workflow/client/call_queues_",
   "tests/src/durable/workflow/run/heavy_backlog_",
   "tests/src/durable/workflow/run/shard_drain_",
   "tests/src/durable/workflow/run/short_heap_",
@@ -99,22 +112,27 @@ export const HEAVY: readonly string[] = [
   "tests/src/web/slow_link_",
 
   // PostgreSQL: faults, further clients, the manual, and what the tests on SQLite also cover.
+  "tests/postgres/batching_",
   "tests/postgres/clients_",
   "tests/postgres/collections_",
   "tests/postgres/compaction_",
   "tests/postgres/connections_",
   "tests/postgres/contexts_",
+  "tests/postgres/crashes_",
   "tests/postgres/fixture_",
   "tests/postgres/following_",
+  "tests/postgres/gateway_keys_",
   "tests/postgres/inbox_clients_",
   "tests/postgres/integrity_",
   "tests/postgres/jobs_",
   "tests/postgres/manual_",
   "tests/postgres/query_builders_",
+  "tests/postgres/rerun_",
   "tests/postgres/run_table_",
   "tests/postgres/settings_",
   "tests/postgres/values_",
   "tests/postgres/workflow_formats_",
+  "tests/postgres/workflow_handover_",
 ];
 
 /** The part that a test file belongs to. */
