@@ -19,8 +19,10 @@ interface Surroundings {
 
 /** Builds the `deno run` command with which a user would start an example. */
 function command(args: readonly string[], stdin: "null" | "piped", { cwd, env }: Surroundings = {}): Deno.Command {
+  // Deno finds no configuration for a data URL. It would compile the library again, and once more for the next program.
+  const config = cwd === undefined && args.some((arg) => arg.startsWith("data:")) ? ["--config=deno.json"] : [];
   return new Deno.Command(Deno.execPath(), {
-    args: ["run", ...args],
+    args: ["run", ...config, ...args],
     cwd: cwd ?? ROOT,
     env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1", ...env },
     stdin,
