@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Clock, type ClockTimer, ignore, waitAtMost } from "../../src/spi.ts";
+import { type Clock, ignore, waitAtMost } from "../../src/spi.ts";
 import type { ClientWatches } from "../link/watches.ts";
 import { RENEWAL_MS } from "../limits.ts";
 import type { ClientLink } from "./client_link.ts";
@@ -59,23 +59,9 @@ export class Replacements {
     return this.#retired.values().find((watches) => watches.isOfThisRun(uid));
   }
 
-  /**
-   * Starts a timer once the connections to replaced servers have ended; returns `undefined` if there are none. So if a
-   * replacement fails, messages wait for a rollback as long as they would have waited for the replacement.
-   */
-  scheduleAfterEnd(delayMs: number, callback: () => void): ClockTimer | undefined {
-    if (this.#retired.size === 0) return undefined;
-    let isCancelled = false;
-    let timer: ClockTimer | undefined;
-    this.ended().then(() => {
-      if (!isCancelled) timer = this.#clock.schedule(delayMs, callback);
-    });
-    return {
-      cancel: () => {
-        isCancelled = true;
-        timer?.cancel();
-      },
-    };
+  /** Whether a connection to a replaced server is still open. */
+  get hasRetired(): boolean {
+    return this.#retired.size > 0;
   }
 
   /** Stops dialling, and gives the streams of replaced servers `graceMs` to finish. */

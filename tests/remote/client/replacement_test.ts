@@ -4,6 +4,7 @@ import { Simulation } from "../../../cluster/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordAll } from "../../support/record.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 import { drain } from "../stage.ts";
 
 class Chat extends MethodActor {
@@ -95,6 +96,33 @@ test("a tell waits for the rollback of a failed replacement, while the old strea
   await sim.advance(30_000);
   await sim.run(ask(chat).note({ text: "late" }));
   assertEquals({ result: await told, notes }, { result: "sent", notes: ["early", "late"] });
+});
+
+test("a tell reaches a rollback that starts when the old server has ended", async () => {
+  for (const afterMs of [500, 1_000, 1_500, 2_000]) {
+    const { sim, chat, stream, deploy, replace } = await answering();
+    const drained = drain(stream);
+    const { server } = await replace();
+    await sim.advance(2_000);
+    await sim.run(server.shutdown());
+    const told = tell(chat).note({ text: "early" });
+    await sim.run(drained);
+    await sim.advance(afterMs);
+    await deploy();
+    assertEquals(await sim.run(told, 2_000), "sent");
+  }
+});
+
+test("without a rollback, a failed replacement's actors are down in time, and tells fail after the stream", async () => {
+  using _ = recordLog();
+  const { sim, chat, stream, replace } = await answering();
+  drain(stream);
+  const { server } = await replace();
+  const { closed } = await sim.run(ask(chat).job({ ms: 60_000 }));
+  await sim.run(server.shutdown());
+  const told = tell(chat).note({ text: "lost" });
+  assertEquals((await sim.run(closed, 6_000)).reason, "node-down");
+  assertEquals(await sim.run(told, 30_000), "closed");
 });
 
 test("close() ends promptly at each moment of the handshake with a replacement", async () => {
