@@ -65,5 +65,8 @@ Deno.test("a page gets no address or stream from an in-memory actor, and each wa
   assertEquals(await room.isLogLocked(), false);
 
   const warnings = log.records.filter(({ code }) => code === "lost-class").map(({ message }) => message);
-  assertMatch(warnings.join("\n"), /^.*call expose\(Guest.*\n.*ReadableStream.*Leave it out.*$/);
+  assertMatch(
+    warnings.join("\n"),
+    /^.*call expose\(Guest.*\n.*key or registered name.*\n.*ReadableStream.*Leave it out.*$/,
+  );
 });
