@@ -22,16 +22,20 @@ const PROGRAM = "tests/releases/simulate.ts";
 const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/outcome.ts"];
 const FIGURES = Object.keys(TOLERANCES) as (keyof Outcome)[];
 
+/** One run can exceed a tolerance by chance, so such a scenario is judged by its mean over this many seeds. */
+const SEEDS_IF_WORSE = 8;
+
 const option = (name: string) => Deno.args.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
-const [seed, cache] = [option("seed") ?? "1", option("cache")];
+const firstSeed = Number(option("seed") ?? 1);
+const cache = option("cache");
 const patterns = Deno.args.filter((arg) => !/^--(seed|cache|against)=/.test(arg));
 const chosen = SCENARIOS.filter((name) => new RegExp(patterns.join("|")).test(name));
 const releases = RELEASES.filter((commit) => commit === (option("against") ?? commit));
 const columnWidth = Math.max(15, 5 * (releases.length + 1) + 1);
 
 /** The outcomes of scenarios in a checkout, in their order. */
-async function simulate(cwd: string, scenarios: readonly string[]): Promise<Outcome[]> {
-  const args = ["run", "--quiet", "--no-check", PROGRAM, seed, ...scenarios];
+async function simulate(cwd: string, scenarios: readonly string[], seed: number): Promise<Outcome[]> {
+  const args = ["run", "--quiet", "--no-check", PROGRAM, `${seed}`, ...scenarios];
   const child = new Deno.Command(Deno.execPath(), { cwd, args, stdout: "piped" }).spawn();
   const lines = await Array.fromAsync(toLines(child.stdout));
   if (!(await child.status).success) throw new Error(`The scenario ${scenarios[lines.length]} has failed in ${cwd}`);
@@ -39,29 +43,55 @@ async function simulate(cwd: string, scenarios: readonly string[]): Promise<Outc
 }
 
 /** The file for the outcomes of a release. Its name changes with the seed and with the code of the scenarios. */
-async function cacheFileOf(commit: string, folder: string): Promise<string> {
+async function cacheFileOf(commit: string, folder: string, seed: number): Promise<string> {
   const texts = await Promise.all(FILES.map((file) => Deno.readTextFile(file)));
   const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(texts.join())));
   await Deno.mkdir(folder, { recursive: true });
   return `${folder}/${commit}-${seed}-${digest.toHex().slice(0, 16)}.json`;
 }
 
-/** The outcomes of the chosen scenarios on a release. */
-async function outcomesOn(commit: string): Promise<Outcome[]> {
-  const file = cache && await cacheFileOf(commit, cache);
+/** The outcomes of scenarios on a release. */
+async function outcomesOn(commit: string, scenarios: readonly string[], seed: number): Promise<Outcome[]> {
+  const file = cache && await cacheFileOf(commit, cache, seed);
   const known: Record<string, Outcome> = file ? await Deno.readTextFile(file).then(JSON.parse, () => ({})) : {};
-  const missing = chosen.filter((name) => known[name] === undefined);
+  const missing = scenarios.filter((name) => known[name] === undefined);
   if (missing.length > 0) {
     const folder = await Deno.makeTempDir({ prefix: "cinema-release-" });
     try {
       await checkOut(commit, folder, FILES);
-      for (const [at, outcome] of (await simulate(folder, missing)).entries()) known[missing[at]!] = outcome;
+      for (const [at, outcome] of (await simulate(folder, missing, seed)).entries()) known[missing[at]!] = outcome;
     } finally {
       await Deno.remove(folder, { recursive: true });
     }
     if (file) await Deno.writeTextFile(file, JSON.stringify(known));
   }
-  return chosen.map((name) => known[name]!);
+  return scenarios.map((name) => known[name]!);
+}
+
+/** The outcome of a scenario on this checkout, and then on each release. */
+type Row = [Outcome, ...Outcome[]];
+
+async function compare(scenarios: readonly string[], seed: number): Promise<Map<string, Row>> {
+  const columns = await Promise.all([
+    simulate(Deno.cwd(), scenarios, seed),
+    ...releases.map((commit) => outcomesOn(commit, scenarios, seed)),
+  ]);
+  return new Map(scenarios.map((name, at) => [name, columns.map((outcomes) => outcomes[at]) as Row]));
+}
+
+function isWorse(name: string, [own, ...others]: Row): boolean {
+  return lossesOf(name, own, others, releases).some(({ accepted }) => accepted === undefined);
+}
+
+function meanOf(rows: readonly Row[]): Row {
+  return rows[0]!.map((first, column) => {
+    const mean = { ...first };
+    for (const figure of FIGURES) {
+      const sum = rows.reduce((sum, row) => sum + row[column]![figure], 0);
+      mean[figure] = Math.round(10 * sum / rows.length) / 10;
+    }
+    return mean;
+  }) as Row;
 }
 
 function printRow(name: string, cells: readonly string[]): void {
@@ -77,15 +107,21 @@ if (chosen.length === 0) {
   console.error(`No scenario matches. These exist:\n${SCENARIOS.join("\n")}`);
   Deno.exit(2);
 }
-console.log(`${chosen.length} scenarios with seed ${seed}. Each cell has: this checkout / ${releases.join(" / ")}.`);
+console.log(`${chosen.length} scenarios with seed ${firstSeed}. A cell has: this checkout / ${releases.join(" / ")}.`);
 console.log("Times are in seconds. ! is clearly worse than on a release, and ~ is an accepted trade-off.\n");
-const [today, ...earlier] = await Promise.all([simulate(Deno.cwd(), chosen), ...releases.map(outcomesOn)]);
+const rows = await compare(chosen, firstSeed);
+const doubtful = chosen.filter((name) => isWorse(name, rows.get(name)!));
+if (doubtful.length > 0) {
+  console.log(`These are worse with that seed, and show the mean of ${SEEDS_IF_WORSE} seeds: ${doubtful.join(", ")}\n`);
+  const runs = [rows];
+  while (runs.length < SEEDS_IF_WORSE) runs.push(await compare(doubtful, firstSeed + runs.length));
+  for (const name of doubtful) rows.set(name, meanOf(runs.map((run) => run.get(name)!)));
+}
 
 const tradeOffs = new Set<TradeOff>();
 const failures: string[] = [];
 printRow("", FIGURES);
-for (const [at, name] of chosen.entries()) {
-  const [own, others] = [today[at]!, earlier.map((outcomes) => outcomes[at]!)];
+for (const [name, [own, ...others]] of rows) {
   const marks: Partial<Record<keyof Outcome, string>> = {};
   for (const { figure, against, before, accepted } of lossesOf(name, own, others, releases)) {
     marks[figure] = accepted === undefined ? "!" : marks[figure] ?? "~";
