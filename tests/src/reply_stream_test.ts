@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { getEventListeners } from "node:events";
 import { assert, assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import {
+  ActorSystem,
   ask,
   ContextClosedError,
   type ContextOf,
@@ -238,6 +239,22 @@ test("a reply stream yields to the event loop, and its reads are no turns in the
   assertEquals((await chunks).length, count);
   const { turns, polls } = runtimeOf(host.system).scheduler;
   assertLess(turns - polls, 10);
+});
+
+test("the event loop gets a turn after each slow chunk, also when quick ones came first", async () => {
+  let now = 0;
+  let yields = 0;
+  const clock = { ...systemClock, now: () => now, yield: () => systemClock.yield().then(() => void yields++) };
+  await using system = new ActorSystem({ clock });
+  function* chunks(): Generator<number> {
+    for (const ms of [0, 0, 0, 40, 40, 40, 40]) {
+      now += ms;
+      yield yields;
+    }
+  }
+  const stream = await ask(system.spawn(() => new Host())).run({ work: (ctx) => replyStream(ctx, chunks) });
+  const turnsOfSlowChunks = (await Array.fromAsync(stream as ReadableStream)).slice(3);
+  assertEquals(new Set(turnsOfSlowChunks).size, 4);
 });
 
 test("a reply stream gets its turns beside actors that are always busy", async () => {

@@ -66,7 +66,7 @@ export class ReplySource<T> implements Resumable {
     if (this.#state === "ended") return;
     const scheduler = this.#actor?.cell.runtime.scheduler;
     if (scheduler !== undefined) {
-      if (!scheduler.spend()) return scheduler.pauseFor(this);
+      if (!scheduler.spendTimed()) return scheduler.pauseFor(this);
       scheduler.polls++;
     }
     this.#runAsActor(this.#chunks === undefined ? this.#openChunks : this.#readChunk);
