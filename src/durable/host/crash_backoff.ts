@@ -27,6 +27,12 @@ const SUSPECT_CRASHES = 3;
 /** A suspect waits for half to all of this period, which grows by `factor` with each further crash. */
 const PERIOD = { minMs: 4_000, factor: 4, maxMs: 1_024_000 } as const;
 
+/** The most actors of a shard with a wait of their own. Further ones share a wait, or a backlog would fill the heap. */
+const WAITS_MAX = 1_000;
+
+/** The name of the shared wait. No stream has this name. */
+const FURTHER_ACTORS = "";
+
 type MessageRow = TimerRow | TellRow;
 
 export interface CrashBackoffOptions {
@@ -109,14 +115,15 @@ export class CrashBackoff {
 
   /** Throws the postponement of a suspect's actor, unless that is over. */
   #admit(suspect: CrashSuspect): void {
-    const wait = this.#waits.get(suspect.stream) ?? this.#postpone(suspect);
+    const name = this.#waits.size < WAITS_MAX || this.#waits.has(suspect.stream) ? suspect.stream : FURTHER_ACTORS;
+    const wait = this.#waits.get(name) ?? this.#postpone(name, suspect);
     if (wait === "admitted") return;
     if (!wait.postponement.isOver) throw wait.postponement;
-    this.#waits.set(suspect.stream, "admitted");
+    this.#waits.set(name, "admitted");
     this.#options.log.running(suspect);
   }
 
-  #postpone(suspect: CrashSuspect): ActorWait {
+  #postpone(name: string, suspect: CrashSuspect): ActorWait {
     const { clock, now, note, log } = this.#options;
     const { stream, row, crashes } = suspect;
     const share = 0.5 + hash(`${note.lastCrashAt} ${stream}`) % 1_000 / 2_000;
@@ -126,7 +133,7 @@ export class CrashBackoff {
     if (waitMs > 0) log.postponed(suspect, waitMs);
     const reason = `${POSTPONED}, because it has outlasted ${crashes} crashes and may cause them`;
     const wait = { postponement: new Postponement(reason, clock, waitMs), row };
-    this.#waits.set(stream, wait);
+    this.#waits.set(name, wait);
     return wait;
   }
 }
