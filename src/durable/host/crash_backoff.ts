@@ -56,7 +56,7 @@ type Deliver = (write?: AwaitedWrite) => Promise<unknown>;
 export class CrashBackoff {
   readonly #options: CrashBackoffOptions;
   /** The actors with suspects, by stream. Each actor is postponed once at most. */
-  readonly #waits: Map<string, ActorWait | "admitted"> = new Map();
+  readonly #waits: Map<string, ActorWait | "admitted" | "finished"> = new Map();
   /** The leftovers that are no longer counted: they have failed without a crash, or are no longer stored. */
   readonly #harmless: WeakSet<MessageRow> = new WeakSet();
   #leftoversInFlight = 0;
@@ -77,13 +77,13 @@ export class CrashBackoff {
     if (!isLeftover || stream.startsWith("cinema.") || this.#harmless.has(row)) return deliver();
     const crashes = note.crashesSince(dueAt);
     if (crashes >= SUSPECT_CRASHES) this.#admit({ stream, row, crashes });
-    return this.#runLeftover(row, crashes, deliver);
+    return this.#runLeftover({ stream, row, crashes }, deliver);
   }
 
   /** Ends the wait for a timer that its actor has meanwhile run, cancelled or replaced, so it is no longer listed. */
   timersChanged(stream: string, timers: ReadonlyMap<string, unknown>): void {
     const wait = this.#waits.get(stream);
-    if (wait === undefined || wait === "admitted") return;
+    if (typeof wait !== "object") return;
     if (!("name" in wait.row && timers.has(wait.row.name))) return;
     this.#harmless.add(wait.row);
     wait.postponement.end();
@@ -92,10 +92,10 @@ export class CrashBackoff {
   /** Records that the shard has not crashed, and cancels the timers of all waits. */
   close(): void {
     this.#options.note.retract();
-    for (const wait of this.#waits.values()) if (wait !== "admitted") wait.postponement.end();
+    for (const wait of this.#waits.values()) if (typeof wait === "object") wait.postponement.end();
   }
 
-  async #runLeftover(row: MessageRow, crashes: number, deliver: Deliver): Promise<unknown> {
+  async #runLeftover({ stream, row, crashes }: CrashSuspect, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
     if (this.#leftoversInFlight === 0) note.record();
     this.#leftoversInFlight++;
@@ -103,6 +103,7 @@ export class CrashBackoff {
       const reply = await deliver(note);
       // A process that gets further than the last one is in no crash loop, however it ends.
       if (crashes > 0 && reply !== SEND_AGAIN) note.retract();
+      if (crashes >= SUSPECT_CRASHES && reply !== SEND_AGAIN) this.#acquit(stream);
       return reply;
     } catch (error) {
       this.#harmless.add(row);
@@ -113,11 +114,20 @@ export class CrashBackoff {
     }
   }
 
+  /**
+   * Forgets the crashes once each actor with suspects has finished one. They would otherwise add up for as long as a
+   * backlog lasts. That all are running is not enough, because a culprit may take a while to kill.
+   */
+  #acquit(stream: string): void {
+    if (this.#waits.has(stream)) this.#waits.set(stream, "finished");
+    if (this.#waits.values().every((wait) => wait === "finished")) this.#options.note.clear();
+  }
+
   /** Throws the postponement of a suspect's actor, unless that is over. */
   #admit(suspect: CrashSuspect): void {
     const name = this.#waits.size < WAITS_MAX || this.#waits.has(suspect.stream) ? suspect.stream : FURTHER_ACTORS;
     const wait = this.#waits.get(name) ?? this.#postpone(name, suspect);
-    if (wait === "admitted") return;
+    if (typeof wait !== "object") return;
     if (!wait.postponement.isOver) throw wait.postponement;
     this.#waits.set(name, "admitted");
     this.#options.log.running(suspect);

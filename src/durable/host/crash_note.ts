@@ -87,6 +87,11 @@ export class CrashNote implements AwaitedWrite {
     this.#isRecorded = false;
   }
 
+  /** Forgets the earlier crashes. */
+  clear(): void {
+    if (this.#earlier.opened.length > 0) this.#write(this.#earlier = { opened: [], at: 0 });
+  }
+
   async #read(): Promise<void> {
     const row = await this.#host.store.answered(this.stream, NOTE_ID);
     if (row !== undefined) this.#earlier = JSON.parse(row.answer);
