@@ -60,6 +60,7 @@ export class CrashBackoff {
   /** The leftovers that are no longer counted: they have failed without a crash, or are no longer stored. */
   readonly #harmless: WeakSet<MessageRow> = new WeakSet();
   #leftoversInFlight = 0;
+  #hasSuspectRun = false;
 
   constructor(options: CrashBackoffOptions) {
     this.#options = options;
@@ -97,7 +98,10 @@ export class CrashBackoff {
 
   async #runLeftover({ stream, row, crashes }: CrashSuspect, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
-    if (this.#leftoversInFlight === 0) note.record();
+    const isFirstSuspect = crashes >= SUSPECT_CRASHES && !this.#hasSuspectRun;
+    this.#hasSuspectRun ||= isFirstSuspect;
+    // A crash while all suspects are postponed is not their doing, so it does not lengthen their next wait.
+    if (this.#leftoversInFlight === 0 || isFirstSuspect) note.record(this.#hasSuspectRun ? Infinity : SUSPECT_CRASHES);
     this.#leftoversInFlight++;
     try {
       const reply = await deliver(note);

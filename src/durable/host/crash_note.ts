@@ -71,9 +71,10 @@ export class CrashNote implements AwaitedWrite {
     return this.#earlier.opened.filter((openedAt) => time < openedAt).length;
   }
 
-  /** Counts this process as crashed. */
-  record(): void {
-    const opened = [...this.#earlier.opened, this.openedAt].slice(-CRASHES_MAX);
+  /** Counts this process as crashed, for the messages that have outlasted fewer than `most` crashes. */
+  record(most: number): void {
+    const earlier = this.#earlier.opened.filter((_, at, { length }) => at !== length - most);
+    const opened = [...earlier, this.openedAt].slice(-CRASHES_MAX);
     const commit = this.#write({ opened, at: Math.floor(this.#host.now()) }).then(() => {
       if (this.#commit === commit) this.#commit = undefined;
     });
