@@ -274,3 +274,35 @@ Deno.test("the observer lists a workflow's postponed sleep without running its c
   await sim.advance(1_000);
   assertEquals({ total, running: sim.running }, { total: 1, running: ["a"] });
 });
+
+/** A replica with four shards that was killed `count` times while it rendered twenty files. */
+async function killedReplica(count: number): Promise<{ sim: CrashingService; notes: Map<string, number> }> {
+  const sim = new CrashingService({ replicas: 1 });
+  const notes = new Map<string, number>();
+  sim.renderMs = 20_000;
+  sim.downtimeMs = 2 * LEASE_MS;
+  sim.interceptor = {
+    commit(commit, { actors }) {
+      for (const [stream, { answered }] of actors) {
+        if (stream.startsWith("cinema.shard/")) notes.set(stream, answered.get("crashes")!.until - sim.now);
+      }
+      return commit();
+    },
+  };
+  await sim.restart();
+  await sim.run(Promise.all(upTo(20).map((n) => sim.upload("timer", `${n}`))));
+  await sim.kill(count, 10_000);
+  return { sim, notes };
+}
+
+// The shards of a MemoryStore share no rows, but those of PostgreSQL would overwrite each other's note.
+Deno.test("each shard of a shared store has a note of its own, which expires after a day", async () => {
+  const { sim, notes } = await killedReplica(1);
+  using _sim = sim;
+  assertEquals([...notes.values()].map((ms) => Math.round(ms / HOUR_MS)), [24, 24, 24, 24]);
+});
+
+Deno.test("the suspects of all shards share the six lines of the log", async () => {
+  using sim = (await killedReplica(4)).sim;
+  assertEquals(sim.takeLog().length, 6);
+});
