@@ -137,6 +137,11 @@ export class ReplySource<T> implements Resumable {
 
 function sourceOfChunks<T>(chunks: unknown): StreamSource<T> {
   const methods = Object(chunks);
+  // An `error` event without a listener ends the process, and iterators listen only between `next` and `return`.
+  // Streams and the lines of `readline` serve one reader. Other emitters may be shared, and would collect listeners.
+  if (typeof methods.on === "function" && ("pipe" in methods || "input" in methods)) {
+    methods.on("error", ignore("The iterator throws it, if at all"));
+  }
   if ("getReader" in methods || Symbol.asyncIterator in methods) return sourceOf(methods);
   // `sourceOf` awaits the results of an iterator, so a synchronous one serves too.
   if (Symbol.iterator in methods) return sourceOf({ [Symbol.asyncIterator]: () => methods[Symbol.iterator]() });
