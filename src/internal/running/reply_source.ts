@@ -8,7 +8,7 @@ import type { Context } from "../../context.ts";
 import { ContextClosedError } from "../../errors.ts";
 import { ActorContext } from "../life/actor_context.ts";
 import type { SideWork } from "../platform/async_context.ts";
-import { interceptRejections } from "../platform/rejections.ts";
+import { interceptRejections, muteExceptions } from "../platform/rejections.ts";
 import { newSideWork } from "../sending/deadlocks.ts";
 import { runSideWork } from "../sending/sender.ts";
 import { onAbort } from "../waiting/abort_listeners.ts";
@@ -151,16 +151,15 @@ function sourceOfChunks<T>(chunks: unknown): StreamSource<T> {
 let mutedErrors: WeakSet<object> | undefined;
 
 /**
- * Creates an abort reason whose unhandled rejections are ignored. Work that was started ahead, such as the request for
- * the next page, rejects when no code is left to await it.
+ * Creates an abort reason that is ignored if no code handles it. Work that was started ahead, such as the request for
+ * the next page, rejects when no code is left to await it. Files and child processes of Node.js emit it as an `error`.
  */
 function mutedAbortError(message: string): DOMException {
   if (mutedErrors === undefined) {
     mutedErrors = new WeakSet();
-    interceptRejections(
-      (_, error) => causeChainOf(error).some((cause) => mutedErrors!.has(cause)),
-      ignore("The rejection was not reported"),
-    );
+    const isMuted = (error: unknown) => causeChainOf(error).some((cause) => mutedErrors!.has(cause));
+    interceptRejections((_, error) => isMuted(error), ignore("The rejection was not reported"));
+    muteExceptions(isMuted);
   }
   const error = new DOMException(message, "AbortError");
   mutedErrors.add(error);
