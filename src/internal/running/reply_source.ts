@@ -85,7 +85,8 @@ export class ReplySource<T> implements Resumable {
   async #readChunk(): Promise<void> {
     try {
       const { done, value } = await this.#chunks!.read();
-      if (this.#state === "ended") return;
+      // An iterator may miss a `return` that comes during `next`, as the cursors of postgres 3 do.
+      if (this.#state === "ended") return void (done || this.#chunks!.cancel().catch(ignore("It was cancelled")));
       // A clean end aborts nothing: a child process may have closed its output, and still be finishing.
       this.#enter(done ? "ended" : "idle");
       if (done) this.#controller.close();
@@ -143,8 +144,12 @@ function sourceOfChunks<T>(chunks: unknown): StreamSource<T> {
     methods.on("error", ignore("The iterator throws it, if at all"));
   }
   if ("getReader" in methods || Symbol.asyncIterator in methods) return sourceOf(methods);
-  // `sourceOf` awaits the results of an iterator, so a synchronous one serves too.
-  if (Symbol.iterator in methods) return sourceOf({ [Symbol.asyncIterator]: () => methods[Symbol.iterator]() });
+  if (Symbol.iterator in methods) {
+    const iterator = methods[Symbol.iterator]();
+    // Its `return` must give a promise, or it could be repeated.
+    const wrapped = { next: () => iterator.next(), return: async () => await iterator.return?.() };
+    return sourceOf({ [Symbol.asyncIterator]: () => wrapped });
+  }
   throw new TypeError("Cannot read a stream: the function of replyStream() must return a stream or an iterable");
 }
 
