@@ -31,6 +31,9 @@ const SHARE_MAX = 16_777_216;
 /** A shorter round trip counts as this long, because each side may be busy for a few milliseconds. */
 const ROUND_TRIP_MIN_MS = 4;
 
+/** How often a slow reader gives credit at least. The reads that it causes keep an actor from its `idleTimeout`. */
+const GRANT_EVERY_MS = 1_000;
+
 /** What an ended stream costs besides its pieces, so that the budget also bounds the number of empty ones. */
 const ENDED_OVERHEAD = 1_024;
 
@@ -64,6 +67,7 @@ export class IncomingStream {
   reserved = 0;
   share = 0;
   timed: TimedGrant | undefined;
+  grantedAt = 0;
   /** Holds the small values of a burst. */
   slab: Slab | undefined;
   /** What the program has of the stream; set by the driver. */
@@ -116,6 +120,7 @@ export class StreamReceiver {
     this.streams.set(id, stream);
     this.#hold(stream, firstCredit, budget.shareOf(PIECE_BYTES_MAX - firstCredit, 0));
     stream.limit = stream.window;
+    stream.grantedAt = this.#options.now();
     this.#write({ kind: "grant", id, count: stream.limit });
     this.#effects.counted(1);
     return stream;
@@ -195,8 +200,13 @@ export class StreamReceiver {
     const piece = stream.pieces.shift()!;
     stream.taken += piece.bytes.length + PIECE_OVERHEAD;
     if (stream.ending !== undefined) this.#holdUnread(stream);
-    else if (stream.limit - stream.taken <= 0.75 * stream.window) this.#grant(stream);
+    else if (stream.limit - stream.taken <= 0.75 * stream.window || this.#isOverdue(stream)) this.#grant(stream);
     return piece;
+  }
+
+  /** Whether the sender has used up its credit, and has heard nothing of its reader for long. */
+  #isOverdue({ received, limit, grantedAt }: IncomingStream): boolean {
+    return received >= limit && this.#options.now() - grantedAt >= GRANT_EVERY_MS;
   }
 
   #join(stream: IncomingStream): Uint8Array {
@@ -215,7 +225,8 @@ export class StreamReceiver {
   #grant(stream: IncomingStream): void {
     const { id, taken, limit: from } = stream;
     stream.limit = taken + stream.window;
-    stream.timed ??= { at: this.#options.now(), from, to: stream.limit, taken };
+    stream.grantedAt = this.#options.now();
+    stream.timed ??= { at: stream.grantedAt, from, to: stream.limit, taken };
     this.#write({ kind: "grant", id, count: stream.limit });
   }
 
