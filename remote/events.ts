@@ -9,7 +9,7 @@ import type { Address } from "./transport/transport.ts";
 /**
  * An event of a client, by `kind`:
  *
- * - `"connected"`: there is a connection to `node`;
+ * - `"connected"`: there is a connection to `node`. The streams of a server that it replaces may still be open;
  * - `"disconnected"`: the connection or an attempt to connect failed with `error`; the next attempt is in `retryInMs`
  *   milliseconds;
  * - `"closing"`: the server is closing and accepts no new messages; those already sent are still answered;
