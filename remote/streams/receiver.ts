@@ -173,7 +173,7 @@ export class StreamReceiver {
         throw new RangeError(`Cannot read a chunk: it exceeds frameBytesMax, which is ${chunkBytesMax}`);
       }
       if (piece.kind !== "part") return { kind: piece.kind, bytes: this.#join(stream) };
-      budget.addJoined(stream, piece.bytes.length);
+      budget.addJoined(stream, piece.bytes.length, this.#options.now());
     }
     return undefined;
   }
