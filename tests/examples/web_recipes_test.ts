@@ -10,15 +10,14 @@ needs("read", "net");
 
 const REFERENCE = "reference/gateway_and_client";
 
-recipeTest("the manual's token function keeps a stream open on a page whose clock is 20 s behind", async ({ run }) => {
+recipeTest("the manual's token function keeps a stream open on a page whose clock is 5 min behind", async ({ run }) => {
   await using site = await Site.open({ authenticate: (token) => ({ id: "ada", expiresAt: Number(token) }) });
   let renewals = 0;
   const freshToken = await run(await blockOf(REFERENCE, "function freshToken"), "freshToken", {
-    Date: { now: () => site.clock.now() - 20_000 },
+    Date: { now: () => site.clock.now() - 300_000 },
     renewSession() {
       if (++renewals === 2) return Promise.reject(new Error("503"));
-      const expiresAt = site.clock.now() + 60_000;
-      return Promise.resolve({ token: `${expiresAt}`, expiresAt });
+      return Promise.resolve({ token: `${site.clock.now() + 60_000}`, leftMs: 60_000 });
     },
   });
   const room = site.page(freshToken).at("room", "r");
