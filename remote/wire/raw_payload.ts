@@ -5,7 +5,7 @@
  */
 
 import { base64Of, type LiveReader, type RawParts, TAGGED, typedArrayOf, type ValueType } from "../../src/spi.ts";
-import { releaseBytes } from "./buffer_pool.ts";
+import { borrowBytes, releaseBytes } from "./buffer_pool.ts";
 import { FrameDecoder, HEADER_BYTES, NOTHING } from "./frame.ts";
 import { PIECE_BYTES_MAX, utf8Of } from "./slab.ts";
 import { decodeText } from "./utf8.ts";
@@ -50,7 +50,10 @@ export function asRaw({ buffer, byteOffset, length }: Uint8Array): RawPayload {
   return new RawPayload(buffer as ArrayBuffer, byteOffset, length);
 }
 
-/** Builds one payload. It copies each array immediately, because a registered class may use its array again. */
+/**
+ * Builds one payload. It copies each array immediately, because a registered class may use its array again. The buffer
+ * is borrowed, and the payload's last frame releases it, so a raw payload can be sent only once.
+ */
 export class RawWriter implements RawParts {
   #bytes: Uint8Array = NOTHING;
   #length = 0;
@@ -110,8 +113,9 @@ export class RawWriter implements RawParts {
   #reserve(length: number): Uint8Array {
     const start = this.#length + HEADER_BYTES;
     if (start + length > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(start + length + SPARE_BYTES, 2 * this.#length));
+      const larger = borrowBytes(Math.max(start + length + SPARE_BYTES, 2 * this.#length));
       larger.set(this.#bytes);
+      releaseBytes(this.#bytes);
       this.#bytes = larger;
     }
     return this.#bytes.subarray(start);
