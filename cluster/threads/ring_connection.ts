@@ -8,7 +8,7 @@ import type { Address } from "../../remote/mod.ts";
 import { type FrameConnection, WORD_BYTES } from "../../remote/spi.ts";
 import { CinemaError, systemClock } from "../../src/spi.ts";
 import { GatherPause } from "./gather.ts";
-import { BYTES_PER_TURN, POLL_MS, READS_PER_TURN, SLEEPS_AFTER_POLL } from "./limits.ts";
+import { BYTES_PER_TURN, MAIN_BUFFER_BYTES, POLL_MS, READS_PER_TURN, SLEEPS_AFTER_POLL } from "./limits.ts";
 
 /** A turn of the event loop that takes this long shows that the thread is busy, so its reader must catch up. */
 const SLOW_TURN_MS = 2;
@@ -39,6 +39,7 @@ export function newRings(capacity: number): SharedArrayBuffer {
 /** One end of a connection. */
 export class RingConnection implements FrameConnection {
   readonly remote: Address;
+  readonly pieceBytes: number | undefined;
   readonly #incoming: Ring;
   readonly #outgoing: Ring;
   readonly #onClose: () => void;
@@ -59,6 +60,7 @@ export class RingConnection implements FrameConnection {
     this.#incoming = new Ring(rings, isClient ? 0 : rings.byteLength / 2);
     this.#outgoing = new Ring(rings, isClient ? rings.byteLength / 2 : 0);
     this.#onClose = onClose;
+    if (this.#outgoing.capacity === MAIN_BUFFER_BYTES) this.pieceBytes = MAIN_BUFFER_BYTES;
   }
 
   read(): Promise<Uint8Array | undefined> {
@@ -70,7 +72,8 @@ export class RingConnection implements FrameConnection {
     ring.free(this.#lent);
     this.#bytesInTurn += Math.max(this.#lent, BYTES_PER_TURN / READS_PER_TURN);
     this.#lent = 0;
-    if (this.#bytesInTurn >= BYTES_PER_TURN) {
+    // A frame whose rest is here is finished first, which saves it a turn of the event loop.
+    if (this.#bytesInTurn >= BYTES_PER_TURN && (missing === 0 || missing > ring.used)) {
       this.#bytesInTurn = 0;
       if (systemClock.now() >= this.#catchesUpUntil) await this.#yield();
     }
@@ -151,11 +154,13 @@ class Ring {
     return Atomics.load(this.#words, CLOSED) === 1;
   }
 
-  /** Writes as many bytes as fit in one piece, and returns their number. */
+  /** Writes as many bytes as fit, and returns their number. */
   put(bytes: Uint8Array): number {
     const start = Atomics.load(this.#words, WRITTEN) & (this.capacity - 1);
-    const length = Math.min(bytes.length, this.capacity - this.used, this.capacity - start);
-    this.#copy(length === bytes.length ? bytes : bytes.subarray(0, length), start);
+    const length = Math.min(bytes.length, this.capacity - this.used);
+    const beforeEnd = Math.min(length, this.capacity - start);
+    this.#copy(beforeEnd === bytes.length ? bytes : bytes.subarray(0, beforeEnd), start);
+    if (beforeEnd < length) this.#copy(bytes.subarray(beforeEnd, length), 0);
     Atomics.add(this.#words, WRITTEN, length);
     this.#wake(READER_SLEEPS);
     return length;

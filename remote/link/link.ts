@@ -48,6 +48,8 @@ export type Preambles = (node: string, remote: Address) => Preamble;
 export interface FrameConnection extends Connection {
   /** Like `read()`, given that the next `missing` bytes belong to one frame. */
   readRest?(missing: number): Promise<Uint8Array | undefined>;
+  /** Set if it is in memory, and takes more at once than a network. Large frames and lone replies are then cut less. */
+  readonly pieceBytes?: number | undefined;
 }
 
 /** A ping whose pong will show that the peer's event loop runs. */
@@ -108,9 +110,10 @@ export class Link {
   #error: unknown;
 
   /** Creates a link; the decoder may hold bytes that came with the end of the handshake. */
-  constructor(connection: Connection, decoder: FrameDecoder, options: LinkOptions) {
+  constructor(connection: FrameConnection, decoder: FrameDecoder, options: LinkOptions) {
     this.#connection = connection;
     this.#decoder = decoder;
+    if (connection.pieceBytes !== undefined) decoder.partialBytesMin = connection.pieceBytes;
     this.#options = options;
     this.#heartbeat = new Heartbeat(Math.ceil(options.silenceMs / Math.max(1, options.heartbeatMs)));
     if (connection instanceof EncryptedConnection) connection.onReceived = (bytes) => this.#received(bytes);

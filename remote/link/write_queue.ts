@@ -4,9 +4,9 @@
  */
 
 import { queueRealMicrotask } from "../../src/spi.ts";
-import type { Connection } from "../transport/transport.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import { joined } from "../wire/slab.ts";
+import type { FrameConnection } from "./link.ts";
 
 /** Large writes are split into pieces of this size, so that each completed piece shows that a slow peer is alive. */
 const PIECE_BYTES = 262_144;
@@ -32,7 +32,7 @@ interface WriteListener {
 
 /** Writes frames in batches. Frames appended during a write go into the next one, so a burst needs few writes. */
 export class WriteQueue {
-  readonly #connection: Connection;
+  readonly #connection: FrameConnection;
   readonly #writer: FrameWriter;
   readonly #listener: WriteListener;
   #isWriting = false;
@@ -42,7 +42,7 @@ export class WriteQueue {
   #lastWrite: Promise<void> = Promise.resolve();
   #hasProgressed = true;
 
-  constructor(connection: Connection, writer: FrameWriter, listener: WriteListener) {
+  constructor(connection: FrameConnection, writer: FrameWriter, listener: WriteListener) {
     this.#connection = connection;
     this.#writer = writer;
     this.#listener = listener;
@@ -101,8 +101,9 @@ export class WriteQueue {
 
   async #write(bytes: Uint8Array): Promise<void> {
     const gatherUntil = this.#listener.now() + GATHER_MS;
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      await this.#connection.write(bytes.subarray(at, at + PIECE_BYTES));
+    const { pieceBytes = PIECE_BYTES } = this.#connection;
+    for (let at = 0; at < bytes.length; at += pieceBytes) {
+      await this.#connection.write(bytes.subarray(at, at + pieceBytes));
       this.#hasProgressed = true;
     }
     // On Deno a write ends within a few microtasks, so a loop of awaited tells would cause a write for every five. The
