@@ -19,7 +19,6 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/actor/messages/overload_",
 
   // Many processes, threads or files.
-  "tests/cluster/cli/restore_",
   "tests/cluster/cli/schedules_",
   "tests/cluster/cli/sqlite_",
   "tests/cluster/compat/rust_cluster_",
@@ -36,7 +35,6 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/reload/two_loads_",
   "tests/src/durable/store/sqlite/bytes_",
   "tests/src/durable/store/sqlite/copies_",
-  "tests/src/durable/store/sqlite/fixture_",
   "tests/src/durable/store/sqlite/locks_",
   "tests/src/durable/store/sqlite/recipes_",
   "tests/src/durable/store/sqlite/rows_",
@@ -97,7 +95,6 @@ export const HEAVY: readonly string[] = [
   "tests/security/tls_options_",
   "tests/src/collected_",
   "tests/src/durable/common/time_slices_",
-  "tests/src/durable/host/memory_pressure_",
   "tests/src/durable/host/slow_actors_",
   "tests/src/durable/queue/ahead_",
   "tests/src/durable/queue/tenants_",
