@@ -5,7 +5,7 @@ import { delay } from "@std/async";
 import { Caller, Entities, workflow } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { TcpProxy } from "../../../.tools/proxy.ts";
-import { connectTo } from "../../../cluster/database_url.ts";
+import { connectTo } from "../../../cluster/replica/database_url.ts";
 import { postgresJs } from "../clients.ts";
 import { until } from "../replicas/process.ts";
 

@@ -4,7 +4,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { ask } from "@cinema/cinema";
 import { DurableMethodActor, Entities, entity, PostgresStore, StoreError, workflow } from "@cinema/cinema/durable";
 import { observer } from "../../../cluster/observer/mod.ts";
-import { connectTo } from "../../../cluster/database_url.ts";
+import { connectTo } from "../../../cluster/replica/database_url.ts";
 import { subscribe } from "../../../cluster/replica/tunnel/notifications.ts";
 import { replicaTableOf } from "../../../src/durable/store/postgres/replica_table.ts";
 import { connect } from "@cinema/cinema/client";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { translate } from "../../cluster/database_url.ts";
+import { translate } from "../../../cluster/replica/database_url.ts";
 
 const BASE = "postgres://u:secret@db.example:5432/shop";
 

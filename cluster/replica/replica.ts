@@ -4,23 +4,23 @@
  * @module
  */
 
-import type { ActorSystem } from "../mod.ts";
-import { Dialler, parseAddress } from "../remote/spi.ts";
-import { CloseDeadline } from "../src/durable/host/close_deadline.ts";
-import { PostgresStore } from "../src/durable/mod.ts";
-import type { PendingOpen } from "../src/durable/opening/parts.ts";
-import { replicaTableOf } from "../src/durable/store/postgres/replica_table.ts";
-import { cellOf, ignore } from "../src/spi.ts";
+import type { ActorSystem } from "../../mod.ts";
+import { Dialler, parseAddress } from "../../remote/spi.ts";
+import { CloseDeadline } from "../../src/durable/host/close_deadline.ts";
+import { PostgresStore } from "../../src/durable/mod.ts";
+import type { PendingOpen } from "../../src/durable/opening/parts.ts";
+import { replicaTableOf } from "../../src/durable/store/postgres/replica_table.ts";
+import { cellOf, ignore } from "../../src/spi.ts";
 import { connectTo } from "./database_url.ts";
-import { ClusterNode } from "./node/cluster_node.ts";
-import { LEAVE_TIMEOUT_MS } from "./node/limits.ts";
-import { addressFrom, defaultAddress } from "./replica/address.ts";
-import { Discovery, prepareForReplicas } from "./replica/discovery.ts";
-import { FORGET_MS, PORT_TIMING, PORTLESS_TIMING } from "./replica/limits.ts";
-import { newReplicaName } from "./replica/names.ts";
-import { ReplicaTransport } from "./replica/transport.ts";
-import { subscribe } from "./replica/tunnel/notifications.ts";
-import { Tunnel } from "./replica/tunnel/tunnel.ts";
+import { ClusterNode } from "../node/cluster_node.ts";
+import { LEAVE_TIMEOUT_MS } from "../node/limits.ts";
+import { addressFrom, defaultAddress } from "./address.ts";
+import { Discovery, prepareForReplicas } from "./discovery.ts";
+import { FORGET_MS, PORT_TIMING, PORTLESS_TIMING } from "./limits.ts";
+import { newReplicaName } from "./names.ts";
+import { ReplicaTransport } from "./transport.ts";
+import { subscribe } from "./tunnel/notifications.ts";
+import { Tunnel } from "./tunnel/tunnel.ts";
 
 /**
  * Opens a client, a store, a node and the entities, and adds them to the parts. Resolves once the node has joined every

@@ -6,10 +6,10 @@
 
 import process from "node:process";
 import postgres from "postgres";
-import type { ConnectToOptions } from "../src/durable/opening/platform.ts";
-import { SCHEMA } from "../src/durable/store/postgres/tables.ts";
-import { ignore, systemClock, textOf, waitAtMost } from "../src/spi.ts";
-import { rootCertificate } from "./replica/root_certificate.ts";
+import type { ConnectToOptions } from "../../src/durable/opening/platform.ts";
+import { SCHEMA } from "../../src/durable/store/postgres/tables.ts";
+import { ignore, systemClock, textOf, waitAtMost } from "../../src/spi.ts";
+import { rootCertificate } from "./root_certificate.ts";
 
 /** A client, and the schema that has the store's tables. */
 export interface Connected {
