@@ -3,6 +3,7 @@ import { ActorSystem, ask, LateReply, MethodActor, pool } from "../../mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import { test } from "../support/pure.ts";
+import "../support/dirty_buffers.ts";
 
 class Worker extends MethodActor {
   readonly #host: string;

@@ -19,6 +19,7 @@ import {
   RemoteServer,
 } from "../../remote/mod.ts";
 import { FAULT_TEXT_MAX } from "../../remote/wire/server_session.ts";
+import "../support/dirty_buffers.ts";
 
 interface Work extends Message<string> {
   readonly type: "work";

@@ -1,6 +1,7 @@
 import { assertEquals, assertInstanceOf } from "@std/assert";
 import { CinemaError } from "../../mod.ts";
 import { HandshakeError } from "../../remote/errors.ts";
+import "../support/dirty_buffers.ts";
 
 Deno.test({
   name: "HandshakeError carries a code, a message and a cause",

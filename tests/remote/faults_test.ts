@@ -12,6 +12,7 @@ import {
 } from "../../mod.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "../../remote/mod.ts";
 import { describe, errorOf, faultOf, faultOfResult } from "../../remote/faults.ts";
+import "../support/dirty_buffers.ts";
 
 const about = { target: "/there", messageType: "greet" };
 const here = { target: "there@host:1", messageType: "greet" };

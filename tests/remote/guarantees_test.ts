@@ -7,6 +7,7 @@ import { DeskProtocol, Office, roundTrip } from "../support/desk.ts";
 import { needs } from "../support/permissions.ts";
 import { recordAll, recordEvents } from "../support/record.ts";
 import { storm } from "../support/storm.ts";
+import "../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -2,6 +2,7 @@ import { assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { ConnectError, MemoryNetwork, RemoteClient } from "../../remote/mod.ts";
 import { checkOptions } from "../../remote/options.ts";
 import { recordLog } from "../support/recorded_log.ts";
+import "../support/dirty_buffers.ts";
 
 Deno.test("checkOptions() names the option that is wrong, and what it must be", () => {
   for (const [wrong, shown] of [[-1, "-1"], [NaN, "NaN"], ["5" as unknown as number, '"5"']] as const) {

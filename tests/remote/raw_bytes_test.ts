@@ -17,6 +17,7 @@ import { Files, FileService, marked } from "../support/file_service.ts";
 import { amongOlder } from "../support/older_peers.ts";
 import { test } from "../support/pure.ts";
 import { recordAll } from "../support/record.ts";
+import "../support/dirty_buffers.ts";
 
 class Echo extends MethodActor {
   echo({ value }: { value: unknown }): unknown {

@@ -13,6 +13,7 @@ import { ManualClock } from "../../src/testing/mod.ts";
 import { Seeded } from "../support/seeded.ts";
 import { kill } from "../../examples/support/kill.ts";
 import { posixTest } from "../support/posix.ts";
+import "../support/dirty_buffers.ts";
 
 needs("net", "run");
 

@@ -4,6 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ConnectError, RemoteClient } from "../../remote/mod.ts";
 import { Office } from "../support/desk.ts";
 import { needs } from "../support/permissions.ts";
+import "../support/dirty_buffers.ts";
 
 needs("net");
 

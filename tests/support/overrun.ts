@@ -7,6 +7,7 @@ import { WINDOW_BYTES } from "../../remote/limits.ts";
 import { DeskProtocol, type Note, Office } from "./desk.ts";
 import { json, type Protocol, protocol } from "../../remote/mod.ts";
 import { recordAll } from "./record.ts";
+import "./dirty_buffers.ts";
 
 const seconds = Number(Deno.args[0] ?? 10);
 const { gc } = globalThis as unknown as { gc(): void };

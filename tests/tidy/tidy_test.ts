@@ -41,6 +41,15 @@ tidy("notes on deferred work name an issue", [...sources, ...texts].filter((f) =
 tidy(`no comment and no prose is wider than ${LINE_CHARS_MAX}`, [...sources, ...scripts, ...texts], checkWidth);
 tidy("links between files are not broken", texts, (file) => checkLinks(file, isThere));
 tidy("links to headings are not broken", texts, (file) => checkAnchors(file, texts));
+tidy(
+  "the tests of connections and their thread modules overwrite released buffers",
+  sources.filter(({ path }) => isIn(path, ["tests/remote/", "tests/cluster/threads/", "tests/transparency/"])),
+  ({ path, text }) => {
+    const startsIsolate = path.endsWith("_test.ts") || text.includes("threadModule(");
+    const isMissing = startsIsolate && !text.includes('/support/dirty_buffers.ts";');
+    return isMissing ? [`${path}: import tests/support/dirty_buffers.ts`] : [];
+  },
+);
 
 Deno.test("tidy: the reference lists the codes of the log, and the library uses each", async () => {
   const found = async (path: string, pattern: RegExp) => (await readText(path)).match(pattern)!.toSorted();

@@ -11,6 +11,7 @@ import { isLong } from "../support/long.ts";
 import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { forSeeds, type Seeded } from "../support/seeded.ts";
+import "../support/dirty_buffers.ts";
 
 /** Longer than any stream or job. */
 const GRACEFULLY = { timeout: 120_000 };

@@ -11,6 +11,7 @@ import { isLong } from "../support/long.ts";
 import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { forSeeds, type Seeded } from "../support/seeded.ts";
+import "../support/dirty_buffers.ts";
 
 /** Less than the time for which one open stream delays a close. */
 const CLOSE_MS_MAX = 2_000;

@@ -10,6 +10,7 @@ import { recordLog } from "../support/recorded_log.ts";
 import { forSeeds } from "../support/seeded.ts";
 import { replicaStarter } from "../support/simulated_replicas.ts";
 import { drain, type Drained, numerals } from "./observe.ts";
+import "../support/dirty_buffers.ts";
 
 const LINES = numerals(8);
 

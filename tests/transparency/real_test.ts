@@ -16,6 +16,7 @@ import { assertLaw } from "./law.ts";
 import { assertLawOver } from "./over_connection.ts";
 import { remoteStages, serve } from "./stage.ts";
 import { Hosts } from "./thread.ts";
+import "../support/dirty_buffers.ts";
 
 needs("net", "read", "run");
 
@@ -30,8 +31,9 @@ Deno.test("the programs observe what they should in threads", async () => {
 });
 
 Deno.test("the programs observe what they should between two processes with --allow-net alone", async () => {
-  await using server = new Program("--allow-net", "tests/transparency/server.ts");
-  const result = await runProgram("--allow-net", "tests/transparency/client.ts", await server.until("127.0.0.1:"));
+  const flags = ["--allow-net", `--preload=${import.meta.resolve("../support/dirty_buffers.ts")}`];
+  await using server = new Program(...flags, "tests/transparency/server.ts");
+  const result = await runProgram(...flags, "tests/transparency/client.ts", await server.until("127.0.0.1:"));
   assertEquals(result, { code: 0, stdout: "The law holds\n", stderr: "" });
 });
 

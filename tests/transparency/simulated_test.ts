@@ -10,6 +10,7 @@ import { forSeeds } from "../support/seeded.ts";
 import { hostByKey, keyedStage } from "./keyed_stage.ts";
 import { assertLaw } from "./law.ts";
 import { type HostName, localStage, remoteStages, serve, type Stage } from "./stage.ts";
+import "../support/dirty_buffers.ts";
 
 function testPlace(place: string, seeds: number, open: (sim: Simulation) => Promise<Stage[]>): void {
   test(`the programs observe what they should ${place}`, async () => {

@@ -6,6 +6,7 @@
 import { Actor, type Context, LateReply, type Message, SupervisorStrategy } from "../../../mod.ts";
 import { type ThreadContext, type ThreadModule, threadModule, type Threads } from "../../../cluster/threads/mod.ts";
 import { json, type Protocol, protocol } from "../../../remote/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 /** Indexes into `Orders.flags`: the flag that releases blocked threads, and three event counters. */
 export const FLAG = { released: 0, blocked: 1, stopped: 2, disposed: 3 } as const;

@@ -3,6 +3,7 @@ import { Threads } from "../../../cluster/threads/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { ask, Clerks } from "./clerks.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("read");
 

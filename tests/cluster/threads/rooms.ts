@@ -6,6 +6,7 @@
 import { Actor, type Message } from "../../../mod.ts";
 import { type ThreadModule, threadModule } from "../../../cluster/threads/mod.ts";
 import { Entities, entity } from "../../../src/durable/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 interface Where extends Message<string> {
   readonly type: "where";

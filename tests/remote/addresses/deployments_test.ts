@@ -5,6 +5,7 @@ import { protocol, RemoteClient } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { startNode } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 class Worker extends MethodActor {
   #kept: AddrOf<Worker> | undefined;

@@ -6,6 +6,7 @@ import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { startNode } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 class Boss extends MethodActor {
   results = 0;

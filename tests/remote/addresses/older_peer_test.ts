@@ -5,6 +5,7 @@ import { amongOlder } from "../../support/older_peers.ts";
 import { test } from "../../support/pure.ts";
 import { recordAll } from "../../support/record.ts";
 import { serve, type ServeOptions } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 /** Flushes a busy connection to a server. Like an older node, it has no service for pings, and so reports each one. */
 async function eventsOfFlush(options?: ServeOptions): Promise<string[]> {

@@ -4,6 +4,7 @@ import { protocol } from "../../../remote/mod.ts";
 import { cellOf } from "../../../src/spi.ts";
 import { test } from "../../support/pure.ts";
 import { serve } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 class Session extends MethodActor {
   ping(): void {}

@@ -2,6 +2,7 @@ import { assertEquals } from "@std/assert";
 import { Dialler } from "../../../remote/client/dialler.ts";
 import { MemoryNetwork, RemoteServer, type Transport } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 Deno.test("dial() outlasts connectTimeout over the steps of a handshake only with isTimeoutPerStep", async () => {
   const network = new MemoryNetwork();

@@ -7,6 +7,7 @@ import { Desk, DeskProtocol, Gates, untyped } from "../../support/desk.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { serve } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 const CLOSE_TIMEOUT_MS = 4 * HINTS_WAIT_MS;
 

@@ -15,6 +15,7 @@ import { type DeskMessage, DeskProtocol } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

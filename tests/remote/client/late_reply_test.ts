@@ -21,6 +21,7 @@ import {
 } from "../../../remote/mod.ts";
 import { DEADLINE_TICK_MS } from "../../../src/limits.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 interface Take extends Message<string> {
   readonly type: "take";

@@ -3,6 +3,7 @@ import { ConnectError, ConnectionPool } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

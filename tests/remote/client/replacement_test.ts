@@ -6,6 +6,7 @@ import { test } from "../../support/pure.ts";
 import { recordAll } from "../../support/record.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { drain } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 class Chat extends MethodActor {
   readonly notes: string[] = [];

@@ -11,6 +11,7 @@ import {
   ReplyLostError,
 } from "@cinema/cinema/remote";
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import "../../support/dirty_buffers.ts";
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 

@@ -3,6 +3,7 @@ import protobuf from "protobufjs";
 import { protocol } from "../../../remote/mod.ts";
 import { CodecTable } from "../../../remote/codec/protocol.ts";
 import { recordLog } from "../../support/recorded_log.ts";
+import "../../support/dirty_buffers.ts";
 
 /** The codecs of a message `M` with these fields, which is its own reply. */
 function codecsOf(fields: string, keepCase = false) {

@@ -5,6 +5,7 @@ import type { AnyMessage, Message } from "../../../mod.ts";
 import { json, protocol } from "../../../remote/mod.ts";
 import { CodecTable } from "../../../remote/codec/protocol.ts";
 import { untyped } from "../../support/desk.ts";
+import "../../support/dirty_buffers.ts";
 
 interface Add extends Message<{ value: number }> {
   readonly type: "add";

@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { ClientStage } from "../../support/sessions.ts";
+import "../../support/dirty_buffers.ts";
 
 const permissions = "none";
 const text = (word: string): Uint8Array => new TextEncoder().encode(word);

@@ -19,6 +19,7 @@ import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { watch } from "../../support/signals.ts";
 import { HANG_MS } from "../../support/patience.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -11,6 +11,7 @@ import { dialledOf, FarEnd, textOf } from "../../support/cluster_nodes.ts";
 import { Desk, DeskProtocol, Gates, type Note } from "../../support/desk.ts";
 import { envelopeOf, framesOf } from "../../support/frames.ts";
 import { watch } from "../../support/signals.ts";
+import "../../support/dirty_buffers.ts";
 
 const AT = { hostname: "b", port: 1 };
 const bytesOf = (line: string) => new TextEncoder().encode(line);

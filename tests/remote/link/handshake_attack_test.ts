@@ -5,6 +5,7 @@ import type { Challenge, HandshakeMessage, Hello, Proof } from "../../../remote/
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { asClient, asServer, CLIENT, frameOf, secret, SERVER, shakeHands, stepOf } from "../../support/handshakes.ts";
 import { type End, type Middle, pipe, type PipeEnd } from "../../support/pipe.ts";
+import "../../support/dirty_buffers.ts";
 
 const KEY = secret("shared");
 const NONE = new Uint8Array(0);

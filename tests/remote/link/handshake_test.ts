@@ -10,6 +10,7 @@ import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { asClient, asServer, CLIENT, frameOf, secret, SERVER, shakeHands } from "../../support/handshakes.ts";
 import { chopped, pipe } from "../../support/pipe.ts";
+import "../../support/dirty_buffers.ts";
 
 const [OLD, NEW] = [secret("old"), secret("new")];
 

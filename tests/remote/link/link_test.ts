@@ -6,6 +6,7 @@ import { FrameDecoder } from "../../../remote/wire/frame.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { readFrames } from "../../support/frames.ts";
+import "../../support/dirty_buffers.ts";
 
 /** A connection whose writes end when the test says so. */
 class Held implements Connection {

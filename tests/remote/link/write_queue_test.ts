@@ -5,6 +5,7 @@ import { WriteQueue } from "../../../remote/link/write_queue.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { readFrames } from "../../support/frames.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 const WRITE_MS = 10;
 

@@ -2,6 +2,7 @@ import { assertRejects } from "@std/assert";
 import { ActorSystem, ask, AskTimeoutError, LateReply, MethodActor } from "../../../mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { needs } from "../../support/permissions.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

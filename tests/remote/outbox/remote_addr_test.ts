@@ -15,6 +15,7 @@ import { needs } from "../../support/permissions.ts";
 import { recordAll } from "../../support/record.ts";
 import { CountingSignal } from "../../support/signals.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

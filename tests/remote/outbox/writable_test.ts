@@ -10,6 +10,7 @@ import { writableTo } from "../../../remote/outbox/writable.ts";
 import { ConnectionLostError, json, MemoryNetwork, NoRouteError, protocol } from "../../../remote/mod.ts";
 import { type DeskMessage, DeskProtocol, type Note, Office, roundTrip } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -17,6 +17,7 @@ import {
 } from "../../../remote/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { watch } from "../../support/signals.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -7,6 +7,7 @@ import { Routes, routesOf } from "../../../remote/routing/router.ts";
 import { Desk, DeskProtocol, Gates, Office, untyped } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { cpuMs } from "../../support/patience.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -7,6 +7,7 @@ import { Office } from "../../support/desk.ts";
 import { FileService } from "../../support/file_service.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -12,6 +12,7 @@ import { recordAll } from "../../support/record.ts";
 import { Seeded } from "../../support/seeded.ts";
 import { HANG_MS } from "../../support/patience.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -1,5 +1,6 @@
 import { assertThrows } from "@std/assert";
 import { RemoteServer } from "../../../remote/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 Deno.test("new RemoteServer() throws an error that points to RemoteServer.bind()", { permissions: "none" }, () => {
   for (const args of [[], ["127.0.0.1:0"], ["127.0.0.1:0", {}, {}]]) {

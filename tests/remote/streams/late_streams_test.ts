@@ -4,6 +4,7 @@ import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { serve, Source } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 test("a plain stream in a late reply is logged once for each method, and is left untouched", async () => {
   using log = recordLog();

@@ -3,6 +3,7 @@ import { PIECE_BYTES_MAX } from "../../../remote/streams/pieces.ts";
 import { StreamSender } from "../../../remote/streams/sender.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 test("StreamSender.fill() appends only a few pieces for each write, even if the credit covers a large chunk", () => {
   const writer = new FrameWriter();

@@ -8,6 +8,7 @@ import { Entities, entity } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { drain, serve } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 type Answer = (ctx: ContextOf<Model>) => ReadableStream<number>[];
 

@@ -6,6 +6,7 @@ import { amongOlder } from "../../support/older_peers.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { drain, serve, type ServeOptions, Source } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 class Files extends MethodActor {
   /** The replies to the next calls of `get`. */

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertFalse, assertNotEquals, assertRejects } fro
 import { createDecipheriv, createHmac, hkdfSync } from "node:crypto";
 import { inspect } from "node:util";
 import { KeyRing, type Secret } from "../../../remote/transport/keys.ts";
+import "../../support/dirty_buffers.ts";
 
 // What the runtime makes with Web Crypto is compared with what `node:crypto` makes, and that with the published
 // vectors.

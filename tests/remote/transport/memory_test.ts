@@ -4,6 +4,7 @@ import type { Faults } from "../../../remote/transport/memory_pipe.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { watch } from "../../support/signals.ts";
+import "../../support/dirty_buffers.ts";
 
 testTransport("memory", () => {
   const transport = new MemoryNetwork();

@@ -6,6 +6,7 @@ import { ManualClock } from "../../../src/testing/mod.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { needs } from "../../support/permissions.ts";
 import { recordLog } from "../../support/recorded_log.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -8,6 +8,7 @@ import { testTransport } from "../../conformance/transport_suite.ts";
 import { Authority } from "../../support/certificates.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

@@ -6,6 +6,7 @@ import { EncryptedConnection } from "../../../remote/transport/encrypted.ts";
 import { TrafficKey } from "../../../remote/transport/traffic_key.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { pipe } from "../../support/pipe.ts";
+import "../../support/dirty_buffers.ts";
 
 /** The `syncBytesMax` of each way to encrypt. */
 const WAYS = { "node:crypto": Infinity, "Web Crypto": -1, "both ways by size": 4_096 };

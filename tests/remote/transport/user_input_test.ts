@@ -12,6 +12,7 @@ import { tlsTransport } from "../../../remote/transport/tls.ts";
 import { cleanAddress } from "../../../remote/transport/user_input.ts";
 import { Authority, type Certificate } from "../../support/certificates.ts";
 import { needs } from "../../support/permissions.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 

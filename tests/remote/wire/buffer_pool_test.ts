@@ -6,6 +6,7 @@ import { EncryptedConnection } from "../../../remote/transport/encrypted.ts";
 import { TrafficKey } from "../../../remote/transport/traffic_key.ts";
 import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 test("borrowBytes() reuses a released buffer once, and never one that was not borrowed", () => {
   const first = borrowBytes(1_000_000);

@@ -2,6 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { SendWindow } from "../../../remote/wire/send_window.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { ClientStage } from "../../support/sessions.ts";
+import "../../support/dirty_buffers.ts";
 
 const permissions = "none";
 const text = (word: string): Uint8Array => new TextEncoder().encode(word);

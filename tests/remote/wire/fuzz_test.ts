@@ -3,6 +3,7 @@
 import { assert } from "@std/assert";
 import { fuzz } from "./fuzz.ts";
 import { shortened } from "../../support/long.ts";
+import "../../support/dirty_buffers.ts";
 
 Deno.test({
   name: "thousands of damaged frames give envelopes or a WireError, and nothing else",

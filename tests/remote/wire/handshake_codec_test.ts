@@ -2,6 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { cinema } from "../../../proto/gen/envelope.js";
 import { decodeHandshake, encodeHandshake, type HandshakeMessage } from "../../../remote/wire/handshake_codec.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
+import "../../support/dirty_buffers.ts";
 
 const permissions = "none";
 const nonce = new Uint8Array(32).fill(1);

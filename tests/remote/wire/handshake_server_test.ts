@@ -3,6 +3,7 @@ import { type Effect, ServerHandshake } from "../../../remote/wire/handshake.ts"
 import { encodeHandshake, type HandshakeMessage, type Hello } from "../../../remote/wire/handshake_codec.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { CLIENT, SERVER } from "../../support/handshakes.ts";
+import "../../support/dirty_buffers.ts";
 
 const bytes = (length: number, value: number): Uint8Array => new Uint8Array(length).fill(value);
 const NONE = new Uint8Array(0);

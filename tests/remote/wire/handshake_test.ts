@@ -9,6 +9,7 @@ import {
 } from "../../../remote/wire/handshake.ts";
 import { type Challenge, decodeHandshake, encodeHandshake, type Hello } from "../../../remote/wire/handshake_codec.ts";
 import { CLIENT, SERVER } from "../../support/handshakes.ts";
+import "../../support/dirty_buffers.ts";
 
 const bytes = (length: number, value: number): Uint8Array => new Uint8Array(length).fill(value);
 const NONCE = bytes(32, 1);

@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Heartbeat } from "../../../remote/wire/heartbeat.ts";
+import "../../support/dirty_buffers.ts";
 
 const reading = { isListening: true, isStuck: false };
 

@@ -8,6 +8,7 @@ import { cinema } from "../../../proto/gen/envelope.js";
 import { FIELDS_MAX, ProtobufReader, ProtobufWriter } from "../../../remote/wire/protobuf.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { fromHex, toHex } from "../../support/frames.ts";
+import "../../support/dirty_buffers.ts";
 
 const permissions = "none";
 const encode = (fields: cinema.IEnvelope) => cinema.Envelope.encode(fields, new ProtobufWriter()).finish();

@@ -4,6 +4,7 @@ import { Budget, ReceiveWindow } from "../../../remote/wire/receive_window.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { forSeeds } from "../../support/seeded.ts";
 import { ClientStage, ServerStage } from "../../support/sessions.ts";
+import "../../support/dirty_buffers.ts";
 
 const permissions = "none";
 const reason = { code: "refused", message: "no", name: "Error", detail: "" } as const;

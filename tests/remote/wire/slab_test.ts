@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { copyOf, utf8Of } from "../../../remote/wire/slab.ts";
+import "../../support/dirty_buffers.ts";
 
 Deno.test("utf8Of() gives the bytes of TextEncoder at every length, and later texts do not change them", () => {
   const texts = [0, 1, 126, 127, 128, 129, 1_022, 1_023, 1_024, 1_025].flatMap((length) =>

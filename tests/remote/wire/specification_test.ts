@@ -16,6 +16,7 @@ import { type Challenge, decodeHandshake, type Hello } from "../../../remote/wir
 import { type Random, toHex } from "../../../src/spi.ts";
 import { pipe } from "../../support/pipe.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 const SECRET = page.match(/The secret is the text `(.+?)`/)![1]!;
 

@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { StringCache } from "../../../remote/wire/string_cache.ts";
+import "../../support/dirty_buffers.ts";
 
 Deno.test("StringCache never confuses two strings, however many it decodes", { permissions: "none" }, () => {
   const strings = new StringCache();
