@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "@std/assert";
-import { among, gather } from "../support/node_process.ts";
+import { assertEquals } from "@std/assert";
+import { among, gather, type NodeProcess } from "../support/node_process.ts";
 import { type Host, startHosts } from "./network.ts";
 
 /**
@@ -14,6 +14,18 @@ async function startPods(count: number): Promise<Host[]> {
     await host.names([...[host, ...others].map(({ address }) => `${address} pods`), ...own]);
   }
   return hosts;
+}
+
+/**
+ * Waits until a node reports that `seed` has led back to the node, at `address`. Earlier reports may give other
+ * reasons: while the resolver is slow, for example, the node dials the seed's name instead of its addresses.
+ */
+async function reportsItself(node: NodeProcess, seed: string, address: string = seed): Promise<void> {
+  const reason = `No other node answers at ${address}`;
+  await node.line(`unreachable ${seed}: ${reason}`, (line) => {
+    if (line.kind !== "event" || line.event.kind !== "unreachable") return false;
+    return line.event.addr === seed && JSON.stringify(line.event.error).includes(reason);
+  });
 }
 
 const SEEDS = { seeds: ["pods:7000"] };
@@ -35,8 +47,7 @@ Deno.test("three hosts started together with one shared DNS seed form a cluster"
 Deno.test("hosts started one by one with a shared DNS seed form a cluster, and the first reports its wait", async () => {
   const [one, two, three] = await startPods(3);
   await using first = await one!.node("node-1", SEEDS);
-  const alone = await first.event("unreachable", "pods:7000");
-  assert(JSON.stringify(alone).includes("No other node answers at 10.0.0.1:7000"), JSON.stringify(alone));
+  await reportsItself(first, "pods:7000", "10.0.0.1:7000");
   assertEquals(first.lines.some(({ kind }) => kind === "ready"), false);
   await using second = await two!.node("node-2", SEEDS);
   await Promise.all([first.ready(), second.ready()]);
@@ -48,15 +59,18 @@ Deno.test("hosts started one by one with a shared DNS seed form a cluster, and t
 Deno.test("a node joins through a load balancer that first routes it to itself", async () => {
   const [one, two] = await startPods(2);
   await two!.run("ip", "route", "add", "10.96.0.1/32", "dev", "eth0");
-  const ways = "numgen inc mod 2 map { 0 : 10.0.0.2, 1 : 10.0.0.1 }";
   await two!.run("nft", "add table ip nat");
   await two!.run("nft", "add chain ip nat out { type nat hook output priority -100; }");
-  await two!.run("nft", `add rule ip nat out ip daddr 10.96.0.1 tcp dport 7000 dnat to ${ways}`);
+  // The route changes only after the report. A node's periodic reconnect may replace its first connection during the
+  // handshake, so behind a round-robin balancer it could join without ever noticing that it had reached itself.
+  const routeTo = ({ address }: Host): Promise<string> =>
+    two!.run("nft", `insert rule ip nat out ip daddr 10.96.0.1 tcp dport 7000 dnat to ${address}`);
+  await routeTo(two!);
   await using first = await one!.node("node-1");
   await first.ready();
   await using second = await two!.node("node-2", { seeds: ["10.96.0.1:7000"] });
-  const told = await second.event("unreachable", "10.96.0.1:7000");
-  assert(JSON.stringify(told).includes("No other node answers"), JSON.stringify(told));
+  await reportsItself(second, "10.96.0.1:7000");
+  await routeTo(one!);
   await second.ready();
   for (const node of [first, second]) await node.sees(["node-1 up", "node-2 up"]);
 });
