@@ -7,7 +7,7 @@
 
 import type { SourceFile } from "../lint/shape.ts";
 import { readSources, ROOT } from "../lint/source_tree.ts";
-import { HEAVY, partOf, type TestPart } from "./heavy.ts";
+import { HEAVY, partOf, type TestPart } from "./test_lists.ts";
 
 /**
  * The suites, whose test files share an isolate, by folder. The first match counts. In the gate, the other tests
@@ -27,31 +27,6 @@ const SUITES = Object.entries({
   "tests/cluster/": "cluster",
   "tests/sim/": "simulations",
 });
-
-/** The gate runs every example. These have more tests, most of them with processes. */
-const EXAMPLES = [
-  "chat",
-  "cluster_pingpong",
-  "distributed_kv",
-  "import",
-  "observer",
-  "queens",
-  "remote_calculator",
-  "signup",
-  "upload",
-];
-
-/**
- * The gate and plain `deno test` skip these, which take long. `deno task test:slow long` runs them all, and
- * `membership` and `exhaustion` run theirs.
- */
-export const SLOW: readonly string[] = [
-  "tests/sim/membership/",
-  "tests/process/membership/",
-  "tests/security/exhaustion_",
-  "tests/security/names_",
-  ...EXAMPLES.map((name) => `tests/examples/${name}_`),
-];
 
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";

@@ -5,7 +5,8 @@
  * @module
  */
 
-import { SLOW, testSuites } from "../gate/shared_isolates.ts";
+import { testSuites } from "../gate/shared_isolates.ts";
+import { LONG } from "../gate/test_lists.ts";
 import { isThere, readText, ROOT } from "../lint/source_tree.ts";
 
 const FOLDER = "tests/gen/";
@@ -17,7 +18,7 @@ const config: { exclude: string[]; test: { include: string[] } } = JSON.parse(aw
 const texts = new Map<string, string | undefined>();
 for await (const { name } of Deno.readDir(new URL(FOLDER, ROOT))) texts.set(FOLDER + name, undefined);
 // `test.include` names the files that are in no suite.
-for (const [suite, paths] of await testSuites([...config.exclude, ...SLOW, ...config.test.include])) {
+for (const [suite, paths] of await testSuites([...config.exclude, ...LONG, ...config.test.include])) {
   texts.set(`${FOLDER}${suite}.ts`, HEADER + ["tests/support/quiet.ts", ...paths].map(importOf).join(""));
 }
 

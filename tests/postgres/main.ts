@@ -3,7 +3,7 @@
  * one that is started for them. Where there is none for this machine, the last line says `skipped: ...` and why, and
  * nothing has failed.
  *
- * It runs the quick part of the gate, or with `--heavy` the files that `.tools/gate/heavy.ts` lists.
+ * It runs the quick part of the gate, or with `--heavy` the heavy files of `.tools/gate/test_lists.ts`.
  *
  * `--long` runs both, and what the gate has no time for: the examples, replicas, the command line, exports and imports,
  * and servers that are killed, full, read-only or away. Other arguments are for `deno test`.
@@ -15,28 +15,18 @@ import postgres from "postgres";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { modulesOf } from "../../.tools/gate/shared_isolates.ts";
+import { LONG_POSTGRES } from "../../.tools/gate/test_lists.ts";
 
 const isLong = Deno.args.includes("--long");
 const part = Deno.args.includes("--heavy") ? "heavy" : "quick";
 
 const FOLDER = "tests/postgres/";
-const ONLY_LONG = [
-  "faults/",
-  "replicas/",
-  "service/",
-  "command_line_",
-  "deployments_",
-  "examples_",
-  "export_",
-  "import_",
-]
-  .map((start) => FOLDER + start);
 
 /** Runs the tests. Those of the gate share a few isolates, each of which has to load the library and the clients. */
 async function test(url: string): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const directory = stack.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
-  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, 2, { directory, part, excluded: ONLY_LONG });
+  const modules = isLong ? [FOLDER] : await modulesOf(FOLDER, 2, { directory, part, excluded: LONG_POSTGRES });
   const args = ["--parallel", "--quiet", "--no-check", "--allow-all", "--config", `${FOLDER}deno.json`];
   const { code } = await new Deno.Command(Deno.execPath(), {
     args: ["test", ...args, ...Deno.args.filter((arg) => arg !== "--long" && arg !== "--heavy"), ...modules],

@@ -6,7 +6,7 @@ import { SOAKS } from "../../.tools/tasks/soak.ts";
 import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
 import { isThere, readSources } from "../../.tools/lint/source_tree.ts";
-import { HEAVY } from "../../.tools/gate/heavy.ts";
+import { HEAVY, LONG, LONG_POSTGRES, partOf } from "../../.tools/gate/test_lists.ts";
 
 needs("read", "run");
 
@@ -31,4 +31,9 @@ Deno.test("a task lists its subcommands for a missing or unknown one, and forwar
 Deno.test("every entry in the list of heavy tests matches a test file", async () => {
   const files = await readSources("_test.ts");
   assertEquals(HEAVY.filter((start) => !files.some(({ path }) => path.startsWith(start))), []);
+});
+
+Deno.test("every entry in the lists of long tests matches a test file that is not listed as heavy", async () => {
+  const paths = (await readSources("_test.ts")).map(({ path }) => path).filter((path) => partOf(path) !== "heavy");
+  assertEquals([...LONG, ...LONG_POSTGRES].filter((start) => !paths.some((path) => path.startsWith(start))), []);
 });

@@ -1,5 +1,8 @@
 /**
- * Divides the gate's tests between `deno task test` and `deno task test:slow heavy`. CI runs both.
+ * The lists that decide which command runs a test file. Each entry is the start of a path. `deno task test` runs the
+ * files that are in no list, and `tests/README.md` describes all commands.
+ *
+ * The folders that `deno.json` excludes need a configuration of their own, so a separate step or slow suite runs each.
  *
  * @module
  */
@@ -7,9 +10,44 @@
 /** The part of the gate's tests that a command runs. */
 export type TestPart = "quick" | "heavy";
 
+/** The files of `deno task test:slow membership`. */
+export const MEMBERSHIP: readonly string[] = ["tests/sim/membership/", "tests/process/membership/"];
+
+/** The files that the gate and plain `deno test` leave out. `deno task test:slow long` runs them. */
+export const LONG: readonly string[] = [
+  ...MEMBERSHIP,
+
+  // Attacks on memory, which `deno task test:slow exhaustion` also runs.
+  "tests/security/exhaustion_",
+  "tests/security/names_",
+
+  // The gate runs every example. These are further tests, most of them with processes.
+  "tests/examples/chat_",
+  "tests/examples/cluster_pingpong_",
+  "tests/examples/distributed_kv_",
+  "tests/examples/import_",
+  "tests/examples/observer_",
+  "tests/examples/queens_",
+  "tests/examples/remote_calculator_",
+  "tests/examples/signup_",
+  "tests/examples/upload_",
+];
+
+/** The PostgreSQL files that the gate leaves out. `deno task test:slow postgres` runs them. */
+export const LONG_POSTGRES: readonly string[] = [
+  "tests/postgres/faults/",
+  "tests/postgres/replicas/",
+  "tests/postgres/service/",
+  "tests/postgres/command_line_",
+  "tests/postgres/deployments_",
+  "tests/postgres/examples_",
+  "tests/postgres/export_",
+  "tests/postgres/import_",
+];
+
 /**
- * The test files that take seconds, by the start of their paths. A feature's ordinary tests, and one with a real kill,
- * stay out of this list. Suites start in the order of their first entries, so the longest come first.
+ * The gate's files that take seconds. `deno task test:slow heavy` runs them. A feature's ordinary tests, and one with a
+ * real kill, stay out of this list. Suites start in the order of their first entries, so the longest come first.
  */
 export const HEAVY: readonly string[] = [
   // The longest.
@@ -132,7 +170,7 @@ export const HEAVY: readonly string[] = [
   "tests/postgres/workflow_handover_",
 ];
 
-/** The part that a test file belongs to. */
+/** The part that one of the gate's test files belongs to. */
 export function partOf(path: string): TestPart {
   return HEAVY.some((start) => path.startsWith(start)) ? "heavy" : "quick";
 }
