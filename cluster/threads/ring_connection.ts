@@ -60,6 +60,7 @@ export class RingConnection implements FrameConnection {
     this.#incoming = new Ring(rings, isClient ? 0 : rings.byteLength / 2);
     this.#outgoing = new Ring(rings, isClient ? rings.byteLength / 2 : 0);
     this.#onClose = onClose;
+    // A ring between two workers is smaller than the default piece.
     if (this.#outgoing.capacity === MAIN_BUFFER_BYTES) this.pieceBytes = MAIN_BUFFER_BYTES;
   }
 
@@ -72,8 +73,9 @@ export class RingConnection implements FrameConnection {
     ring.free(this.#lent);
     this.#bytesInTurn += Math.max(this.#lent, BYTES_PER_TURN / READS_PER_TURN);
     this.#lent = 0;
-    // A frame whose rest is here is finished first, which saves it a turn of the event loop.
-    if (this.#bytesInTurn >= BYTES_PER_TURN && (missing === 0 || missing > ring.used)) {
+    // Finishing a frame before yielding saves its message a turn of the event loop.
+    const canFinishFrame = missing > 0 && missing <= ring.used;
+    if (this.#bytesInTurn >= BYTES_PER_TURN && !canFinishFrame) {
       this.#bytesInTurn = 0;
       if (systemClock.now() >= this.#catchesUpUntil) await this.#yield();
     }

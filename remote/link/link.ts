@@ -48,7 +48,10 @@ export type Preambles = (node: string, remote: Address) => Preamble;
 export interface FrameConnection extends Connection {
   /** Like `read()`, given that the next `missing` bytes belong to one frame. */
   readRest?(missing: number): Promise<Uint8Array | undefined>;
-  /** Set if it is in memory, and takes more at once than a network. Large frames and lone replies are then cut less. */
+  /**
+   * The size up to which a frame is written and buffered in one piece. Only a connection with a large buffer in shared
+   * memory sets it: on a network, small pieces show that a slow peer is alive, and bound what a hostile one allocates.
+   */
   readonly pieceBytes?: number | undefined;
 }
 

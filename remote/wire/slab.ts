@@ -44,9 +44,9 @@ export class Slab {
 // Handlers can reach the buffer of a received payload, so outgoing payloads have another one.
 const [incoming, outgoing] = [new Slab(), new Slab()];
 
-/** Copies a range of received bytes. */
+/** Copies a range of at most {@linkcode PIECE_BYTES_MAX} received bytes. */
 export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  return end - start > PIECE_BYTES_MAX ? bytes.slice(start, end) : incoming.copy(bytes, start, end - start);
+  return incoming.copy(bytes, start, end - start);
 }
 
 /** The result of a codec's `encode`, if that is not bytes. Only the writers of protobufjs 8 have all these members. */
