@@ -6,6 +6,7 @@
 import { Actor, type Context, LateReply, type Message, SupervisorStrategy } from "../../../mod.ts";
 import { type ThreadContext, type ThreadModule, threadModule, type Threads } from "../../../cluster/threads/mod.ts";
 import { json, type Protocol, protocol } from "../../../remote/mod.ts";
+import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
 import "../../support/dirty_buffers.ts";
 
 /** Indexes into `Orders.flags`: the flag that releases blocked threads, and three event counters. */
@@ -45,6 +46,11 @@ export class Jobs {
   }
   echo(text: string): string {
     return text;
+  }
+  readAfterRelease(): number {
+    const bytes = borrowBytes(5_000).fill(1);
+    releaseBytes(bytes);
+    return bytes[0]!;
   }
   note(text: string): void {
     this.#notes.push(text);

@@ -2,10 +2,11 @@ import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { Link } from "../../../remote/link/link.ts";
 import { WriteQueue } from "../../../remote/link/write_queue.ts";
 import type { Connection } from "../../../remote/transport/transport.ts";
+import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
 import { FrameDecoder } from "../../../remote/wire/frame.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
-import { readFrames } from "../../support/frames.ts";
+import { framesOf, readFrames } from "../../support/frames.ts";
 import "../../support/dirty_buffers.ts";
 
 /** A connection whose writes end when the test says so. */
@@ -175,4 +176,19 @@ Deno.test("in a burst of frames a link yields to actors, pauses when told to, an
   assertEquals(received, 100);
   pause.resolve();
   assertEquals([await ended, received], [undefined, 200]);
+});
+
+Deno.test("the start of a large frame takes a buffer of its full size only on a connection with pieceBytes", () => {
+  const frame = framesOf({ payload: new Uint8Array(100_000) });
+  function takesFullBuffer(pieceBytes: number | undefined): boolean {
+    const decoder = new FrameDecoder(Infinity);
+    const connection = Object.assign(new Held(), { pieceBytes });
+    new Link(connection, decoder, { clock: new ManualClock(), heartbeatMs: 0, silenceMs: 0 });
+    const free = borrowBytes(frame.length);
+    releaseBytes(free);
+    decoder.push(frame.subarray(0, 100));
+    decoder.next();
+    return borrowBytes(frame.length).buffer !== free.buffer;
+  }
+  assertEquals({ ring: takesFullBuffer(2 ** 20), socket: takesFullBuffer(undefined) }, { ring: true, socket: false });
 });
