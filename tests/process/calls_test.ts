@@ -6,8 +6,8 @@ import { runProgram } from "../support/program.ts";
 
 needs("run");
 
-/** A count varies by about 1 % between runs. Raise a ceiling only for a feature that is worth its cost to all. */
-const CEILINGS = { "a workflow of three steps": 6_000, "a durable change": 320, "a queued job": 6_300 };
+/** A count varies by under 0.1 % between runs. Raise a ceiling only for a feature that is worth its cost to all. */
+const CEILINGS = { "a workflow of three steps": 5_850, "a durable change": 290, "a queued job": 6_100 };
 
 Deno.test("a workflow, a durable change and a queued job stay below their budgets of function calls", async () => {
   const { code, stdout, stderr } = await runProgram("--allow-read", "--allow-write", "--allow-sys", "bench/calls.ts");
