@@ -91,9 +91,12 @@ Deno.test("A store in use outlasts a pooler that refuses connections for a momen
   inStore(async ({ client, engine }) => {
     const pool = client as unknown as { connect(callback: (error: Error) => void): void };
     const { connect } = pool;
+    let refusals = 0;
     pool.connect = (callback) => {
+      refusals++;
       pool.connect = connect;
       callback(Object.assign(new Error("no such database: shop"), { code: "08P01", severity: "FATAL" }));
     };
-    assertEquals((await engine.renewLease("a")).nodes, ["a"]);
+    const { nodes } = await engine.renewLease("a");
+    assertEquals({ nodes, refusals }, { nodes: ["a"], refusals: 1 });
   }, { client: pgPool }));

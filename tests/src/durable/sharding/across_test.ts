@@ -162,23 +162,26 @@ Deno.test("a workflow runs on a hosting node, moves when that node closes, and i
 
 Deno.test("children run on other nodes, and each runs once when one of those is killed", async () => {
   await using nodes = new Nodes();
-  const ended = new Set<string>();
+  const ended: string[] = [];
   const open = (entities: Entities) =>
     entities.host(Trips, async (name, { call, sleep, step }) => {
       await sleep(100);
       const parts = name.length === 3 ? [name] : [..."xyz"].map((leg) => call(Trips, name + leg, name + leg));
       const route = (await Promise.all(parts)).join();
-      await step("end", ({ idempotencyKey }) => void ended.add(idempotencyKey));
+      await step("end", ({ idempotencyKey }) => void ended.push(idempotencyKey));
       return route;
     });
   const a = await nodes.start("a", open);
   await nodes.start("b", open);
   await nodes.run(a.at(Trips, "t").start("t"));
   await nodes.clock.advance(210);
+  // A kill may repeat a step that is in flight, so this one comes while the last children still sleep.
+  assertEquals(ended, []);
   nodes.network.kill("b");
   nodes.stop("b");
   await nodes.clock.advance(20_000);
-  assertEquals([await nodes.run(a.at(Trips, "t").result()), ended.size], ["txx,txy,txz,tyx,tyy,tyz,tzx,tzy,tzz", 13]);
+  assertEquals(await nodes.run(a.at(Trips, "t").result()), "txx,txy,txz,tyx,tyy,tyz,tzx,tzy,tzz");
+  assertEquals({ attempts: ended.length, steps: new Set(ended).size }, { attempts: 13, steps: 13 });
 });
 
 Deno.test("a workflow that newer code has begun waits for a node with that code", async () => {
