@@ -1,6 +1,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { getEventListeners } from "node:events";
-import { assert, assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
+import { EventEmitter, getEventListeners, on } from "node:events";
+import { createInterface } from "node:readline";
+import { PassThrough } from "node:stream";
+import { assert, assertEquals, assertLess, assertRejects, assertThrows, fail } from "@std/assert";
 import {
   ActorSystem,
   ask,
@@ -42,6 +44,15 @@ function start(options: object = {}) {
     sleep: (ms: number) => new Promise<void>((resolve) => system.clock.schedule(ms, resolve)),
     [Symbol.asyncDispose]: () => system[Symbol.asyncDispose](),
   };
+}
+
+/** Cancels a stream 10 ms into its first read, and lets a second pass. */
+async function leaveDuringRead(host: ReturnType<typeof start>, open: Open): Promise<void> {
+  const reader = (await host.answer(open)).getReader();
+  const read = reader.read();
+  await host.clock.advance(10);
+  await Promise.all([reader.cancel(), read]);
+  await host.clock.advance(1_000);
 }
 
 function untilAborted(signal: AbortSignal): Promise<never> {
@@ -284,4 +295,70 @@ test("replyStream() names itself in the errors for wrong arguments and for a wro
   await host.run((ctx) => assertThrows(() => replyStream(ctx, [] as never), TypeError, "replyStream(ctx"));
   const stream = await host.answer(() => undefined as never);
   await assertRejects(() => Array.fromAsync(stream), TypeError, "replyStream() must return");
+});
+
+test("a Node.js stream that fails before its first read gives the error to its reader", async () => {
+  await using host = start();
+  const file = new PassThrough();
+  const stream = await host.answer(() => {
+    // The first read must wait for a turn.
+    while (runtimeOf(host.system).scheduler.spend());
+    return file.destroy(new Error("No such file"));
+  });
+  await assertRejects(() => Array.fromAsync(stream), Error, "No such file");
+});
+
+test("a Node.js stream or readline may fail after its reader has left, and the stream is destroyed", async () => {
+  await using host = start();
+  const file = new PassThrough();
+  for (const source of [file, createInterface({ input: new PassThrough() })]) {
+    await leaveDuringRead(host, () => host.sleep(100).then(() => source));
+    assert((source as EventEmitter).emit("error", new Error("Too late")));
+  }
+  assert(file.destroyed);
+});
+
+test("a shared emitter keeps no listener of a reader that has left", async () => {
+  await using host = start();
+  const feed: EventEmitter = new EventEmitter();
+  await leaveDuringRead(host, () => Object.assign(feed, { [Symbol.asyncIterator]: () => on(feed, "item") }));
+  assertEquals(feed.eventNames(), []);
+});
+
+test("return() is repeated after a late chunk only for an iterator that answers like a cursor of postgres 3", async () => {
+  await using host = start();
+  async function countReturns(result: () => unknown, { done = false, key = Symbol.asyncIterator as symbol } = {}) {
+    let count = 0;
+    const iterator = {
+      next: () => host.sleep(100).then(() => ({ done, value: 1 })),
+      return() {
+        count++;
+        return result();
+      },
+    };
+    await leaveDuringRead(host, () => ({ [key]: () => iterator }) as never);
+    return count;
+  }
+  assertEquals({
+    cursor: await countReturns(() => ({ done: true })),
+    finished: await countReturns(() => ({ done: true }), { done: true }),
+    synchronous: await countReturns(() => ({ done: true }), { key: Symbol.iterator }),
+    promise: await countReturns(() => Promise.resolve({ done: true })),
+    withValue: await countReturns(() => ({ done: true, value: undefined })),
+    nothing: await countReturns(() => {}),
+    throwing: await countReturns(() => fail("Cannot close")),
+  }, { cursor: 2, finished: 1, synchronous: 1, promise: 1, withValue: 1, nothing: 1, throwing: 1 });
+});
+
+test("an error event that the abort of a reply stream causes is no uncaught exception", async () => {
+  await using host = start();
+  let input!: PassThrough;
+  const lines = await host.answer(async function* (signal) {
+    input = new PassThrough({ signal });
+    input.write("one\ntwo\n");
+    yield* createInterface({ input });
+  });
+  for await (const _ of lines) break;
+  await host.clock.advance(10);
+  assertEquals({ error: input.errored?.name, failures: host.failures() }, { error: "AbortError", failures: [] });
 });

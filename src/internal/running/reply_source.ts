@@ -14,8 +14,8 @@ import { runSideWork } from "../sending/sender.ts";
 import { onAbort } from "../waiting/abort_listeners.ts";
 import { causeChainOf, isAbortBy } from "../waiting/aborts.ts";
 import { ignore } from "../waiting/ignore.ts";
+import { chunksOf, type ReplyChunks } from "./reply_chunks.ts";
 import type { Resumable } from "./scheduler.ts";
-import { sourceOf, type StreamSource } from "./stream_source.ts";
 
 type SourceState = "idle" | "reading" | "ended";
 
@@ -30,7 +30,7 @@ export class ReplySource<T> implements Resumable {
   readonly #abort: AbortController = new AbortController();
   #state: SourceState = "idle";
   #controller!: ReadableStreamDefaultController<T>;
-  #chunks: StreamSource<T> | undefined;
+  #chunks: ReplyChunks<T> | undefined;
   #work: SideWork | undefined;
   #stopListening: (() => void) | undefined;
 
@@ -74,7 +74,7 @@ export class ReplySource<T> implements Resumable {
 
   async #openChunks(): Promise<void> {
     try {
-      this.#chunks = sourceOfChunks(await this.#open.call(undefined, this.#abort.signal));
+      this.#chunks = chunksOf(await this.#open.call(undefined, this.#abort.signal));
     } catch (error) {
       return this.#fail(error);
     }
@@ -85,8 +85,10 @@ export class ReplySource<T> implements Resumable {
   async #readChunk(): Promise<void> {
     try {
       const { done, value } = await this.#chunks!.read();
-      // An iterator may miss a `return` that comes during `next`, as the cursors of postgres 3 do.
-      if (this.#state === "ended") return void (done || this.#chunks!.cancel().catch(ignore("It was cancelled")));
+      if (this.#state === "ended") {
+        if (!done) await this.#chunks!.cancelAgain?.();
+        return;
+      }
       // A clean end aborts nothing: a child process may have closed its output, and still be finishing.
       this.#enter(done ? "ended" : "idle");
       if (done) this.#controller.close();
@@ -134,23 +136,6 @@ export class ReplySource<T> implements Resumable {
       cell.loop.idle?.touch();
     }
   }
-}
-
-function sourceOfChunks<T>(chunks: unknown): StreamSource<T> {
-  const methods = Object(chunks);
-  // An `error` event without a listener ends the process, and iterators listen only between `next` and `return`.
-  // Streams and the lines of `readline` serve one reader. Other emitters may be shared, and would collect listeners.
-  if (typeof methods.on === "function" && ("pipe" in methods || "input" in methods)) {
-    methods.on("error", ignore("The iterator throws it, if at all"));
-  }
-  if ("getReader" in methods || Symbol.asyncIterator in methods) return sourceOf(methods);
-  if (Symbol.iterator in methods) {
-    const iterator = methods[Symbol.iterator]();
-    // Its `return` must give a promise, or it could be repeated.
-    const wrapped = { next: () => iterator.next(), return: async () => await iterator.return?.() };
-    return sourceOf({ [Symbol.asyncIterator]: () => wrapped });
-  }
-  throw new TypeError("Cannot read a stream: the function of replyStream() must return a stream or an iterable");
 }
 
 let mutedErrors: WeakSet<object> | undefined;

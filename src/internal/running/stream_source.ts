@@ -20,7 +20,6 @@ export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): Stream
   }
   const iterator = (items as AsyncIterable<T>)[Symbol.asyncIterator]();
   let broken: { readonly error: unknown } | undefined;
-  let returned: Partial<PromiseLike<unknown>> | undefined;
   return {
     read: async () => {
       try {
@@ -35,8 +34,7 @@ export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): Stream
       if (broken !== undefined) throw broken.error;
       // The iterator of a Node.js stream would destroy it too, but only once its next chunk has come.
       if (isNodeStream(items)) items.destroy();
-      // A second `return` may release something twice. So only an iterator that gave no promise, as it must, gets one.
-      if (returned?.then === undefined) await (returned = iterator.return?.());
+      await iterator.return?.();
     },
     releaseLock: () => {},
   };
