@@ -10,16 +10,16 @@ interface Joiner {
   wake(): void;
 }
 
-/** An incomplete chunk. */
-interface Join {
-  readonly since: number;
+/** The progress of a chunk whose pieces are being joined. */
+interface IncompleteChunk {
+  readonly startedAt: number;
   bytes: number;
-  /** Its bytes per ms when it last grew, so that a pause does not make it look slow. */
-  pace: number;
+  /** The chunk's average rate when it last grew, so that a wait for the budget does not make it look slow. */
+  bytesPerMs: number;
 }
 
-/** Added to the age of a chunk, whose first pieces may have been queued and are then taken at once. */
-const PACE_MS = 100;
+/** Added to the age of a chunk. Its first pieces may have been queued, and would seem to arrive in no time. */
+const EXTRA_AGE_MS = 100;
 
 /** Counts three amounts, each against the same limit: first credits, shares, and incomplete chunks. */
 export class StreamBudget {
@@ -29,10 +29,10 @@ export class StreamBudget {
   shared = 0;
   readonly #bytesMax: number;
   /** The incomplete chunks, oldest first. */
-  readonly #joiners: Map<Joiner, Join> = new Map();
+  readonly #joiners: Map<Joiner, IncompleteChunk> = new Map();
   readonly #paused: Set<Joiner> = new Set();
   #joinedBytes = 0;
-  /** It keeps its place until its chunk is complete, or any number of chunks could exceed the limit. */
+  /** The third stream that may exceed the limit. A faster one never displaces it, or memory would have no bound. */
   #fastest: Joiner | undefined;
 
   constructor(bytesMax: number) {
@@ -57,17 +57,17 @@ export class StreamBudget {
    * grow: the two oldest, so that each gets its turn, and the fastest, so that slow senders hold up nobody.
    */
   mayJoin(joiner: Joiner): boolean {
-    if (this.#joinedBytes < this.#bytesMax || this.#chosen().includes(joiner)) return true;
+    if (this.#joinedBytes < this.#bytesMax || this.#chooseGrowing().includes(joiner)) return true;
     this.#paused.add(joiner);
     return false;
   }
 
   /** Counts bytes that were added to an incomplete chunk. */
   addJoined(joiner: Joiner, bytes: number, now: number): void {
-    const join = this.#joiners.get(joiner) ?? { since: now, bytes: 0, pace: 0 };
-    this.#joiners.set(joiner, join);
-    join.bytes += bytes;
-    join.pace = join.bytes / (now - join.since + PACE_MS);
+    const chunk = this.#joiners.get(joiner) ?? { startedAt: now, bytes: 0, bytesPerMs: 0 };
+    this.#joiners.set(joiner, chunk);
+    chunk.bytes += bytes;
+    chunk.bytesPerMs = chunk.bytes / (now - chunk.startedAt + EXTRA_AGE_MS);
     this.#joinedBytes += bytes;
   }
 
@@ -75,15 +75,21 @@ export class StreamBudget {
   endJoin(joiner: Joiner): Joiner[] {
     this.#joinedBytes -= this.#joiners.get(joiner)?.bytes ?? 0;
     this.#joiners.delete(joiner);
-    if (joiner === this.#fastest) this.#fastest = undefined;
     this.#paused.delete(joiner);
-    const next = this.#joinedBytes < this.#bytesMax ? [...this.#paused] : this.#chosen();
+    const isBelowLimit = this.#joinedBytes < this.#bytesMax;
+    if (isBelowLimit || joiner === this.#fastest) this.#fastest = undefined;
+    const next = isBelowLimit ? [...this.#paused] : this.#chooseGrowing();
     return next.filter((one) => this.#paused.delete(one));
   }
 
-  #chosen(): Joiner[] {
+  /** Returns the streams whose chunks may grow beyond the limit. */
+  #chooseGrowing(): Joiner[] {
     const oldest = this.#joiners.keys().take(2).toArray();
-    this.#fastest ??= this.#joiners.entries().drop(2).toArray().sort(([, a], [, b]) => b.pace - a.pace)[0]?.[0];
-    return this.#fastest === undefined ? oldest : [...oldest, this.#fastest];
+    if (this.#joiners.size <= 2) return oldest;
+    if (this.#fastest === undefined || oldest.includes(this.#fastest)) {
+      const younger = this.#joiners.entries().drop(2);
+      [this.#fastest] = younger.reduce((best, next) => next[1].bytesPerMs > best[1].bytesPerMs ? next : best);
+    }
+    return [...oldest, this.#fastest];
   }
 }

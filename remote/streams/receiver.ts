@@ -31,7 +31,10 @@ const SHARE_MAX = 16_777_216;
 /** A shorter round trip counts as this long, because each side may be busy for a few milliseconds. */
 const ROUND_TRIP_MIN_MS = 4;
 
-/** How often a slow reader gives credit at least. The reads that it causes keep an actor from its `idleTimeout`. */
+/**
+ * After this long without a grant, a read returns its credit, however little that is. The sender then reads its source,
+ * which keeps the actor behind a slow reader from its `idleTimeout`.
+ */
 const GRANT_EVERY_MS = 1_000;
 
 /** What an ended stream costs besides its pieces, so that the budget also bounds the number of empty ones. */
@@ -67,6 +70,7 @@ export class IncomingStream {
   reserved = 0;
   share = 0;
   timed: TimedGrant | undefined;
+  /** The time of the last grant. */
   grantedAt = 0;
   /** Holds the small values of a burst. */
   slab: Slab | undefined;
@@ -204,7 +208,7 @@ export class StreamReceiver {
     return piece;
   }
 
-  /** Whether the sender has used up its credit, and has heard nothing of its reader for long. */
+  /** Whether the sender has used up its credit, and has had no grant for `GRANT_EVERY_MS`. */
   #isOverdue({ received, limit, grantedAt }: IncomingStream): boolean {
     return received >= limit && this.#options.now() - grantedAt >= GRANT_EVERY_MS;
   }
