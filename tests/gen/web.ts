@@ -13,6 +13,7 @@ await import("../src/web/missed_presence_test.ts");
 await import("../src/web/overload_test.ts");
 await import("../src/web/partition_test.ts");
 await import("../src/web/request_guard_test.ts");
+await import("../src/web/short_polls_test.ts");
 await import("../src/web/sleep_test.ts");
 await import("../src/web/slow_link_test.ts");
 await import("../src/web/status_test.ts");

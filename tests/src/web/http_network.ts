@@ -33,8 +33,9 @@ export class HttpNetwork {
   /** The largest request body. Larger ones get status 413, as from a body parser. */
   bodyBytesMax = 1e9;
   requests = 0;
-  /** The connections that are in use. A request waits while there are six. */
+  /** The connections that are in use. A request waits while there are `connectionsMax`. */
   connections = 0;
+  connectionsMax = 6;
   readonly #waiting: Set<() => void> = new Set();
   readonly #pages: Page[] = [];
   readonly #clock: ManualClock;
@@ -119,7 +120,7 @@ export class HttpNetwork {
 
   #next(): void {
     for (const start of this.#waiting) {
-      if (this.connections === 6) return;
+      if (this.connections === this.connectionsMax) return;
       this.#waiting.delete(start);
       this.connections++;
       start();
