@@ -8,6 +8,7 @@ import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { Program } from "../support/program.ts";
 import type { Check } from "./check.ts";
+import { followThroughLateToken } from "./gateway/late_token.ts";
 import { leaveAndReturn } from "./gateway/leavers.ts";
 import { moderateThroughFaults } from "./gateway/moderators.ts";
 import { typeThroughFaults } from "./gateway/typists.ts";
@@ -73,5 +74,9 @@ export const GATEWAY_CHECKS: readonly Check[] = [
   ...(["socket", "http"] as const).map((transport) => ({
     name: `gateway: a page on ${transport} leaves its room by a link, and reconnects after the Back button`,
     run: async () => console.log(await leaveAndReturn(transport)),
+  })),
+  ...(["socket", "http"] as const).map((transport): Check => ({
+    name: `gateway: a page on ${transport} keeps its stream through a late token`,
+    run: ({ page }) => followThroughLateToken(page, transport),
   })),
 ];

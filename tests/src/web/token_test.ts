@@ -1,7 +1,7 @@
-// A token function that does not answer.
+// A token function that does not answer, or that renews its token late.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { Site } from "./site.ts";
+import { collect, Site, textsOf } from "./site.ts";
 
 const NO_TOKEN = "Cannot get a token: the function has given no answer";
 const SAY = { type: "say", text: "Hi" } as const;
@@ -27,4 +27,66 @@ Deno.test("a call that times out for lack of a token says so", async () => {
     assertEquals(outcome, "not-delivered");
     assertStringIncludes(message, NO_TOKEN);
   }
+});
+
+/** Follows a room until the token "old", or the cookie, expires. `token` gets the time since that expiry. */
+async function followUntilExpiry(site: Site, token: (lateMs: number) => string | Promise<string>) {
+  const expiresAt = site.clock.now() + 60_000;
+  const valid = new Set(["new"]);
+  await site.start("a", { authenticate: (given) => valid.has(given!) ? { id: "ada" } : { id: "ada", expiresAt } });
+  const page = site.page(() => token(site.clock.now() - expiresAt));
+  const room = page.at("room", "r");
+  const items = collect(room.follow());
+  await site.clock.advance(expiresAt - site.clock.now() + 5);
+  assertEquals(page.wires[0]!.code, 4440);
+  return { page, room, items, valid, outcome: () => items.at(-1)?.outcome };
+}
+
+Deno.test("a stream outlasts an async token function that renews almost 2 s late", async () => {
+  await using site = new Site();
+  const { room, items } = await followUntilExpiry(site, (lateMs) => Promise.resolve(lateMs < 1_900 ? "old" : "new"));
+  await site.clock.advance(3_000);
+  await site.run(room.send(SAY));
+  await site.clock.advance(1_000);
+  assertEquals(textsOf(items), ["Hi"]);
+});
+
+Deno.test("a stream is refused 2 s after the expiry if its token stays the same, after only four attempts", async () => {
+  await using site = new Site();
+  const { page, outcome } = await followUntilExpiry(site, () => Promise.resolve("old"));
+  await site.clock.advance(2_010);
+  assertEquals({ outcome: outcome(), attempts: page.wires.length - 1 }, { outcome: "refused", attempts: 4 });
+});
+
+const NOT_LATE: Record<string, (lateMs: number) => string | Promise<string>> = {
+  "is synchronous": () => "old",
+  "leaves the login to a cookie": () => Promise.resolve(undefined as never),
+  "returns another invalid token": (lateMs) => Promise.resolve(lateMs < 0 ? "old" : "other"),
+};
+for (const [name, token] of Object.entries(NOT_LATE)) {
+  Deno.test(`a stream is refused right after the expiry if the token function ${name}`, async () => {
+    await using site = new Site();
+    const { outcome } = await followUntilExpiry(site, token);
+    await site.clock.advance(500);
+    assertEquals(outcome(), "refused");
+  });
+}
+
+Deno.test("a call does not wait for a late token, and the streams end with it", async () => {
+  await using site = new Site();
+  const { room, outcome } = await followUntilExpiry(site, (lateMs) => Promise.resolve(lateMs < 900 ? "old" : "new"));
+  const error = await site.error(room.send(SAY));
+  assertEquals({ call: error.outcome, stream: outcome() }, { call: "refused", stream: "refused" });
+});
+
+Deno.test("a revoked user's stream does not wait for a late token, even just after an expiry", async () => {
+  await using site = new Site();
+  const { valid, outcome } = await followUntilExpiry(site, () => Promise.resolve("old"));
+  valid.add("old");
+  await site.clock.advance(500);
+  assertEquals(outcome(), undefined);
+  valid.clear();
+  site.api.disconnect("ada");
+  await site.clock.advance(500);
+  assertEquals(outcome(), "refused");
 });
