@@ -1,0 +1,245 @@
+// The manual's remedies for the known limits of actors by key, durable actors and workflows, in virtual time.
+
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
+import { ClusterNode } from "../../../cluster/mod.ts";
+import { Simulation } from "../../../cluster/testing/mod.ts";
+import { ActorSystem, ask, MethodActor, SupervisorStrategy } from "../../../mod.ts";
+import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../src/durable/mod.ts";
+import { CrashingService } from "../../src/durable/host/crashing_service.ts";
+import { AuditedStore } from "../../support/audited.ts";
+import { test } from "../../support/pure.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+import { replicaStarter } from "../../support/simulated_replicas.ts";
+
+/** One process at a time, with a store that outlives it. */
+class Service extends Simulation {
+  readonly #store = new AuditedStore({ forgets: false });
+
+  open(): Promise<Entities> {
+    return this.start("app", (process) => {
+      const system = new ActorSystem({ clock: process.clock, onUnobservedFailure() {} });
+      return Entities.open(system, { store: process.reach(this.#store) });
+    });
+  }
+
+  /** Kills the process from within, and never returns. */
+  die(): Promise<never> {
+    if (this.running.length > 0) this.crash("app");
+    return new Promise(() => {});
+  }
+}
+
+const work = ({ system }: Entities, ms: number) => new Promise<void>((resolve) => system.clock.schedule(ms, resolve));
+
+test("an actor by key that saves in its handler and stops only when idle loses nothing at a quick return", async () => {
+  const sim = new Service();
+  const entities = await sim.open();
+  let saved = 0;
+  class Room extends MethodActor {
+    #visits = saved;
+    join(): number {
+      return ++this.#visits;
+    }
+    async leave(): Promise<void> {
+      await work(entities, 200);
+      saved = this.#visits;
+    }
+  }
+  const Rooms = entity<Room>("room");
+  entities.hostInMemory(Rooms, () => new Room(), { idleTimeout: 100 });
+  const room = ask(entities.at(Rooms, "lobby"));
+  const leaves: Promise<void>[] = [];
+  for (const awayMs of [50, 250, 300, 1_000]) {
+    await sim.run(room.join());
+    leaves.push(room.leave());
+    await sim.advance(awayMs);
+  }
+  await Promise.all(leaves);
+  assertEquals(saved, 4);
+});
+
+test("with a restart strategy, a failed actor by key finishes stopped() before its successor starts", async () => {
+  const sim = new Service();
+  const entities = await sim.open();
+  const hooks: string[] = [];
+  class Device extends MethodActor {
+    override started(): void {
+      hooks.push("started");
+    }
+    report({ text }: { text: string }): number {
+      return JSON.parse(text);
+    }
+    override async stopped(): Promise<void> {
+      await work(entities, 30);
+      hooks.push("stopped");
+    }
+  }
+  const Devices = entity<Device>("device");
+  entities.hostInMemory(Devices, () => new Device(), { strategy: SupervisorStrategy.restart(3, 10_000) });
+  const device = ask(entities.at(Devices, "a"));
+  await sim.run(Promise.allSettled([device.report({ text: "{" })]));
+  const reading = await sim.run(device.report({ text: "21" }));
+  assertEquals({ reading, hooks }, { reading: 21, hooks: ["started", "stopped", "started"] });
+});
+
+test("a workflow's output arrives whole although its replica closes meanwhile", async () => {
+  const sim = new Simulation();
+  const start = replicaStarter(sim);
+  const Answers = workflow<void, void>("answer");
+  const host = (entities: Entities) =>
+    entities.host(Answers, (_, { step }) =>
+      step("answer", async ({ output }) => {
+        const writer = output.getWriter();
+        for (const token of [1, 2, 3]) await work(entities, 500).then(() => writer.write(token));
+      }));
+  const next = await start("a");
+  const old = await start("b");
+  host(old);
+  const answer = next.at(Answers, "17");
+  await sim.run(answer.start());
+  const reading = Array.fromAsync(answer.output());
+  host(next);
+  await sim.advance(700);
+  await sim.run(old.close({ timeout: 30_000 }));
+  assertEquals((await sim.run(reading)).flatMap((item) => item.type === "wrote" ? item.chunks : []), [1, 2, 3]);
+});
+
+test("short jobs keep their rate beside urgent ones in another kind, or with spare slots and maxSteps", async () => {
+  const Mails = workflow<number, void>("mail");
+  const Resets = workflow<number, void>("reset");
+  async function backlogMs(concurrency: number, urgentKind?: typeof Mails): Promise<number> {
+    const sim = new Service({ seed: 1, delayMs: [3, 3] });
+    const entities = await sim.open();
+    let sent = 0;
+    for (const kind of [Mails, Resets]) {
+      entities.host(kind, (priority, { step }) =>
+        step("send", async () => {
+          await work(entities, 1);
+          if (priority === 0) sent++;
+        }), { maxSteps: 2, queue: { concurrency, priority: (priority) => priority } });
+    }
+    await sim.run(Promise.all(Array.from({ length: 60 }, (_, n) => entities.at(Mails, `${n}`).start(0))));
+    const since = sim.now;
+    for (let tick = 0; sent < 60; tick++) {
+      if (urgentKind !== undefined && tick % 10 === 5) entities.at(urgentKind, `urgent ${tick}`).start(-1);
+      await sim.advance(10);
+    }
+    return sim.now - since;
+  }
+  const boundMs = 1.2 * await backlogMs(2);
+  assertLess(boundMs, await backlogMs(2, Mails));
+  assertLess(await backlogMs(2, Resets), boundMs);
+  assertLess(await backlogMs(4, Mails), boundMs);
+});
+
+for (const place of ["a sleep that races a step", "a step's last failure"]) {
+  test(`terminate() directly after host() ends a workflow that kills its process after ${place}`, async () => {
+    using _log = recordLog();
+    const sim = new Service();
+    const Imports = workflow<void, void>("import");
+    async function open() {
+      const entities = await sim.open();
+      entities.host(Imports, async (_, { step, sleep }) => {
+        if (place.includes("sleep")) await Promise.race([step("fetch", () => work(entities, 20_000)), sleep(100)]);
+        else {await Promise.allSettled([step("fetch", () =>
+            work(entities, 100).then(() => JSON.parse("{")), { tries: 1 })]);}
+        await sim.die();
+      });
+      return { culprit: entities.at(Imports, "bad") };
+    }
+    for (let deaths = 0; deaths < 6; deaths++) {
+      const { culprit } = await open();
+      if (deaths === 0) await sim.run(culprit.start());
+      await sim.until(() => sim.running.length === 0, 60_000);
+      await sim.advance(1_000);
+    }
+    await sim.run((await open()).culprit.terminate("It kills its process"));
+    await sim.advance(60_000);
+    assertEquals(sim.running, ["app"]);
+  });
+}
+
+test("the report of a tell whose receiver's process has died says how to drop the tell", async () => {
+  using log = recordLog();
+  const sim = new Service();
+  const store = new AuditedStore({ shards: 2 });
+  class Files extends DurableMethodActor<object> {
+    upload(_: object, ctx: DurableContextOf<Files>): void {
+      ctx.tell(Previews, "bad", { type: "render" });
+    }
+    async render(): Promise<void> {
+      await sim.die();
+    }
+  }
+  const Inboxes = entity<Files>("inbox");
+  const Previews = entity<Files>("preview");
+  const start = (host: string, kind: typeof Inboxes) =>
+    sim.start(host, async (process) => {
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join(["web:7000"]);
+      const entities = await Entities.open(new ActorSystem(process), { store: process.reach(store), node });
+      entities.host(kind, () => new Files({}));
+      return entities;
+    });
+  const web = await start("web", Inboxes);
+  await start("app", Previews);
+  await sim.run(ask(web.at(Inboxes, "ada")).upload());
+  const report = () => log.records.find(({ code }) => code === "entities.delivery-failed");
+  await sim.until(() => report() !== undefined, 120_000);
+  assertStringIncludes(report()!.message, "find the tell with troubles() in this process, and drop() it");
+});
+
+test("a short-lived process that awaits close() finishes an overdue timer that would outlast it", async () => {
+  using sim = new CrashingService();
+  sim.renderMs = 1_000;
+  await sim.restart();
+  await sim.run(sim.upload("timer", "good"));
+  await sim.kill(1, 300);
+  assertEquals(sim.rendered, []);
+  await sim.run(sim.entities.close());
+  assertEquals(sim.rendered, ["good"]);
+});
+
+test("a tell stays ahead of a later timer behind postponed tells that carry only references", async () => {
+  using _log = recordLog();
+  const sim = new Service();
+  let isFixed = false;
+  class Shop extends DurableMethodActor<{ seen: string[] }> {
+    open(_: object, ctx: DurableContextOf<Shop>): void {
+      ctx.runLater(60_000, { type: "note", text: "expired" });
+    }
+    checkOut(_: object, ctx: DurableContextOf<Shop>): void {
+      for (let n = 0; n < 20; n++) ctx.tell(Orders, `preview ${n}`, { type: "note", text: `uploads/${n}` });
+      ctx.tell(Orders, "17", { type: "note", text: "paid" });
+    }
+    async note({ text }: { text: string }): Promise<void> {
+      if (!isFixed) await sim.die();
+      this.state.seen.push(text);
+    }
+    seen(): string[] {
+      return this.state.seen;
+    }
+  }
+  const Fronts = entity<Shop>("front");
+  const Orders = entity<Shop>("order");
+  async function open(kind: typeof Orders): Promise<Entities> {
+    const entities = await sim.open();
+    entities.host(kind, () => new Shop({ seen: [] }));
+    return entities;
+  }
+  await sim.run(ask((await open(Orders)).at(Orders, "17")).open());
+  sim.crash("app");
+  await sim.run(ask((await open(Fronts)).at(Fronts, "shop")).checkOut());
+  sim.crash("app");
+  await sim.advance(120_000);
+  for (let deaths = 0; deaths < 3; deaths++) {
+    await open(Orders);
+    await sim.until(() => sim.running.length === 0, 60_000);
+    await sim.advance(1_000);
+  }
+  isFixed = true;
+  const entities = await open(Orders);
+  await sim.until(() => !entities.troubles().next().done, 1_000);
+  await sim.advance(60_000);
+  assertEquals(await sim.run(ask(entities.at(Orders, "17")).seen()), ["paid", "expired"]);
+});
