@@ -5,7 +5,7 @@
  * ```sh
  * deno task test:slow releases                       # all scenarios
  * deno task test:slow releases failing/ /kill        # those whose names match one of these regular expressions
- * deno task test:slow releases --against=81aa9b73    # only one of the releases
+ * deno task test:slow releases --against=9cbbe2f5    # only one of the releases
  * deno task test:slow releases --seed=2 --cache=DIR  # DIR keeps the outcomes of the earlier releases for the next run
  * ```
  *
@@ -14,22 +14,23 @@
 
 import { checkOut } from "../support/check_out.ts";
 import { toLines } from "../support/to_lines.ts";
+import { CRASH_LOOPS } from "./crash_loops.ts";
 import type { Outcome } from "./outcome.ts";
 import { SCENARIOS } from "./scenarios.ts";
-import { lossesOf, RELEASES, TOLERANCES, type TradeOff } from "./verdict.ts";
+import { combineSeeds, FIGURES, lossesOf, RELEASES, type Row, type TradeOff } from "./verdict.ts";
 
 const PROGRAM = "tests/releases/simulate.ts";
-const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/outcome.ts"];
-const FIGURES = Object.keys(TOLERANCES) as (keyof Outcome)[];
+const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/crash_loops.ts", "tests/releases/outcome.ts"];
+const NAMES = [...SCENARIOS, ...Object.keys(CRASH_LOOPS)];
 
-/** One run can exceed a tolerance by chance, so such a scenario is judged by its mean over this many seeds. */
+/** One run can exceed a tolerance by chance, so such a scenario is judged by this many seeds. */
 const SEEDS_IF_WORSE = 8;
 
 const option = (name: string) => Deno.args.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
 const firstSeed = Number(option("seed") ?? 1);
 const cache = option("cache");
 const patterns = Deno.args.filter((arg) => !/^--(seed|cache|against)=/.test(arg));
-const chosen = SCENARIOS.filter((name) => new RegExp(patterns.join("|")).test(name));
+const chosen = NAMES.filter((name) => new RegExp(patterns.join("|")).test(name));
 const releases = RELEASES.filter((commit) => commit === (option("against") ?? commit));
 const columnWidth = Math.max(15, 5 * (releases.length + 1) + 1);
 
@@ -68,9 +69,6 @@ async function outcomesOn(commit: string, scenarios: readonly string[], seed: nu
   return scenarios.map((name) => known[name]!);
 }
 
-/** The outcome of a scenario on this checkout, and then on each release. */
-type Row = [Outcome, ...Outcome[]];
-
 async function compare(scenarios: readonly string[], seed: number): Promise<Map<string, Row>> {
   const columns = await Promise.all([
     simulate(Deno.cwd(), scenarios, seed),
@@ -83,17 +81,6 @@ function isWorse(name: string, [own, ...others]: Row): boolean {
   return lossesOf(name, own, others, releases).some(({ accepted }) => accepted === undefined);
 }
 
-function meanOf(rows: readonly Row[]): Row {
-  return rows[0]!.map((first, column) => {
-    const mean = { ...first };
-    for (const figure of FIGURES) {
-      const sum = rows.reduce((sum, row) => sum + row[column]![figure], 0);
-      mean[figure] = Math.round(10 * sum / rows.length) / 10;
-    }
-    return mean;
-  }) as Row;
-}
-
 function printRow(name: string, cells: readonly string[]): void {
   const width = Math.max(...chosen.map(({ length }) => length));
   console.log([name.padEnd(width), ...cells.map((cell) => cell.padEnd(columnWidth))].join(" ").trimEnd());
@@ -104,7 +91,7 @@ if (releases.length === 0) {
   Deno.exit(2);
 }
 if (chosen.length === 0) {
-  console.error(`No scenario matches. These exist:\n${SCENARIOS.join("\n")}`);
+  console.error(`No scenario matches. These exist:\n${NAMES.join("\n")}`);
   Deno.exit(2);
 }
 console.log(`${chosen.length} scenarios with seed ${firstSeed}. A cell has: this checkout / ${releases.join(" / ")}.`);
@@ -112,10 +99,10 @@ console.log("Times are in seconds. ! is clearly worse than on a release, and ~ i
 const rows = await compare(chosen, firstSeed);
 const doubtful = chosen.filter((name) => isWorse(name, rows.get(name)!));
 if (doubtful.length > 0) {
-  console.log(`These are worse with that seed, and show the mean of ${SEEDS_IF_WORSE} seeds: ${doubtful.join(", ")}\n`);
+  console.log(`These are worse with that seed, and are judged by ${SEEDS_IF_WORSE} seeds: ${doubtful.join(", ")}\n`);
   const runs = [rows];
   while (runs.length < SEEDS_IF_WORSE) runs.push(await compare(doubtful, firstSeed + runs.length));
-  for (const name of doubtful) rows.set(name, meanOf(runs.map((run) => run.get(name)!)));
+  for (const name of doubtful) rows.set(name, combineSeeds(name, runs.map((run) => run.get(name)!), releases));
 }
 
 const tradeOffs = new Set<TradeOff>();

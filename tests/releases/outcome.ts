@@ -43,14 +43,30 @@ export interface Outcome {
   readonly downgradedJobs: number;
   /** The calls to the store in one idle minute, without heartbeats. It is 0 unless the workload has `endsIdle`. */
   readonly idleReads: number;
+  /** The steps that have begun after their workflow's timeout. */
+  readonly lateSteps: number;
 }
+
+/** The figures of a scenario that does not measure them. */
+export const UNMEASURED: Outcome = {
+  newWait: 0,
+  begunWait: 0,
+  finish: 0,
+  failedCalls: 0,
+  lostJobs: 0,
+  repeatedSteps: 0,
+  movedJobs: 0,
+  downgradedJobs: 0,
+  idleReads: 0,
+  lateSteps: 0,
+};
 
 /** The figures of the jobs of a scenario that was ended at `endedAt`. */
 export function outcomeOf(
   jobs: readonly JobRecord[],
   failedCalls: number,
   endedAt: number,
-): Omit<Outcome, "idleReads"> {
+): Omit<Outcome, "idleReads" | "lateSteps"> {
   const arrived = jobs.filter(({ isBackground }) => !isBackground);
   const ends = arrived.map(({ attempts }) => attempts.at(-1)?.endedAt ?? endedAt);
   const laterWaits = jobs.flatMap(({ attempts }) => laterWaitsOf(attempts));

@@ -10,7 +10,8 @@ import { Simulation } from "../../cluster/testing/mod.ts";
 import { ActorSystem, type Clock, type Message, Rejection, setLogger } from "../../mod.ts";
 import { Entities, MemoryStore, type Store, type StrictContext, workflow } from "../../src/durable/mod.ts";
 import { interceptedStore } from "../../src/testing/intercepted_store.ts";
-import { type Attempt, type JobRecord, type Outcome, outcomeOf } from "./outcome.ts";
+import { CRASH_LOOPS } from "./crash_loops.ts";
+import { type Attempt, type JobRecord, type Outcome, outcomeOf, UNMEASURED } from "./outcome.ts";
 import {
   ARRIVALS,
   DAYS_MS,
@@ -99,7 +100,7 @@ class Fleet implements Operator {
     const outcome = outcomeOf([...this.#jobs.values()], this.#failedCalls, this.#sim.now);
     const idleReads = endsIdle ? await this.#countIdleReads() : 0;
     for (const host of this.#sim.running) this.#sim.crash(host);
-    return { ...outcome, idleReads };
+    return { ...UNMEASURED, ...outcome, idleReads };
   }
 
   wait(ms: number): Promise<void> {
@@ -237,9 +238,11 @@ class Fleet implements Operator {
   }
 }
 
+function run(scenario: string, seed: number): Promise<Outcome> {
+  const [workload, queue, event] = scenario.split("/") as [string, string, string];
+  return CRASH_LOOPS[scenario]?.(seed) ?? new Fleet(seed, WORKLOADS[workload]!, queue === "queue").run(event);
+}
+
 setLogger(() => {});
 const [seed, ...scenarios] = Deno.args;
-for (const scenario of scenarios) {
-  const [workload, queue, event] = scenario.split("/") as [string, string, string];
-  console.log(JSON.stringify(await new Fleet(Number(seed), WORKLOADS[workload]!, queue === "queue").run(event)));
-}
+for (const scenario of scenarios) console.log(JSON.stringify(await run(scenario, Number(seed))));
