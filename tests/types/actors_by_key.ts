@@ -4,7 +4,17 @@
  */
 
 import type { ReadableStream as NodeStream } from "node:stream/web";
-import { type AddrOf, ask, type Message, type MessagesOf, MethodActor, tell } from "../../mod.ts";
+import {
+  type AddrOf,
+  type AnyMessage,
+  ask,
+  type Handlers,
+  type Message,
+  type MessagesOf,
+  MethodActor,
+  type Spawnable,
+  tell,
+} from "../../mod.ts";
 import {
   DurableMethodActor,
   type Entities,
@@ -89,3 +99,8 @@ declare class Till extends DurableMethodActor<object> {
 export async function uncheckedKinds(entities: Entities): Promise<void> {
   await ask(entities.at(entity<Till>("till" as never), "1")).pay({ money: { plus: () => 1 } });
 }
+
+/** A test double need not know of the messages that only an actor's own address takes. */
+export const double: Pick<Entities, "hostInMemory"> = {
+  hostInMemory<M extends AnyMessage>(_kind: Entity<M>, _make: (key: string) => Spawnable<M> & Handlers<M>): void {},
+};

@@ -1,0 +1,89 @@
+// A message for a key whose in-memory actor is stopping. In virtual time.
+
+import { assertEquals } from "@std/assert";
+import { type ContextOf, MethodActor } from "../../../../mod.ts";
+import { Entities, entity } from "../../../../src/durable/mod.ts";
+import { VirtualSystem } from "../../../support/virtual.ts";
+
+const IDLE_MS = 5_000;
+
+/** Hosts a meter that loads its count in `started`, and takes `saveMs` to save it in `stopped`. */
+async function meterOn(system: VirtualSystem, entities: Entities, saveMs: number) {
+  const counts: number[] = [];
+  let stored = 0;
+  class Meter extends MethodActor {
+    #count = 0;
+    override started(): void {
+      this.#count = stored;
+    }
+    tick(): void {
+      counts.push(++this.#count);
+    }
+    quit(_: unknown, ctx: ContextOf<Meter>): void {
+      ctx.stop();
+    }
+    drain(_: unknown, ctx: ContextOf<Meter>): void {
+      system.stop(ctx.address, { drain: true });
+    }
+    fail(): void {
+      throw new Error("The sensor is broken");
+    }
+    override async stopped(): Promise<void> {
+      await new Promise<void>((resolve) => system.clock.schedule(saveMs, resolve));
+      stored = this.#count;
+    }
+  }
+  const Meters = entity<Meter>("meter");
+  entities.hostInMemory(Meters, () => new Meter(), { idleTimeout: IDLE_MS });
+  const meter = entities.at(Meters, "kitchen");
+  await meter.send({ type: "tick" });
+  return { meter, counts };
+}
+
+/** Runs a test with a meter that has counted once. */
+function test(
+  name: string,
+  saveMs: number,
+  act: (scene: Awaited<ReturnType<typeof meterOn>> & { system: VirtualSystem; entities: Entities }) => Promise<void>,
+): void {
+  Deno.test(name, async () => {
+    await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
+    await using entities = await Entities.open(system);
+    await act({ ...await meterOn(system, entities, saveMs), system, entities });
+    await system.clock.advance(4 * IDLE_MS);
+  });
+}
+
+test("a key's next actor starts as soon as its idle one has saved", 100, async ({ meter, counts, system }) => {
+  await system.clock.advance(IDLE_MS + 50);
+  meter.trySend({ type: "tick" });
+  meter.trySend({ type: "tick" });
+  await system.clock.advance(60);
+  assertEquals(counts, [1, 2, 3]);
+});
+
+test("a key's next actor waits at most a second for its idle one", 3_000, async ({ meter, counts, system }) => {
+  await system.clock.advance(IDLE_MS + 50);
+  meter.trySend({ type: "tick" });
+  await system.clock.advance(990);
+  assertEquals(counts, [1]);
+  await system.clock.advance(20);
+  assertEquals(counts, [1, 1]);
+});
+
+test("close() handles a message that waits for an idle actor", 100, async ({ meter, counts, system, entities }) => {
+  await system.clock.advance(IDLE_MS + 50);
+  meter.trySend({ type: "tick" });
+  await Promise.all([entities.close(), system.clock.advance(1_000)]);
+  assertEquals(counts, [1, 2]);
+});
+
+for (const [type, how] of [["quit", "ctx.stop()"], ["drain", "a drain"], ["fail", "a failure"]] as const) {
+  test(`a key's next actor starts immediately after ${how}`, 100, async ({ meter, counts, system }) => {
+    meter.trySend({ type });
+    await system.clock.advance(10);
+    meter.trySend({ type: "tick" });
+    await system.clock.settle();
+    assertEquals(counts, [1, 1]);
+  });
+}
