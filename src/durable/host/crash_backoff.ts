@@ -56,7 +56,9 @@ type Deliver = (write?: AwaitedWrite) => Promise<unknown>;
 export class CrashBackoff {
   readonly #options: CrashBackoffOptions;
   /** The actors with suspects, by stream. Each actor is postponed once at most. */
-  readonly #waits: Map<string, ActorWait | "admitted" | "finished"> = new Map();
+  readonly #waits: Map<string, ActorWait | "admitted"> = new Map();
+  /** The waits whose actor has yet to finish a suspect. The shared wait stays here, because its actors are unknown. */
+  readonly #unfinished: Set<string> = new Set();
   /** The leftovers that are no longer counted: they have failed without a crash, or are no longer stored. */
   readonly #harmless: WeakSet<MessageRow> = new WeakSet();
   #leftoversInFlight = 0;
@@ -84,7 +86,7 @@ export class CrashBackoff {
   /** Ends the wait for a timer that its actor has meanwhile run, cancelled or replaced, so it is no longer listed. */
   timersChanged(stream: string, timers: ReadonlyMap<string, unknown>): void {
     const wait = this.#waits.get(stream);
-    if (typeof wait !== "object") return;
+    if (wait === undefined || wait === "admitted") return;
     if (!("name" in wait.row && timers.has(wait.row.name))) return;
     this.#harmless.add(wait.row);
     wait.postponement.end();
@@ -93,24 +95,27 @@ export class CrashBackoff {
   /** Records that the shard has not crashed, and cancels the timers of all waits. */
   close(): void {
     this.#options.note.retract();
-    for (const wait of this.#waits.values()) if (typeof wait === "object") wait.postponement.end();
+    for (const wait of this.#waits.values()) if (wait !== "admitted") wait.postponement.end();
   }
 
   async #runLeftover({ stream, row, crashes }: CrashSuspect, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
-    const isFirstSuspect = crashes >= SUSPECT_CRASHES && !this.#hasSuspectRun;
+    const isSuspect = crashes >= SUSPECT_CRASHES;
+    const isFirstSuspect = isSuspect && !this.#hasSuspectRun;
     this.#hasSuspectRun ||= isFirstSuspect;
-    // A crash while all suspects are postponed is not their doing, so it does not lengthen their next wait.
+    // Suspects cannot cause a crash while all are postponed, so such a crash does not lengthen their waits.
     if (this.#leftoversInFlight === 0 || isFirstSuspect) note.record(this.#hasSuspectRun ? Infinity : SUSPECT_CRASHES);
     this.#leftoversInFlight++;
     try {
       const reply = await deliver(note);
       // A process that gets further than the last one is in no crash loop, however it ends.
       if (crashes > 0 && reply !== SEND_AGAIN) note.retract();
-      if (crashes >= SUSPECT_CRASHES && reply !== SEND_AGAIN) this.#acquit(stream);
+      if (isSuspect && reply !== SEND_AGAIN) this.#acquit(stream);
       return reply;
     } catch (error) {
       this.#harmless.add(row);
+      // A message that always fails must not preserve the note. Nor may it clear the note, as it would in each process.
+      if (isSuspect) this.#unfinished.delete(stream);
       throw error;
     } finally {
       this.#leftoversInFlight--;
@@ -123,15 +128,15 @@ export class CrashBackoff {
    * backlog lasts. That all are running is not enough, because a culprit may take a while to kill.
    */
   #acquit(stream: string): void {
-    if (this.#waits.has(stream)) this.#waits.set(stream, "finished");
-    if (this.#waits.values().every((wait) => wait === "finished")) this.#options.note.clear();
+    this.#unfinished.delete(stream);
+    if (this.#unfinished.size === 0) this.#options.note.clear();
   }
 
   /** Throws the postponement of a suspect's actor, unless that is over. */
   #admit(suspect: CrashSuspect): void {
     const name = this.#waits.size < WAITS_MAX || this.#waits.has(suspect.stream) ? suspect.stream : FURTHER_ACTORS;
     const wait = this.#waits.get(name) ?? this.#postpone(name, suspect);
-    if (typeof wait !== "object") return;
+    if (wait === "admitted") return;
     if (!wait.postponement.isOver) throw wait.postponement;
     this.#waits.set(name, "admitted");
     this.#options.log.running(suspect);
@@ -148,6 +153,7 @@ export class CrashBackoff {
     const reason = `${POSTPONED}, because it has outlasted ${crashes} crashes and may cause them`;
     const wait = { postponement: new Postponement(reason, clock, waitMs), row };
     this.#waits.set(name, wait);
+    this.#unfinished.add(name);
     return wait;
   }
 }

@@ -27,6 +27,8 @@ interface StoredCrashes {
   readonly at: number;
 }
 
+const NO_CRASHES: StoredCrashes = { opened: [], at: 0 };
+
 type NoteHost = Pick<EntityHost, "store" | "gate" | "now">;
 
 /** A shard's record of crashes. A process cannot record its death, so it records a crash ahead, and retracts it. */
@@ -36,7 +38,7 @@ export class CrashNote implements AwaitedWrite {
   /** When this process opened the shard. */
   readonly openedAt: number;
   readonly #host: NoteHost;
-  #earlier: StoredCrashes = { opened: [], at: 0 };
+  #earlier: StoredCrashes = NO_CRASHES;
   #reading: Promise<void> | undefined;
   #commit: Promise<void> | undefined;
   #isRecorded = false;
@@ -71,9 +73,11 @@ export class CrashNote implements AwaitedWrite {
     return this.#earlier.opened.filter((openedAt) => time < openedAt).length;
   }
 
-  /** Counts this process as crashed, for the messages that have outlasted fewer than `most` crashes. */
-  record(most: number): void {
-    const earlier = this.#earlier.opened.filter((_, at, { length }) => at !== length - most);
+  /** Counts this process as crashed, for the messages that have outlasted fewer than `countMax` crashes. */
+  record(countMax: number): void {
+    // All other messages have outlasted the crash at this index, so replacing it leaves their counts unchanged.
+    const replaced = this.#earlier.opened.length - countMax;
+    const earlier = this.#earlier.opened.filter((_, index) => index !== replaced);
     const opened = [...earlier, this.openedAt].slice(-CRASHES_MAX);
     const commit = this.#write({ opened, at: Math.floor(this.#host.now()) }).then(() => {
       if (this.#commit === commit) this.#commit = undefined;
@@ -90,7 +94,9 @@ export class CrashNote implements AwaitedWrite {
 
   /** Forgets the earlier crashes. */
   clear(): void {
-    if (this.#earlier.opened.length > 0) this.#write(this.#earlier = { opened: [], at: 0 });
+    if (this.#earlier === NO_CRASHES) return;
+    this.#earlier = NO_CRASHES;
+    this.#write(NO_CRASHES);
   }
 
   async #read(): Promise<void> {

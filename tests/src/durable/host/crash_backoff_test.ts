@@ -5,16 +5,7 @@ import { observer } from "../../../../cluster/observer/mod.ts";
 import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
 import { client, TOKEN } from "../../../cluster/observer/client.ts";
 import { upTo } from "../workers.ts";
-import { CrashingService, HOUR_MS, Imports, type Place, Previews } from "./crashing_service.ts";
-
-/** A running service that has stored these files for rendering, which takes an actor a second. */
-async function serviceWith(place: Place, files: readonly string[], to?: string): Promise<CrashingService> {
-  const sim = new CrashingService();
-  sim.renderMs = 1_000;
-  await sim.restart();
-  await sim.run(Promise.all(files.map((file) => sim.upload(place, file, to))));
-  return sim;
-}
+import { CrashingService, HOUR_MS, Imports, type Place, Previews, serviceWith } from "./crashing_service.ts";
 
 /** A service in which the file "bad" has killed so many processes that it now waits for minutes. */
 async function postponing(place: Place): Promise<CrashingService> {
@@ -38,12 +29,7 @@ function read(sim: CrashingService, key: string): Promise<string[]> {
 /** Collects the notes that processes write from now on. */
 function recordNotes(sim: CrashingService): string[] {
   const notes: string[] = [];
-  sim.interceptor = {
-    commit(commit, { actors }) {
-      for (const { answer } of actors.get("cinema.shard/")?.answered.values() ?? []) notes.push(answer);
-      return commit();
-    },
-  };
+  sim.recordNotes((note) => notes.push(note));
   return notes;
 }
 
@@ -275,9 +261,8 @@ Deno.test("the observer lists a workflow's postponed sleep without running its c
   assertEquals({ total, running: sim.running }, { total: 1, running: ["a"] });
 });
 
-/** A replica with four shards that was killed `count` times while it rendered twenty files. */
-async function killedReplica(count: number): Promise<{ sim: CrashingService; notes: Map<string, number> }> {
-  const sim = new CrashingService({ replicas: 1 });
+/** Kills a replica `count` times while its four shards render files. Returns the lifetime of each shard's note. */
+async function killWhileRendering(sim: CrashingService, count: number): Promise<Map<string, number>> {
   const notes = new Map<string, number>();
   sim.renderMs = 20_000;
   sim.downtimeMs = 2 * LEASE_MS;
@@ -292,17 +277,18 @@ async function killedReplica(count: number): Promise<{ sim: CrashingService; not
   await sim.restart();
   await sim.run(Promise.all(upTo(20).map((n) => sim.upload("timer", `${n}`))));
   await sim.kill(count, 10_000);
-  return { sim, notes };
+  return notes;
 }
 
 // The shards of a MemoryStore share no rows, but those of PostgreSQL would overwrite each other's note.
 Deno.test("each shard of a shared store has a note of its own, which expires after a day", async () => {
-  const { sim, notes } = await killedReplica(1);
-  using _sim = sim;
+  using sim = new CrashingService({ replicas: 1 });
+  const notes = await killWhileRendering(sim, 1);
   assertEquals([...notes.values()].map((ms) => Math.round(ms / HOUR_MS)), [24, 24, 24, 24]);
 });
 
 Deno.test("the suspects of all shards share the six lines of the log", async () => {
-  using sim = (await killedReplica(4)).sim;
+  using sim = new CrashingService({ replicas: 1 });
+  await killWhileRendering(sim, 4);
   assertEquals(sim.takeLog().length, 6);
 });

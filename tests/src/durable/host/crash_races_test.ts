@@ -6,7 +6,7 @@ import { ActorSystem } from "../../../../mod.ts";
 import { SEND_AGAIN } from "../../../../src/durable/actor/messages/delivery.ts";
 import { CrashBackoff } from "../../../../src/durable/host/crash_backoff.ts";
 import { CrashNote } from "../../../../src/durable/host/crash_note.ts";
-import { Postponement } from "../../../../src/durable/host/delivery_retries.ts";
+import { DeliveryRetries, Postponement } from "../../../../src/durable/host/delivery_retries.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { SuspectLog } from "../../../../src/durable/host/suspect_log.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
@@ -117,4 +117,27 @@ test("a workflow that has timed out during a downtime retries no step while the 
   const order = await start();
   await sim.advance(1_000);
   assertEquals({ status: (await sim.run(order.status())).kind, attempts }, { status: "undone", attempts: 1 });
+});
+
+test("the suspects beyond 1,000 actors share one wait, and run when that ends", async () => {
+  using _log = recordLog();
+  const { backoff } = backoffAfter(3);
+  const run = (n: number) => backoff.run(`preview/${n}`, TELL, () => Promise.resolve("handled"));
+  const waits = Array.from({ length: 1_100 }, (_, n) => assertThrows(() => run(n), Postponement));
+  assertEquals(new Set(waits).size, 1_001);
+  waits.at(-1)!.end();
+  assertEquals(await run(1_050), "handled");
+  assertThrows(() => run(0), Postponement);
+});
+
+test("the end of an outage does not end a postponement", () => {
+  const timers = new ManualClock();
+  const listeners: (() => void)[] = [];
+  const afterOutage = (listener: () => void) => void listeners.push(listener);
+  const retries = new DeliveryRetries("tell", { timers, emit() {}, probe: undefined, afterOutage });
+  const error = new Postponement("It is a suspect", timers, 60_000);
+  const pending = { id: "1", stream: TELL.target, row: TELL, failures: 1, handlerFailures: 0, isSetAside: true, error };
+  retries.pause(pending, () => {});
+  for (const listener of listeners) listener();
+  assertEquals(error.isOver, false);
 });

@@ -28,6 +28,8 @@ export const Previews: Entity<PreviewMessage> = entity<PreviewMessage>("preview"
 export const Uploaders: Entity<PreviewMessage> = entity<PreviewMessage>("uploader");
 export const Imports: Workflow<Place, string> = workflow<Place, string>("import");
 export const Orders: Workflow<void, string> = workflow<void, string>("order");
+/** A payment times out after a minute, and its step fails until the service is fixed. */
+export const Payments: Workflow<void, void> = workflow<void, void>("payment");
 const Printers = entity<Render>("printer");
 
 export const HOUR_MS = 3_600_000;
@@ -46,6 +48,7 @@ export class CrashingService extends Simulation implements Disposable {
   readonly livesMs: number[] = [];
   diedAt = 0;
   readonly rendered: string[] = [];
+  readonly charged: string[] = [];
   readonly shipped: Set<string> = new Set();
   readonly #log = recordLog();
   readonly #store: Store;
@@ -69,6 +72,16 @@ export class CrashingService extends Simulation implements Disposable {
   /** Removes and returns what was logged about suspects. */
   takeLog(): string[] {
     return this.#log.records.splice(0).filter(({ code }) => code === "crash-suspect").map(({ message }) => message);
+  }
+
+  /** Reports the notes that processes with a store of their own write from now on. */
+  recordNotes(written: (note: string) => void): void {
+    this.interceptor = {
+      commit(commit, { actors }) {
+        for (const { answer } of actors.get("cinema.shard/")?.answered.values() ?? []) written(answer);
+        return commit();
+      },
+    };
   }
 
   /** After `downtimeMs`, starts each process that is not running. */
@@ -179,6 +192,20 @@ export class CrashingService extends Simulation implements Disposable {
       await step("ship", () => void (isDead || this.shipped.add(key)));
       return key;
     });
+    const charge = (key: string): void => {
+      if (!this.isFixed) throw new Error("The bank is down");
+      this.charged.push(key);
+    };
+    entities.host(Payments, (_, { key, step }) => step("charge", () => charge(key)), { timeout: 60_000 });
     return entities;
   }
+}
+
+/** A running service that has stored these files for rendering, which takes an actor a second. */
+export async function serviceWith(place: Place, files: readonly string[], to?: string): Promise<CrashingService> {
+  const sim = new CrashingService();
+  sim.renderMs = 1_000;
+  await sim.restart();
+  await sim.run(Promise.all(files.map((file) => sim.upload(place, file, to))));
+  return sim;
 }
