@@ -41,7 +41,12 @@ export class SuspectLog {
     if (now - this.#postponedAt < WINDOW_MS) return;
     this.#postponedAt = now;
     const seconds = Math.ceil(waitMs / 1_000);
-    warnOf(suspect, `It is postponed for ${seconds} s. troubles() lists the actors with such messages`);
+    warnOf(
+      suspect,
+      `It is postponed for ${seconds} s. troubles() lists the actors with such messages. ` +
+        "If the process dies sooner, stop all calls to this actor, or terminate() the workflow directly after host(). " +
+        "If nothing has crashed, await entities.close() before each process ends",
+    );
   }
 
   /** Reports a suspect that is about to be delivered. */

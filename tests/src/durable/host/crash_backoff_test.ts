@@ -50,7 +50,7 @@ for (const source of ["timer", "tell"] as const) {
   for (const action of ["retry", "drop"] as const) {
     Deno.test(`${action}() acts immediately on a postponed ${source}, which troubles() and the log name`, async () => {
       using sim = await postponing(source);
-      assertMatch(sim.takeLog().join(), /\/preview\/bad .* postponed for \d+ s/);
+      assertMatch(sim.takeLog().join(), /\/preview\/bad .* postponed for \d+ s.* stop all calls.* entities\.close/);
       const [trouble] = sim.entities.troubles();
       assertEquals({ key: trouble!.key, source: trouble!.source }, { key: "bad", source });
       sim.isFixed = action === "retry";
