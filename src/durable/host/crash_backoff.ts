@@ -57,8 +57,9 @@ export class CrashBackoff {
   readonly #options: CrashBackoffOptions;
   /** The actors with suspects, by stream. Each actor is postponed once at most. */
   readonly #waits: Map<string, ActorWait | "admitted"> = new Map();
-  /** The waits whose actor has yet to finish a suspect. The shared wait stays here, because its actors are unknown. */
+  /** The actors with messages that have outlasted a crash, by whether they have finished one in this process. */
   readonly #unfinished: Set<string> = new Set();
+  readonly #finished: Set<string> = new Set();
   /** The leftovers that are no longer counted: they have failed without a crash, or are no longer stored. */
   readonly #harmless: WeakSet<MessageRow> = new WeakSet();
   #leftoversInFlight = 0;
@@ -79,6 +80,7 @@ export class CrashBackoff {
     // The built-in kinds run no code of the program, and much work waits for a queue.
     if (!isLeftover || stream.startsWith("cinema.") || this.#harmless.has(row)) return deliver();
     const crashes = note.crashesSince(dueAt);
+    if (crashes > 0) this.#expectProgress(stream);
     if (crashes >= SUSPECT_CRASHES) this.#admit({ stream, row, crashes });
     return this.#runLeftover({ stream, row, crashes }, deliver);
   }
@@ -100,22 +102,19 @@ export class CrashBackoff {
 
   async #runLeftover({ stream, row, crashes }: CrashSuspect, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
-    const isSuspect = crashes >= SUSPECT_CRASHES;
-    const isFirstSuspect = isSuspect && !this.#hasSuspectRun;
+    const isFirstSuspect = crashes >= SUSPECT_CRASHES && !this.#hasSuspectRun;
     this.#hasSuspectRun ||= isFirstSuspect;
     // Suspects cannot cause a crash while all are postponed, so such a crash does not lengthen their waits.
     if (this.#leftoversInFlight === 0 || isFirstSuspect) note.record(this.#hasSuspectRun ? Infinity : SUSPECT_CRASHES);
     this.#leftoversInFlight++;
     try {
       const reply = await deliver(note);
-      // A process that gets further than the last one is in no crash loop, however it ends.
-      if (crashes > 0 && reply !== SEND_AGAIN) note.retract();
-      if (isSuspect && reply !== SEND_AGAIN) this.#acquit(stream);
+      if (crashes > 0 && reply !== SEND_AGAIN) this.#progressed(stream);
       return reply;
     } catch (error) {
       this.#harmless.add(row);
       // A message that always fails must not preserve the note. Nor may it clear the note, as it would in each process.
-      if (isSuspect) this.#unfinished.delete(stream);
+      if (crashes > 0) this.#markFinished(stream);
       throw error;
     } finally {
       this.#leftoversInFlight--;
@@ -123,13 +122,25 @@ export class CrashBackoff {
     }
   }
 
+  /** Actors beyond the bound share an entry that never finishes, because any of them may be the culprit. */
+  #expectProgress(stream: string): void {
+    if (this.#finished.has(stream) || this.#unfinished.has(stream)) return;
+    this.#unfinished.add(this.#finished.size + this.#unfinished.size < WAITS_MAX ? stream : FURTHER_ACTORS);
+  }
+
+  #markFinished(stream: string): void {
+    if (this.#unfinished.delete(stream)) this.#finished.add(stream);
+  }
+
   /**
-   * Forgets the crashes once each actor with suspects has finished one. They would otherwise add up for as long as a
-   * backlog lasts. That all are running is not enough, because a culprit may take a while to kill.
+   * A process that gets further than the last one is in no crash loop, however it ends. Once each actor has got
+   * further, the earlier crashes are forgotten too, or they would add up for as long as a backlog lasts. That all
+   * actors are running is not enough, because a culprit may take a while to kill.
    */
-  #acquit(stream: string): void {
-    this.#unfinished.delete(stream);
+  #progressed(stream: string): void {
+    this.#markFinished(stream);
     if (this.#unfinished.size === 0) this.#options.note.clear();
+    else this.#options.note.retract();
   }
 
   /** Throws the postponement of a suspect's actor, unless that is over. */
@@ -153,7 +164,6 @@ export class CrashBackoff {
     const reason = `${POSTPONED}, because it has outlasted ${crashes} crashes and may cause them`;
     const wait = { postponement: new Postponement(reason, clock, waitMs), row };
     this.#waits.set(name, wait);
-    this.#unfinished.add(name);
     return wait;
   }
 }

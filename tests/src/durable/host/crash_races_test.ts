@@ -28,6 +28,7 @@ function backoffAfter(crashes: number): { backoff: CrashBackoff; isRecorded: () 
     crashesSince: () => crashes,
     record: () => isRecorded = true,
     retract: () => isRecorded = false,
+    clear: () => isRecorded = false,
   };
   const options = { clock, now: () => clock.now(), note: note as CrashNote, log: new SuspectLog(clock) };
   return { backoff: new CrashBackoff(options), isRecorded: () => isRecorded };
@@ -59,6 +60,7 @@ test("concurrent leftovers write the note once, and then restore the earlier cra
   } as never);
   await note.afterRead(Promise.resolve());
   const backoff = new CrashBackoff({ clock, now, note, log: new SuspectLog(clock) });
+  backoff.run("preview/slow", TELL, () => new Promise(() => {}));
   await Promise.all([0, 1, 2].map((n) => backoff.run(TELL.target, { ...TELL, n }, () => Promise.resolve())));
   assertEquals(written, [[500, 1_000], [500]]);
 });

@@ -51,6 +51,16 @@ for (const beside of ["nothing", "a timer that always fails"]) {
   });
 }
 
+Deno.test("early kills do not add up if the backlogs of two actors make progress between them", async () => {
+  using sim = await serviceWith("tell", []);
+  await sim.run(Promise.all(upTo(80).map((n) => sim.upload("tell", `${n}`, n % 2 === 0 ? "ada" : "bob"))));
+  for (const _ of upTo(4)) {
+    await sim.kill(2, 500);
+    await sim.kill(1, 2_500);
+  }
+  assertEquals(sim.takeLog(), []);
+});
+
 Deno.test("innocent suspects that finish do not clear the crashes of a culprit", async () => {
   using sim = await serviceWith("timer", ["bad", ...upTo(10).map(String)]);
   const counts = recordCounts(sim);
