@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { StreamBudget } from "../../../remote/streams/budget.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 /** A budget of 100 bytes. Its chunks have names and start together, so the largest is the fastest. */
 function joining(first: Record<string, number>) {

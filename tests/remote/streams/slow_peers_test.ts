@@ -5,6 +5,7 @@ import { ask, type ContextOf, MethodActor, replyStream, tell } from "../../../mo
 import { protocol, RemoteClient } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { drain, serve, type ServeOptions, Source } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 
 class Worker extends MethodActor {
   rowsMade = 0;
