@@ -23,7 +23,9 @@ const say = (text: string | number) => void Deno.stdout.writeSync(encoder.encode
 // Kills in quick succession can make innocent tells suspects. Any other record fails the test.
 setLogger(({ code, message }) => code === "crash-suspect" || console.error(message));
 
-await using system = new ActorSystem();
+// The last process works off the backlog of all kills, which takes seconds on a busy machine, so its asks have no
+// deadline. If one never gets its reply, the watchdog of `runKillable` fails the test.
+await using system = new ActorSystem(next === undefined ? { askTimeout: Infinity } : {});
 await using store = await SqliteStore.open(path, { durability });
 await using entities = await Entities.open(system, { store });
 entities.host(Plain, () => new PlainAccount());
