@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { StreamBudget } from "../../../remote/streams/budget.ts";
+import "../../support/dirty_buffers.ts";
 import { test } from "../../support/pure.ts";
 import "../../support/dirty_buffers.ts";
 

@@ -1,15 +1,18 @@
 // Streams beside a slow reader, a slow server, and slow senders.
 
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
-import { ask, type ContextOf, MethodActor, replyStream, tell } from "../../../mod.ts";
+import { ask, type ContextOf, MethodActor, replyStream } from "../../../mod.ts";
 import { protocol, RemoteClient } from "../../../remote/mod.ts";
+import { StreamBudget } from "../../../remote/streams/budget.ts";
+import { StreamReceiver } from "../../../remote/streams/receiver.ts";
+import "../../support/dirty_buffers.ts";
 import { test } from "../../support/pure.ts";
 import { drain, serve, type ServeOptions, Source } from "../stage.ts";
 import "../../support/dirty_buffers.ts";
 
 class Worker extends MethodActor {
   rowsMade = 0;
-  uploadError: Error | undefined;
+  upload = "pending";
   readonly time: { sleep(ms: number): Promise<void> };
 
   constructor(sleep: (ms: number) => Promise<void>) {
@@ -26,7 +29,7 @@ class Worker extends MethodActor {
     return file.pipeThrough(new TransformStream({ transform: ({ length }, to) => to.enqueue(length) }));
   }
   async store({ file }: { file: ReadableStream<unknown> }): Promise<void> {
-    this.uploadError = (await drain(file)).error;
+    this.upload = (await drain(file)).error?.message ?? "complete";
   }
 }
 const Workers = protocol(Worker, ["rows", "work", "sizes", "store"]);
@@ -64,35 +67,61 @@ test("a slow reader gives credit once a second, and a paused reader gives none",
   assertEquals({ grants: levels.size - 1 }, { grants: 3 });
 });
 
-test("a server under steady overload fails no stream", async () => {
-  const { sim, connect } = await open({ bind: { serverReceiveBytesMax: 1e6 }, spawn: { capacity: 1 } });
-  const errors: unknown[] = [];
-  const addrs = [];
-  for (let n = 0; n < 20; n++) addrs.push(await connect(`client${n}`));
-  for (const addr of addrs) {
-    const sizes = await sim.run(ask(addr).sizes({ file: new ReadableStream() }));
-    drain(sizes).then(({ error }) => errors.push(error));
-  }
-  const message = { type: "work", ms: 7_000, padding: new Uint8Array(270_000) } as const;
-  for (const addr of addrs) for (let n = 0; n < 6; n++) addr.doSend(message);
-  await sim.advance(240_000);
-  assertEquals(errors, []);
+test("a slow reader gives no early credit to a sender that still has some", () => {
+  let now = 0;
+  let frames = 0;
+  const options = { budget: new StreamBudget(1e6), firstCredit: 4_096, chunkBytesMax: 1e6, now: () => now };
+  const receiver = new StreamReceiver({ append: () => frames++ } as never, { wantFlush() {}, counted() {} }, options);
+  const stream = receiver.accept(1);
+  receiver.receive(1, "value", new Uint8Array(10));
+  now = 5_000;
+  receiver.take(stream);
+  assertEquals(frames, 1);
 });
+
+// With the larger size, incomplete frames pause the connections before any message has arrived.
+for (const kilobytes of [270, 450]) {
+  test(`a server under steady overload by messages of ${kilobytes} KB fails no stream`, async () => {
+    const { sim, connect } = await open({ bind: { serverReceiveBytesMax: 1e6 }, spawn: { capacity: 1 } });
+    const errors: unknown[] = [];
+    const addrs = [];
+    for (let n = 0; n < 20; n++) addrs.push(await connect(`client${n}`));
+    for (const addr of addrs) {
+      const sizes = await sim.run(ask(addr).sizes({ file: new ReadableStream() }));
+      drain(sizes).then(({ error }) => errors.push(error));
+    }
+    const message = { type: "work", ms: 7_000, padding: new Uint8Array(1_000 * kilobytes) } as const;
+    for (const addr of addrs) for (let n = 0; n < 6; n++) addr.doSend(message);
+    await sim.advance(240_000);
+    assertEquals(errors, []);
+  });
+}
 
 test("a busy actor does not hide the deadlock of another actor's upload", async () => {
   const { sim, system, server, addr, actor, connect, sleep } = await open({
-    bind: { serverReceiveBytesMax: 200_000 },
+    bind: { serverReceiveBytesMax: 2e6, receiveBytesMax: 1e6 },
     spawn: { capacity: 1 },
   });
   server.register("busy", system.spawn(() => new Worker(sleep), { capacity: 1 }), Workers);
+  const busy = await connect("other", "busy");
+  const large = { type: "work", ms: 0, padding: new Uint8Array(1_500_000) } as const;
+  await sim.run(busy.send(large));
+  const senders = [];
+  for (let n = 0; n < 10; n++) {
+    senders.push(await connect(`client${n}`));
+    sim.setBandwidth(1e8, [`client${n}`], ["server"]);
+  }
   addr.doSend({ type: "store", file: new Source(() => sleep(5_000), 1).stream });
-  for (let n = 0; n < 6; n++) addr.doSend({ type: "work", ms: 0, padding: new Uint8Array(45_000) });
-  // Even a full server reads the first message of each connection.
+  await sim.advance(100);
+  // Incomplete frames fill the server, which still reads small messages.
+  for (const sender of senders) sender.doSend(large);
+  await sim.advance(1_000);
+  addr.doSend(large);
   for (let n = 0; n < 9; n++) {
-    await sim.run(tell(await connect(`client${n}`, "busy")).work({ ms: 100 }));
+    await sim.run(ask(busy).work({ ms: 100 }));
     await sim.advance(10_000);
   }
-  assertMatch(`${actor.uploadError}`, /too full of waiting messages/);
+  assertMatch(actor.upload, /too full of waiting messages/);
 });
 
 test("two slow uploads of large chunks do not hold up fast ones in a full server", async () => {
