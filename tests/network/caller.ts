@@ -7,6 +7,7 @@ import { type ActorRef, ActorSystem, ask, type ContextOf, type MessagesOf, Metho
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { RemoteClient } from "@cinema/cinema/remote";
 import { deadline, delay } from "@std/async";
+import { playCrowd } from "./crowds.ts";
 import type { Outcome } from "./main.ts";
 import { isWhole, numberedChunks, Service, Services, usedBytes } from "./service.ts";
 import { type NodeSetup, startNode } from "./start_node.ts";
@@ -153,6 +154,10 @@ async function visitAsClient(): Promise<void> {
   await ask(client.remoteAddr("echo", Services)).identify({}, PATIENT);
 }
 
+async function visitAsCrowd(): Promise<void> {
+  if (conditions.crowd !== undefined) await playCrowd(conditions, await ask(at("admin")).serveCrowd({}, PATIENT));
+}
+
 let guestCount = 0;
 const newNames = (count: number) => times(count, () => `guest-${guestCount++}`);
 const visitor = system.spawn(() => new Service(system, node));
@@ -217,6 +222,7 @@ await Promise.all([
   askPool().catch(failed("the pool")),
   askNewName().catch(failed("a new name")),
   askOldName(oldName).catch(failed("the wait for all names")),
+  visitAsCrowd().catch(failed("the crowd")),
   ...times(conditions.clients, () => visitAsClient().catch(failed("a client"))),
 ]);
 await endVictim().catch(failed("the notice of a watch"));

@@ -20,6 +20,8 @@ export interface Conditions {
   readonly blocks?: { readonly count: number; readonly ms: number; readonly gapMs?: number };
   /** How many clients connect to the worker at the same time. */
   readonly clients: number;
+  /** The load with which further clients fill a server of the worker. */
+  readonly crowd?: "overload" | "slowUploads";
   /** How many names the worker has before the caller joins. */
   readonly names: number;
   /** What comes and goes while memory is measured. */
@@ -65,6 +67,8 @@ const CONDITIONS: Readonly<Record<string, Partial<Conditions>>> = {
   queue1s: { blocks: { count: 25, ms: 1_000 } },
   queue2s: { blocks: { count: 12, ms: 2_000 } },
   clients500: { clients: 500 },
+  steadyOverload: { crowd: "overload" },
+  slowUploads: { crowd: "slowUploads" },
   names50k: { names: 50_000 },
   slowLeave: { leavesSlowly: true },
   churnNames: { churn: "names" },

@@ -5,7 +5,7 @@
 
 import { type ActorSystem, type AddrOf, type ContextOf, type MessagesOf, MethodActor } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
-import { type Protocol, protocol } from "@cinema/cinema/remote";
+import { type Protocol, protocol, RemoteServer } from "@cinema/cinema/remote";
 import { delay } from "@std/async";
 
 declare const gc: () => void;
@@ -93,6 +93,19 @@ export class Service extends MethodActor {
     return isWhole(stream, size);
   }
 
+  /** Replies with the size of each chunk, so that an upload does not occupy the actor. */
+  sizes({ stream }: { stream: ReadableStream<Uint8Array> }): ReadableStream<number> {
+    return stream.pipeThrough(new TransformStream({ transform: ({ length }, to) => to.enqueue(length) }));
+  }
+
+  /** Starts a server that is soon full, and returns its port. */
+  async serveCrowd(): Promise<number> {
+    const server = await RemoteServer.bind("127.0.0.1:0", { serverReceiveBytesMax: 1e6 });
+    const actor = this.#system.spawn(() => new Service(this.#system, this.#node), { capacity: 1 });
+    server.register("crowded", actor, Services);
+    return server.address.port;
+  }
+
   child(_: object, ctx: ContextOf<Service>): AddrOf<Service> {
     return ctx.spawnChild(() => new Service(this.#system, this.#node));
   }
@@ -102,7 +115,7 @@ export class Service extends MethodActor {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
   }
 
-  wait({ ms }: { ms: number }): Promise<void> {
+  wait({ ms }: { ms: number; padding?: string }): Promise<void> {
     return delay(ms);
   }
 
@@ -141,6 +154,8 @@ export const Services: Protocol<MessagesOf<Service>> = protocol(Service, [
   "tally",
   "download",
   "upload",
+  "sizes",
+  "serveCrowd",
   "child",
   "block",
   "wait",
