@@ -115,7 +115,15 @@ Deno.test("a page that has backed off polls rarely even in a busy room, and ofte
   counts.read = 0;
   for (let n = 0; n < 100; n++) await say().then(() => site.clock.advance(100));
   assertLess(counts.read, 6);
-  await site.run(room.send({ type: "count" }, { timeout: 500 }));
+  // The poll for the answer starts together with the write, which saves a round trip.
+  for (const before = counts.read; counts.read === before;) await site.clock.advance(100);
+  await site.clock.advance(200);
+  delaysMs.write = 50;
+  counts.read = 0;
+  const call = room.send({ type: "count" }, { timeout: 500 });
+  await site.clock.advance(20);
+  assertEquals(counts.read, 1);
+  await site.run(call);
   counts.read = 0;
   await site.clock.advance(2_000);
   assertLess(2, counts.read);
