@@ -46,7 +46,8 @@ export class CheckLatency {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     const message = `Logins take more than ${HELLO_MS} ms, and seem to be queued, so their pages keep waiting. ` +
-      "Make authenticate() and allow() faster, for example with a cache or more database connections";
+      "Make authenticate() and allow() faster, for example with a cache or more database connections. " +
+      "If other gateways are idle, let authenticate() throw after 5 s, so that pages move there";
     warn("logins-queued", "gateway", message);
   }
 }

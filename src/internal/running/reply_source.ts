@@ -102,7 +102,8 @@ export class ReplySource<T> implements Resumable {
 
   #actorEnded(): void {
     // The signal's reason is only the cause, because a rejection with that reason is muted if it stays unhandled.
-    const text = `Cannot read the rest of a stream: ${this.#actorId} has stopped or restarted`;
+    const text = `Cannot read the rest of a stream: ${this.#actorId} has stopped or restarted. ` +
+      "For an answer that must outlive its actor, use a workflow's output";
     this.#fail(new ContextClosedError(text, { cause: this.#actorSignal.reason }));
   }
 
