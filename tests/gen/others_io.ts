@@ -9,6 +9,8 @@ await import("../examples/large_batch_test.ts");
 await import("../examples/poller_test.ts");
 await import("../examples/readme_test.ts");
 await import("../examples/recipes_test.ts");
+await import("../examples/remedies/pages_test.ts");
+await import("../examples/remedies/remote_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../examples/shop_test.ts");
 await import("../examples/tracing_test.ts");

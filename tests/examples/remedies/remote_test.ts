@@ -1,0 +1,179 @@
+// The manual's remedies for the known limits of remote actors and their streams, in virtual time.
+
+import { assertEquals, assertGreater, assertRejects } from "@std/assert";
+import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { ActorSystem, ask, MethodActor, pool, SupervisorStrategy, tell } from "../../../mod.ts";
+import { type BindOptions, type ConnectOptions, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import { needs } from "../../support/permissions.ts";
+import { test } from "../../support/pure.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+import { blockOf, recipeTest } from "../recipes.ts";
+
+needs("read");
+
+/** A server with the actors "0" to "20", and what they share. */
+class Stage extends Simulation {
+  readonly readers = new Set<ReadableStreamDefaultController<number>>();
+  readonly jobs: string[] = [];
+  replies = 0;
+  #process: SimulatedProcess | undefined;
+
+  async serve(options: Partial<BindOptions> = {}): Promise<RemoteServer> {
+    const process = this.#process ??= await this.start("server", (process) => process);
+    const server = await this.run(RemoteServer.bind(process.addr, { ...process, ...options }));
+    const system = new ActorSystem(process);
+    for (let n = 0; n <= 20; n++) server.register(`${n}`, system.spawn(() => new Desk(this), { capacity: 1 }), Desks);
+    return server;
+  }
+
+  connect(host: string, options: Partial<ConnectOptions> = {}): Promise<RemoteClient> {
+    return this.start(host, (process) => RemoteClient.connect("server:7000", { ...process, ...options }));
+  }
+}
+
+class Desk extends MethodActor {
+  readonly #stage: Stage;
+  constructor(stage: Stage) {
+    super();
+    this.#stage = stage;
+  }
+  subscribe(): ReadableStream<number> {
+    let reader: ReadableStreamDefaultController<number>;
+    return new ReadableStream({
+      start: (controller) => {
+        reader = controller;
+        this.#stage.readers.add(reader);
+      },
+      cancel: () => void this.#stage.readers.delete(reader),
+    });
+  }
+  take(): string | undefined {
+    this.#stage.replies++;
+    return this.#stage.jobs.shift();
+  }
+  hang(_: { file: Uint8Array }): Promise<void> {
+    return new Promise(() => {});
+  }
+}
+const Desks = protocol(Desk, ["subscribe", "take", "hang"]);
+const deskOf = (client: RemoteClient) => ask(client.remoteAddr("0", Desks));
+
+test("pipeThrough() with a signal fails the read of a quiet remote stream, and cancels its source", async () => {
+  const sim = new Stage();
+  await sim.serve();
+  const stop = new AbortController();
+  const stream = await sim.run(deskOf(await sim.connect("client")).subscribe());
+  const read = stream.pipeThrough(new TransformStream(), { signal: stop.signal }).getReader().read();
+  stop.abort(new Error("Enough"));
+  await sim.run(assertRejects(() => read, Error, "Enough"));
+  await sim.until(() => sim.readers.size === 0, 1_000);
+});
+
+recipeTest("the manual's subscriber gets no item twice while its server is replaced", async ({ run }) => {
+  const sim = new Stage();
+  const old = await sim.serve();
+  const client = await sim.connect("client");
+  const items: number[] = [];
+  const recipe = await blockOf("actors/remote_actors", "function subscribe");
+  // The recipe reads the client's events until the client closes.
+  const start = await run(`async function start() {${recipe}}`, "start", {
+    client,
+    news: client.remoteAddr("0", Desks),
+    show: (item: number) => items.push(item),
+  });
+  const following = start();
+  const publish = async (from: number, to: number): Promise<void> => {
+    for (let item = from; item <= to; item++) {
+      await sim.advance(200);
+      for (const reader of sim.readers) reader.enqueue(item);
+    }
+    await sim.advance(200);
+  };
+  await publish(1, 5);
+  const shutdown = old.shutdown({ timeout: 30_000 });
+  await sim.advance(50);
+  await sim.serve();
+  await publish(6, 30);
+  await sim.run(shutdown);
+  await publish(31, 35);
+  assertEquals({ items, first: items[0], last: items.at(-1) }, { items: [...new Set(items)], first: 1, last: 35 });
+  for (const reader of sim.readers) reader.close();
+  await sim.run(Promise.all([client.close(), following]));
+});
+
+test("a worker that asks for each job leaves the other jobs in the queue", async () => {
+  const sim = new Stage();
+  sim.jobs.push("first", "second");
+  await sim.serve();
+  const client = await sim.connect("worker");
+  const taken = await sim.run(deskOf(client).take());
+  await sim.run(client.close());
+  assertEquals({ taken, left: sim.jobs }, { taken: "first", left: ["second"] });
+});
+
+test("a client's maxAsks bounds the replies that a server makes while that client pauses", async () => {
+  const sim = new Stage();
+  await sim.serve();
+  const desk = deskOf(await sim.connect("client", { maxAsks: 5 }));
+  const replies = Promise.all(Array.from({ length: 20 }, () => desk.take()));
+  await sim.until(() => sim.replies > 0);
+  sim.pause("client", 2_000);
+  await sim.advance(1_900);
+  const held = sim.replies;
+  assertEquals({ held, answered: (await sim.run(replies)).length }, { held: 5, answered: 20 });
+});
+
+test("messages to stuck actors pause no other client if their sender has a second client for streams", async () => {
+  using _log = recordLog();
+  async function isOtherAnswered(clients: "one" | "two"): Promise<boolean> {
+    const sim = new Stage();
+    await sim.serve({ receiveBytesMax: 20_000, serverReceiveBytesMax: 300_000 });
+    const sender = await sim.connect("sender");
+    const other = deskOf(await sim.connect("other"));
+    const stream = await sim.run(deskOf(clients === "one" ? sender : await sim.connect("streams")).subscribe());
+    for (const size of [1, 1, 20_000]) {
+      for (let n = 1; n <= 20; n++) {
+        tell(sender.remoteAddr(`${n}`, Desks)).hang({ file: new Uint8Array(size) });
+        await sim.advance(20);
+      }
+    }
+    const isAnswered = await sim.run(other.take().then(() => other.take()).then(() => true, () => false));
+    await sim.run(stream.cancel());
+    return isAnswered;
+  }
+  assertEquals({ one: await isOtherAnswered("one"), two: await isOtherAnswered("two") }, { one: false, two: true });
+});
+
+test("a local pool that is registered in a group skips a worker that waits for its backoff", async () => {
+  using _log = recordLog();
+  let failedStarts = 0;
+  class Worker extends MethodActor {
+    work(): string {
+      return "done";
+    }
+  }
+  class BrokenWorker extends Worker {
+    override started(): void {
+      failedStarts++;
+      throw new Error("Connection refused");
+    }
+  }
+  const Workers = protocol(Worker, ["work"]);
+  const sim = new Simulation();
+  await sim.start("back", async (process) => {
+    const system = new ActorSystem(process);
+    const strategy = SupervisorStrategy.restart(Infinity, 60_000, { backoff: 20_000 });
+    const workers = [BrokenWorker, Worker].map((Class) => system.spawn(() => new Class(), { strategy }));
+    const node = new ClusterNode(process.host, process.addr, process);
+    node.register("workers", pool(workers), Workers, { group: true });
+    await node.join([]);
+  });
+  const workers = await sim.start("front", async (process) => {
+    const node = new ClusterNode(process.host, process.addr, process);
+    await node.join(["back:7000"]);
+    return ask(new ClusterClient(node).pool("workers", Workers));
+  });
+  for (let n = 0; n < 4; n++) assertEquals(await sim.run(workers.work()), "done");
+  assertGreater(failedStarts, 0);
+});
