@@ -24,6 +24,7 @@ await import("../src/durable/small_heap/reloads_test.ts");
 await import("../src/durable/store/compaction_test.ts");
 await import("../src/durable/store/sqlite/bytes_test.ts");
 await import("../src/durable/store/sqlite/copies_test.ts");
+await import("../src/durable/store/sqlite/eraser_test.ts");
 await import("../src/durable/store/sqlite/fixture_test.ts");
 await import("../src/durable/store/sqlite/locks_test.ts");
 await import("../src/durable/store/sqlite/pieces_test.ts");

@@ -6,6 +6,7 @@ import type pg from "pg";
 import type postgres from "postgres";
 import postgres3 from "postgres-3";
 import { type PostgresJsClient, PostgresStore } from "@cinema/cinema/durable";
+import { PgClient } from "../../src/durable/store/postgres/pg_client.ts";
 import { batch, event, state, turn, Writer } from "../src/durable/engines.ts";
 import { inStore, newSchema, pgPool, postgresJs, serverUrl, type TestClient } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
@@ -106,4 +107,20 @@ Deno.test("open() reports the private fields that a client lacks, and nothing fo
   assertStringIncludes(await warningsOf(bare, options), "pool.connect(), to close a connection");
   pool.on("acquire", (client) => Object.assign(client, { _connecting: undefined }));
   assertStringIncludes(await warningsOf(pool, options), "client._connecting, to end an attempt");
+});
+
+Deno.test("Ending hung connection attempts leaves the application's open connections alone (npm:pg)", async () => {
+  await using owner = pgPool(serverUrl());
+  const pool = owner.client as pg.Pool;
+  using stack = new DisposableStack();
+  const adapter = stack.adopt(new PgClient(pool), (client) => client.leave());
+  const connection = stack.adopt(await pool.connect(), (client) => client.release());
+  for (const now of [0, 60_000]) adapter.endHungConnects(now, 10_000);
+  assertEquals((await connection.query("select 1 as one")).rows, [{ one: 1 }]);
+});
+
+Deno.test("PostgresStore.open() says that it got a connection URL in place of a client", async () => {
+  for (const url of [serverUrl(), new URL(serverUrl())]) {
+    await assertRejects(() => PostgresStore.open(url as never), TypeError, "Cannot use a connection URL");
+  }
 });

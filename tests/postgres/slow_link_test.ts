@@ -86,3 +86,9 @@ Deno.test("A read that an outage has failed does not slow a later burst down", a
   assertEquals([(await server.load(1))[0], (await server.load(1))[0]], [0, 1]);
   assertEquals(await server.load(500), [500, 1]);
 });
+
+Deno.test("A large reply that is slow but never times out is not logged", async () => {
+  using server = connect("slow but in time", 2_000);
+  const [count, seconds] = await server.load(40);
+  assertEquals({ count, seconds, warnings: server.warnings() }, { count: 40, seconds: 2, warnings: 0 });
+});

@@ -129,6 +129,8 @@ Deno.test("A store copied by logical replication works, and open() checks the su
   await retried(async () => assertMatch(await refusalAt(next.url), /"move" has not finished copying the table "item"/));
   await client.run("alter table cinema.item drop constraint refuses");
   await retried(async () => assertMatch(await warningsOf(client.client), /"move" still writes/));
+  await client.run("alter subscription move disable");
+  assertEquals(await warningsOf(client.client), "");
   await client.run("drop subscription move");
   await assertSample(next.url);
 });

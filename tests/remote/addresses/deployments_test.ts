@@ -1,4 +1,4 @@
-import { assertEquals, assertLess } from "@std/assert";
+import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { type AddrOf, ask, type ContextOf, MethodActor, tell, type Terminated } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { protocol, RemoteClient } from "../../../remote/mod.ts";
@@ -118,4 +118,19 @@ test("a client uses the addresses of a restarted seed that raises its uid, but n
     for (const worker of [await hire(), beforeRaise]) await sim.run(ask(worker).hire());
     assertEquals((await sim.run(forwarded.closed)).reason, "node-down");
   }
+});
+
+test("a node that is not leaving reports the end of an actor without a flush of its own", async () => {
+  const sim = new Simulation({ seed: 1, delayMs: [100, 100] });
+  const a = await startAgency(sim, "a");
+  const b = await startAgency(sim, "b");
+  await sim.run(ask(b.client.remoteAddr("a", Workers)).hire());
+  const worker = await sim.run(ask(a.client.remoteAddr("b", Workers)).hire());
+  const boss = new Boss();
+  const since = sim.now;
+  tell(a.system.spawn(() => boss)).employ({ worker, ms: 1_000 });
+  await sim.run(worker.closed);
+  // The job and its notice take one round trip. The holder's flush takes two, because it includes a ping.
+  assertLessOrEqual(sim.now - since, 1_000 + 3 * 200);
+  assertEquals(await sim.run(boss.end.promise), "stopped after 50 results");
 });

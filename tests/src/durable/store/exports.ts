@@ -143,6 +143,7 @@ export async function assertRefusesDamage(store: Importer): Promise<void> {
     'Line 2: "snapshot" must be an object, but is 7': old(SNAPSHOT.replace("{}", "7")),
     'Line 2: "seq" must be an integer, but is 0.5': old(STATE.replace("0", "0.5")),
     'Line 2: "seq" must be at least 0': old(STATE.replace("0", "-1")),
+    'Line 2: "version" must be at most 2147483647': old(STATE.replace('"version":0', '"version":2147483648')),
     "Line 3: an earlier line has the same state": old(STATE, STATE),
     'Line 2: k/ada has events or a snapshot, but its "state" line is missing': old(SNAPSHOT, event(1), event(2)),
     "Line 3: event 1 of k/ada is missing": old(STATE, event(2)),

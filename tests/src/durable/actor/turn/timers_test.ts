@@ -220,3 +220,17 @@ Deno.test("messages of newer code, or whose migration fails, are kept until the 
   await process.clock.advance(2 * HOUR);
   assertEquals(process.tried, ["old", "old"]);
 });
+
+Deno.test("of the overdue timers that run before a message, only a rejected one is reported", async () => {
+  const store = new AuditedStore();
+  {
+    await using process = await Process.start(store);
+    await process.act("a", (ctx) => {
+      for (const [n, name] of ["first", "no", "last"].entries()) ctx.runLater(100 + n, note(name), { name });
+    });
+  }
+  await using process = await Process.start(store, new ManualClock(HOUR));
+  const events = process.record();
+  assertEquals(await process.notes("a"), ["first", "last"]);
+  assertEquals(events.map((event) => "error" in event && `${event.error}`), ["Rejection: no"]);
+});
