@@ -49,7 +49,8 @@ for (const { what, crashes, reply, isCounted } of OUTCOMES) {
   });
 }
 
-test("concurrent leftovers write the note once, and then restore the earlier crashes", async () => {
+/** A backoff whose note has one earlier crash, and the crashes of each note that it writes. */
+async function backoffWithNote(): Promise<{ backoff: CrashBackoff; written: number[][] }> {
   const clock = new ManualClock(1_000);
   const now = () => clock.now();
   const written: number[][] = [];
@@ -59,10 +60,32 @@ test("concurrent leftovers write the note once, and then restore the earlier cra
     gate: { push: (_: string, turn: Turn) => written.push(JSON.parse(turn.answered!.answer).opened) },
   } as never);
   await note.afterRead(Promise.resolve());
-  const backoff = new CrashBackoff({ clock, now, note, log: new SuspectLog(clock) });
+  return { backoff: new CrashBackoff({ clock, now, note, log: new SuspectLog(clock) }), written };
+}
+
+test("concurrent leftovers write the note once, and then restore the earlier crashes", async () => {
+  const { backoff, written } = await backoffWithNote();
   backoff.run("preview/slow", TELL, () => new Promise(() => {}));
   await Promise.all([0, 1, 2].map((n) => backoff.run(TELL.target, { ...TELL, n }, () => Promise.resolve())));
   assertEquals(written, [[500, 1_000], [500]]);
+});
+
+test("a backlog clears the note once, and a later leftover does not bring the crashes back", async () => {
+  const { backoff, written } = await backoffWithNote();
+  await Promise.all([0, 1, 2].map((n) => backoff.run(TELL.target, { ...TELL, n }, () => Promise.resolve())));
+  await backoff.run(TELL.target, { ...TELL, n: 3, at: 700 }, () => Promise.resolve());
+  assertEquals(written, [[500, 1_000], [], [1_000], []]);
+});
+
+test("an actor that has finished a message does not preserve the note by starting its next one", async () => {
+  const { backoff, written } = await backoffWithNote();
+  const slow = Promise.withResolvers<void>();
+  const handled = backoff.run("preview/slow", TELL, () => slow.promise);
+  await backoff.run(TELL.target, { ...TELL, n: 1 }, () => Promise.resolve());
+  backoff.run(TELL.target, { ...TELL, n: 2 }, () => new Promise(() => {}));
+  slow.resolve();
+  await handled;
+  assertEquals(written.at(-1), []);
 });
 
 test("close() ends a postponement whose retry is not yet scheduled, so no timer keeps the process alive", () => {
