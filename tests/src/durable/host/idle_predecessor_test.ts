@@ -19,6 +19,9 @@ async function meterOn(system: VirtualSystem, entities: Entities, saveMs: number
     tick(): void {
       counts.push(++this.#count);
     }
+    async calibrate(): Promise<void> {
+      await new Promise<void>((resolve) => system.clock.schedule(3_500, resolve));
+    }
     quit(_: unknown, ctx: ContextOf<Meter>): void {
       ctx.stop();
     }
@@ -34,7 +37,7 @@ async function meterOn(system: VirtualSystem, entities: Entities, saveMs: number
     }
   }
   const Meters = entity<Meter>("meter");
-  entities.hostInMemory(Meters, () => new Meter(), { idleTimeout: IDLE_MS });
+  entities.hostInMemory(Meters, () => new Meter(), { idleTimeout: IDLE_MS, stopTimeout: 4_000 });
   const meter = entities.at(Meters, "kitchen");
   await meter.send({ type: "tick" });
   return { meter, counts };
@@ -71,12 +74,17 @@ test("a key's next actor waits at most a second for its idle one", 3_000, async 
   assertEquals(counts, [1, 1]);
 });
 
-test("close() handles a message that waits for an idle actor", 100, async ({ meter, counts, system, entities }) => {
-  await system.clock.advance(IDLE_MS + 50);
-  meter.trySend({ type: "tick" });
-  await Promise.all([entities.close(), system.clock.advance(1_000)]);
-  assertEquals(counts, [1, 2]);
-});
+test(
+  "close() gives messages that wait for an idle actor the whole stopTimeout",
+  800,
+  async ({ meter, counts, system, entities }) => {
+    await system.clock.advance(IDLE_MS + 50);
+    meter.trySend({ type: "calibrate" });
+    meter.trySend({ type: "tick" });
+    await Promise.all([entities.close(), system.clock.advance(10_000)]);
+    assertEquals(counts, [1, 2]);
+  },
+);
 
 for (const [type, how] of [["quit", "ctx.stop()"], ["drain", "a drain"], ["fail", "a failure"]] as const) {
   test(`a key's next actor starts immediately after ${how}`, 100, async ({ meter, counts, system }) => {

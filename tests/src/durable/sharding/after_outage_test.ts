@@ -114,3 +114,18 @@ Deno.test("a projection that fails after an outage keeps its backoff", async () 
   await sim.until(() => world.attempts.length === 5);
   assert(world.attempts[4]! - world.attempts[0]! >= 15_000, `${world.attempts}`);
 });
+
+Deno.test("a projection continues promptly if its own service returns shortly after the store", async () => {
+  const { sim, world, mailer, project } = await startMailer();
+  world.isMailDown = true;
+  project();
+  await sim.run(mailer.send({ type: "draft" }));
+  await sim.until(() => world.attempts.length > 0);
+  world.isStoreDown = true;
+  await sim.advance(OUTAGE_MS);
+  world.isStoreDown = false;
+  await sim.advance(2_000);
+  Object.assign(world, { isMailDown: false, attempts: [] });
+  await sim.advance(4_000);
+  assertEquals(world.attempts.length, 1);
+});
