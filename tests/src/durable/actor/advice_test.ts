@@ -39,6 +39,16 @@ Deno.test("a state change outside a handler is reported on unload, unless a late
   assertEquals((await saveLater("replace")).includes("lost-change"), false);
 });
 
+Deno.test("state changes outside a handler are reported only once for a kind", async () => {
+  const log = await logOf(async (entities, clock) => {
+    hostTea(entities);
+    script.inHandler = (state) => void clock.schedule(50, () => state.left--);
+    for (const key of ["tea", "coffee"]) await ask(entities.at(Stocks, key)).run();
+    await clock.advance(100);
+  });
+  assertEquals(log.match(/lost-change/g), ["lost-change"]);
+});
+
 type Hold = { seats: number[]; name?: string; cancels?: boolean; rejects?: boolean };
 
 class Show extends DurableMethodActor<object> {

@@ -32,3 +32,10 @@ Deno.test("an index treats a throwing getter as invalid, and members of Object.p
   assertStringIncludes(`${entry}`, "but is a getter that throws: No currency");
   assertThrows(() => new DeclaredIndex("price", ["a", ["cents"]], new Price()), TypeError, "not absent or a getter");
 });
+
+Deno.test("an index is refused if its path leads into a string or a number", () => {
+  for (const field of ["name.length", "total.cents"]) {
+    const declare = () => new DeclaredIndex("cart", ["a", [field]], { name: "", total: 0 });
+    assertThrows(declare, TypeError, `the initial state has no field "${field}"`);
+  }
+});

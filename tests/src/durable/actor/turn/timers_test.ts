@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorFailedError } from "../../../../../mod.ts";
 import { DueTimers } from "../../../../../src/durable/host/due_timers.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts";
+import { ActorTimers } from "../../../../../src/durable/actor/turn/timers.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
 import { ActorHeldError, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
@@ -233,4 +234,13 @@ Deno.test("of the overdue timers that run before a message, only a rejected one 
   const events = process.record();
   assertEquals(await process.notes("a"), ["first", "last"]);
   assertEquals(events.map((event) => "error" in event && `${event.error}`), ["Rejection: no"]);
+});
+
+Deno.test("a queued message keeps its noted time of arrival when further timers run before it", () => {
+  const timers = new ActorTimers();
+  const mailbox = (taken: number, queued: number) => ({ taken, queued }) as Parameters<ActorTimers["arrivalIn"]>[0];
+  timers.noteWaiting(mailbox(1, 2), 100);
+  timers.noteWaiting(mailbox(2, 5), 200);
+  assertEquals(timers.arrivalIn(mailbox(3, 4))?.sentAt, 100);
+  assertEquals(timers.arrivalIn(mailbox(4, 3)), undefined);
 });
