@@ -126,6 +126,7 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/many_names_",
   "tests/cluster/node/own_actors_memory_",
   "tests/examples/large_batch_",
+  "tests/examples/remedies/",
   "tests/remote/ended_names_",
   "tests/remote/scenarios_",
   "tests/remote/seed_scenarios_",
@@ -144,6 +145,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/workflow/run/waking_",
   "tests/src/durable/workflow/steps/wide_failures_",
   "tests/src/hostile_use_",
+  "tests/src/web/short_polls_",
   "tests/src/web/slow_link_",
 
   // PostgreSQL: faults, further clients, the manual, and what the tests on SQLite also cover.

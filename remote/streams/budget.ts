@@ -54,7 +54,7 @@ export class StreamBudget {
 
   /**
    * Whether a stream may add to its incomplete chunk; if not, it is woken later. Beyond the limit only three chunks
-   * grow: the two oldest, so that each gets its turn, and the fastest, so that slow senders hold up nobody.
+   * grow: the two oldest, so that each gets its turn, and the fastest, which need not wait for slow senders.
    */
   mayJoin(joiner: Joiner): boolean {
     if (this.#joinedBytes < this.#bytesMax || this.#chooseGrowing().includes(joiner)) return true;

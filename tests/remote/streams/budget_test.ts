@@ -1,6 +1,5 @@
 import { assertEquals } from "@std/assert";
 import { StreamBudget } from "../../../remote/streams/budget.ts";
-import "../../support/dirty_buffers.ts";
 import { test } from "../../support/pure.ts";
 import "../../support/dirty_buffers.ts";
 

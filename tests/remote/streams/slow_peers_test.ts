@@ -5,7 +5,6 @@ import { ask, type ContextOf, MethodActor, replyStream } from "../../../mod.ts";
 import { protocol, RemoteClient } from "../../../remote/mod.ts";
 import { StreamBudget } from "../../../remote/streams/budget.ts";
 import { StreamReceiver } from "../../../remote/streams/receiver.ts";
-import "../../support/dirty_buffers.ts";
 import { test } from "../../support/pure.ts";
 import { drain, serve, type ServeOptions, Source } from "../stage.ts";
 import "../../support/dirty_buffers.ts";

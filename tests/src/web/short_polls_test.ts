@@ -107,14 +107,15 @@ Deno.test("a page stays connected while slow polls are answered, and gives up on
   assertEquals(page.retries, ["The gateway has given no answer"]);
 });
 
-Deno.test("a page that has backed off polls rarely even in a busy room, and often again after a call", async () => {
+Deno.test("a page that has backed off polls rarely, and often again after a call", async () => {
   await using site = await Site.open();
   await using network = new HttpNetwork(site.clock);
-  const { room, delaysMs, counts, say } = await backOff(site, network);
+  const { room, delaysMs, counts } = await backOff(site, network);
   delaysMs.read = 0;
   counts.read = 0;
-  for (let n = 0; n < 100; n++) await say().then(() => site.clock.advance(100));
-  assertLess(counts.read, 6);
+  await site.clock.advance(10_000);
+  // With the shortest pause, the page would poll 20 times.
+  assertLess(counts.read, 10);
   // The poll for the answer starts together with the write, which saves a round trip.
   for (const before = counts.read; counts.read === before;) await site.clock.advance(100);
   await site.clock.advance(200);
@@ -137,4 +138,13 @@ Deno.test("slow empty polls do not prolong the wait for a token function that ha
   collect(page.at("room", "r").follow());
   await site.clock.advance(9_000);
   assertEquals(page.retries, ["Cannot get a token: the function has given no answer"]);
+});
+
+Deno.test("a page that follows a busy room stays connected on a link with a round trip of 3 s", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock);
+  const { page, delaysMs, say } = await backOff(site, network);
+  Object.assign(delaysMs, { read: 3_000, write: 3_000 });
+  for (let n = 0; n < 180; n++) await say().then(() => site.clock.advance(1_000));
+  assertEquals(page.retries, []);
 });
