@@ -11,7 +11,7 @@
 import { BRIEF_PAUSE_MS, PING_AFTER_MS, PONG_MS, STALL_MS, YIELD_MS } from "./limits.ts";
 import type { Platform } from "./platform.ts";
 
-/** A pause takes at most this fraction of the time since the page's last request, whose answer may be waiting. */
+/** A pause takes at most this fraction of the time since the page's last request or event, as more may be waiting. */
 const IDLE_SHARE = 0.25;
 
 /** The schedule of one socket's short polls. */
@@ -22,7 +22,8 @@ export class ShortPolls {
   #longestPauseMs: number = BRIEF_PAUSE_MS;
   /** How many polls in a row have stalled. */
   #stalledPolls = 0;
-  #askedAt = -Infinity;
+  #usedAt = -Infinity;
+  #expectsAnswer = false;
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -54,7 +55,17 @@ export class ShortPolls {
 
   /** Records that the page has sent a frame whose answer it may wait for. */
   asked(): void {
-    this.#askedAt = this.#platform.now();
+    this.#usedAt = this.#platform.now();
+    this.#expectsAnswer = true;
+  }
+
+  /**
+   * Records an incoming frame. A page that gets events is not idle, and its link may be slow instead of its server.
+   * An answer does not count, or pages that reconnect to an overloaded server would poll it more often.
+   */
+  received(): void {
+    if (!this.#expectsAnswer) this.#usedAt = this.#platform.now();
+    this.#expectsAnswer = false;
   }
 
   /**
@@ -64,7 +75,7 @@ export class ShortPolls {
   pauseAfter(pollMs: number): number {
     this.#stalledPolls = pollMs > STALL_MS ? this.#stalledPolls + 1 : 0;
     if (pollMs > PONG_MS) this.#longestPauseMs = Math.min(2 * this.#longestPauseMs, PING_AFTER_MS);
-    const longestMs = Math.min(this.#longestPauseMs, IDLE_SHARE * (this.#platform.now() - this.#askedAt));
+    const longestMs = Math.min(this.#longestPauseMs, IDLE_SHARE * (this.#platform.now() - this.#usedAt));
     return Math.max(BRIEF_PAUSE_MS, longestMs * (1 - this.#platform.random() / 2));
   }
 }

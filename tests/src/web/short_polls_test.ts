@@ -112,6 +112,8 @@ Deno.test("a page that has backed off polls rarely, and often again after a call
   await using network = new HttpNetwork(site.clock);
   const { room, delaysMs, counts } = await backOff(site, network);
   delaysMs.read = 0;
+  // The pause grows with the time since the last event.
+  await site.clock.advance(10_000);
   counts.read = 0;
   await site.clock.advance(10_000);
   // With the shortest pause, the page would poll 20 times.
@@ -146,5 +148,14 @@ Deno.test("a page that follows a busy room stays connected on a link with a roun
   const { page, delaysMs, say } = await backOff(site, network);
   Object.assign(delaysMs, { read: 3_000, write: 3_000 });
   for (let n = 0; n < 180; n++) await say().then(() => site.clock.advance(1_000));
+  assertEquals(page.retries, []);
+});
+
+Deno.test("a page that gets an event every few seconds stays connected on a slow link", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock);
+  const { page, delaysMs, say } = await backOff(site, network);
+  Object.assign(delaysMs, { read: 3_000, write: 3_000 });
+  for (let n = 0; n < 40; n++) await say().then(() => site.clock.advance(4_300));
   assertEquals(page.retries, []);
 });
