@@ -86,6 +86,17 @@ test(
   },
 );
 
+test("close() refuses new messages while it waits for an idle actor", 800, async (stage) => {
+  const { meter, counts, system, entities } = stage;
+  await system.clock.advance(IDLE_MS + 50);
+  meter.trySend({ type: "tick" });
+  const closed = entities.close();
+  await system.clock.advance(50);
+  const late = meter.send({ type: "tick" }).catch((error) => error.name);
+  await Promise.all([closed, system.clock.advance(10_000)]);
+  assertEquals([await late, counts], ["MailboxClosedError", [1, 2]]);
+});
+
 for (const [type, how] of [["quit", "ctx.stop()"], ["drain", "a drain"], ["fail", "a failure"]] as const) {
   test(`a key's next actor starts immediately after ${how}`, 100, async ({ meter, counts, system }) => {
     meter.trySend({ type });
