@@ -10,23 +10,28 @@ needs("read", "net");
 
 const REFERENCE = "reference/gateway_and_client";
 
-recipeTest("the manual's token function keeps a stream open on a page whose clock is 5 min behind", async ({ run }) => {
-  await using site = await Site.open({ authenticate: (token) => ({ id: "ada", expiresAt: Number(token) }) });
-  let renewals = 0;
-  const freshToken = await run(await blockOf(REFERENCE, "function freshToken"), "freshToken", {
-    Date: { now: () => site.clock.now() - 300_000 },
-    renewSession() {
-      if (++renewals === 2) return Promise.reject(new Error("503"));
-      return Promise.resolve({ token: `${site.clock.now() + 60_000}`, leftMs: 60_000 });
+for (const [behind, behindMs] of [["20 s", 20_000], ["5 min", 300_000]] as const) {
+  recipeTest(
+    `the manual's token function keeps a stream open on a page whose clock is ${behind} behind`,
+    async ({ run }) => {
+      await using site = await Site.open({ authenticate: (token) => ({ id: "ada", expiresAt: Number(token) }) });
+      let renewals = 0;
+      const freshToken = await run(await blockOf(REFERENCE, "function freshToken"), "freshToken", {
+        Date: { now: () => site.clock.now() - behindMs },
+        renewSession() {
+          if (++renewals === 2) return Promise.reject(new Error("503"));
+          return Promise.resolve({ token: `${site.clock.now() + 60_000}`, leftMs: 60_000 });
+        },
+      });
+      const room = site.page(freshToken).at("room", "r");
+      const items = collect(room.follow());
+      await site.clock.advance(150_000);
+      await site.run(room.send({ type: "say", text: "Hi" }));
+      await site.clock.advance(1_000);
+      assertEquals({ texts: textsOf(items), renewals }, { texts: ["Hi"], renewals: 4 });
     },
-  });
-  const room = site.page(freshToken).at("room", "r");
-  const items = collect(room.follow());
-  await site.clock.advance(150_000);
-  await site.run(room.send({ type: "say", text: "Hi" }));
-  await site.clock.advance(1_000);
-  assertEquals({ texts: textsOf(items), renewals }, { texts: ["Hi"], renewals: 4 });
-});
+  );
+}
 
 recipeTest("the manual's EventSource resumes from its last id after a 503", async ({ run, entities }) => {
   host(entities);
