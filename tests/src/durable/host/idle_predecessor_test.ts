@@ -86,6 +86,36 @@ test(
   },
 );
 
+test("a draining shutdown gives messages that wait for an idle actor the whole stopTimeout", 800, async (stage) => {
+  const { meter, counts, system } = stage;
+  await system.clock.advance(IDLE_MS + 50);
+  meter.trySend({ type: "calibrate" });
+  meter.trySend({ type: "tick" });
+  await Promise.all([system.shutdown({ drain: true }), system.clock.advance(10_000)]);
+  assertEquals(counts, [1, 2]);
+});
+
+test("the stopTimeout still ends a drain that has waited for an idle actor", 800, async (stage) => {
+  const { meter, counts, system } = stage;
+  await system.clock.advance(IDLE_MS + 50);
+  meter.trySend({ type: "calibrate" });
+  meter.trySend({ type: "calibrate" });
+  meter.trySend({ type: "tick" });
+  await Promise.all([system.shutdown({ drain: true, timeout: Infinity }), system.clock.advance(10_000)]);
+  assertEquals(counts, [1]);
+});
+
+test("a shutdown without a drain refuses an ask that waits for an idle actor immediately", 800, async (stage) => {
+  const { meter, system } = stage;
+  await system.clock.advance(IDLE_MS + 50);
+  let outcome = "waiting";
+  meter.send({ type: "tick" }).catch((error) => outcome = error.name);
+  await system.clock.advance(50);
+  system.shutdown();
+  await system.clock.settle();
+  assertEquals(outcome, "MailboxClosedError");
+});
+
 test("close() refuses new messages while it waits for an idle actor", 800, async (stage) => {
   const { meter, counts, system, entities } = stage;
   await system.clock.advance(IDLE_MS + 50);
