@@ -35,4 +35,3 @@ await import("../src/durable/store/sqlite/shared_memory_channel_test.ts");
 await import("../src/durable/store/sqlite/store_test.ts");
 await import("../src/durable/store/sqlite/transfer_test.ts");
 await import("../src/durable/store/store_test.ts");
-await import("../src/durable/values/stored_test.ts");
