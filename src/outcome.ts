@@ -6,7 +6,8 @@
 /**
  * The delivery outcome of a failed call, which determines whether a retry is safe:
  *
- * - `"not-delivered"`: no handler has seen it, and none will;
+ * - `"not-delivered"`: it had no effect on the actor, and will have none. The handler of a durable actor may have run,
+ *   so a retry can repeat its external effects;
  * - `"handled"`: a handler has run, at least in part;
  * - `"unknown"`: it may have been handled, or may still be. Only the receiver knows, so retry only if handling the
  *   message twice is harmless.
