@@ -136,3 +136,38 @@ for (const [type, how] of [["quit", "ctx.stop()"], ["drain", "a drain"], ["fail"
     assertEquals(counts, [1, 1]);
   });
 }
+
+Deno.test("a drain that has waited for an idle actor limits the drain of a child", async () => {
+  await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system);
+  const sleep = (ms: number) => new Promise<void>((resolve) => system.clock.schedule(ms, resolve));
+  let saves = 0;
+  class Worker extends MethodActor {
+    work(): Promise<void> {
+      return sleep(500);
+    }
+    save(): void {
+      saves++;
+    }
+  }
+  const writer = system.spawn(() => new Worker());
+  class Dispatcher extends MethodActor {
+    dispatch({ jobs }: { jobs: number }, ctx: ContextOf<Dispatcher>): void {
+      const child = ctx.spawnChild(() => new Worker());
+      for (let job = 0; job < jobs; job++) child.trySend({ type: "work" });
+    }
+    override async stopped(): Promise<void> {
+      await sleep(800);
+      await writer.send({ type: "save" });
+    }
+  }
+  const Dispatchers = entity<Dispatcher>("dispatcher");
+  entities.hostInMemory(Dispatchers, () => new Dispatcher(), { idleTimeout: IDLE_MS, stopTimeout: 4_000 });
+  const dispatcher = entities.at(Dispatchers, "main");
+  await dispatcher.send({ type: "dispatch", jobs: 0 });
+  await system.clock.advance(IDLE_MS + 50);
+  dispatcher.trySend({ type: "dispatch", jobs: 40 });
+  await system.clock.advance(10);
+  await Promise.all([system.shutdown({ drain: true }), system.clock.advance(30_000)]);
+  assertEquals(saves, 2);
+});
