@@ -181,7 +181,8 @@ for (const ending of ["stop", "drain", "restart"]) {
     if (ending === "restart") await assertRejects(() => host.run(() => Promise.reject(new Error("Crash"))));
     else await host.system.stop(host.addr, { drain: ending === "drain" });
     await waiting;
-    await assertRejects(() => Array.fromAsync(unread), ContextClosedError, "/host has stopped or restarted");
+    const text = "/host has stopped or restarted. For an answer that must outlive its actor, use a workflow's output";
+    await assertRejects(() => Array.fromAsync(unread), ContextClosedError, text);
     assertEquals(signals.map(({ aborted }) => aborted), [true]);
   });
 }

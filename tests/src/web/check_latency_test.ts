@@ -1,6 +1,6 @@
 // Calls of `authenticate` and `allow` that queue, and ones that must not be mistaken for a queue.
 
-import { assertEquals, assertLess } from "@std/assert";
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { recordLog } from "../../support/recorded_log.ts";
 import { Rooms } from "./kinds.ts";
 import { poolOf } from "./pool.ts";
@@ -50,6 +50,7 @@ Deno.test("a gateway logs once that logins queue, and only when one outlasts its
   };
   assertEquals(await logIn(3_000, 4_900), []);
   assertEquals(await logIn(4_000, 8_000, 12_000), ["logins-queued"]);
+  assertStringIncludes(log.records[0]!.message, "If other gateways are idle, let authenticate() throw after 5 s");
   assertEquals(site.reports, []);
 });
 

@@ -77,6 +77,7 @@ Deno.test("a call does not wait for a late token, and the streams end with it", 
   const { room, outcome } = await followUntilExpiry(site, (lateMs) => Promise.resolve(lateMs < 900 ? "old" : "new"));
   const error = await site.error(room.send(SAY));
   assertEquals({ call: error.outcome, stream: outcome() }, { call: "refused", stream: "refused" });
+  assertStringIncludes(error.message, "has refused the token; if it expires, renew it early");
 });
 
 Deno.test("a revoked user's stream does not wait for a late token, even just after an expiry", async () => {

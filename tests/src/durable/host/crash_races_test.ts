@@ -88,6 +88,15 @@ test("an actor that has finished a message does not preserve the note by startin
   assertEquals(written.at(-1), []);
 });
 
+for (const { actors, kept } of [{ actors: 1_000, kept: [] }, { actors: 1_001, kept: [500] }]) {
+  test(`a finished backlog of ${actors} actors ${kept.length > 0 ? "keeps" : "clears"} the note`, async () => {
+    const { backoff, written } = await backoffWithNote();
+    const run = (n: number) => backoff.run(`preview/${n}`, TELL, () => Promise.resolve());
+    await Promise.all(Array.from({ length: actors }, (_, n) => run(n)));
+    assertEquals(written.at(-1), kept);
+  });
+}
+
 test("close() ends a postponement whose retry is not yet scheduled, so no timer keeps the process alive", () => {
   using _log = recordLog();
   const { backoff } = backoffAfter(3);

@@ -1,13 +1,16 @@
 // The order of tells and overdue timers after a restart of a shared store, in a process without a node.
 
 import { assertEquals } from "@std/assert";
-import { ActorSystem, ask } from "../../../../mod.ts";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { ActorSystem, ask, type Message } from "../../../../mod.ts";
 import { EarlierTells } from "../../../../src/durable/host/earlier_tells.ts";
 import { QUEUED_DELIVERIES_MAX } from "../../../../src/durable/host/limits.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
-import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
+import { UNASKED_MOVES_MAX } from "../../../../src/durable/sharding/limits.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 import { RestartingStore } from "../sharding/restarting_store.ts";
@@ -249,4 +252,76 @@ Deno.test("the receivers of an outbox include those of tells that it has not rea
   outbox.restart();
   assertEquals(outbox.receivers, undefined);
   outbox.close();
+});
+
+Deno.test("the overdue timeout of a workflow that resumes in a step does not overtake an earlier tell", async () => {
+  using _ = recordLog();
+  const sim = new Simulation({ seed: 1 });
+  const store = new AuditedStore();
+  const Checkouts = workflow<void, void, Message & { type: "paid" }>("checkout");
+  class Bank extends DurableMethodActor<object> {
+    pay(_: unknown, ctx: DurableContextOf<Bank>): void {
+      ctx.tell(Checkouts, ctx.key, { type: "paid" });
+    }
+  }
+  const Banks = entity<Bank>("bank");
+  const start = ({ hostsCheckouts }: { hostsCheckouts: boolean }) =>
+    sim.start("a", async (process) => {
+      const sleepMs = (ms: number) => new Promise<void>((resolve) => process.clock.schedule(ms, resolve));
+      // Tells are read slowly, so the workflow resumes before its tell arrives.
+      const slow = interceptedStore(process.reach(store), {
+        call: (call, method) => method === "tells" ? sleepMs(1_000).then(call) : call(),
+      });
+      const system = new ActorSystem({ clock: process.clock, onUnobservedFailure: () => {} });
+      const entities = await Entities.open(system, { store: slow });
+      entities.host(Banks, () => new Bank({}));
+      if (!hostsCheckouts) return entities;
+      entities.host(Checkouts, async (_, { step, receive }) => {
+        await Promise.all([receive("paid"), step("reserve", () => sleepMs(5_000))]);
+      }, { timeout: 60_000 });
+      return entities;
+    });
+  await sim.run((await start({ hostsCheckouts: true })).at(Checkouts, "a").start());
+  await sim.advance(2_000);
+  sim.crash("a");
+  await sim.run(ask((await start({ hostsCheckouts: false })).at(Banks, "a")).pay());
+  sim.crash("a");
+  await sim.advance(120_000);
+  const entities = await start({ hostsCheckouts: true });
+  await sim.advance(10_000);
+  const history = await sim.run(entities.at(Checkouts, "a").history());
+  assertEquals(history?.entries.find(({ kind }) => kind === "receive")?.status, "done");
+});
+
+Deno.test("background claims stay within their limit when a workflow without an overdue timer resumes", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const shards = 8;
+  const store = new AuditedStore({ shards });
+  const Reports = workflow<void, void>("report");
+  const counts = { attempts: 0, claims: 0 };
+  const hang = (count: keyof typeof counts): Promise<never> => {
+    counts[count]++;
+    return new Promise(() => {});
+  };
+  const start = ({ slowKinds }: { slowKinds: number }) =>
+    sim.start("a", async (process) => {
+      const shared = sharedStoreOf(store, process.clock);
+      const shardAt = shared.shard.bind(shared);
+      shared.shard = (name, index) => {
+        const shard = shardAt(name, index);
+        if (name.startsWith("slow")) shard.take = () => hang("claims");
+        return shard;
+      };
+      const entities = await Entities.open(new ActorSystem(process), { store: process.reach(onlyShared(shared)) });
+      entities.host(Reports, (_, { step }) => step("sum", () => hang("attempts")), { timeout: 3_600_000 });
+      for (let n = 0; n < slowKinds; n++) entities.host(entity<Payment>(`slow${n}`), () => new Payment({}));
+      return entities;
+    });
+  await sim.run((await start({ slowKinds: 0 })).at(Reports, "a").start());
+  await sim.advance(500);
+  sim.crash("a");
+  await sim.advance(20_000);
+  await start({ slowKinds: UNASKED_MOVES_MAX / shards + 1 });
+  await sim.advance(3_000);
+  assertEquals(counts, { attempts: 2, claims: UNASKED_MOVES_MAX });
 });

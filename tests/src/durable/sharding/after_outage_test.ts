@@ -12,7 +12,7 @@ import {
   MemoryStore,
   StoreError,
 } from "../../../../src/durable/mod.ts";
-import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
+import { interceptedStore, type Interceptor } from "../../../../src/testing/intercepted_store.ts";
 
 /** Backoffs of 1, 2, 4, 8 and 16 s pass during this outage, and the next lasts for over 20 s beyond it. */
 const OUTAGE_MS = 38_000;
@@ -24,8 +24,8 @@ class Drafts {
   }
 }
 
-/** Starts a replica with a mailer, whose store refuses all calls during an outage. */
-async function startMailer() {
+/** Starts a replica with a mailer. Its store refuses all calls during an outage, before they reach `interceptor`. */
+async function startMailer(interceptor: Interceptor = {}) {
   const sim = new Simulation({ seed: 1 });
   const world = { isStoreDown: false, areLoadsDown: false, isMailDown: false, attempts: [] as number[] };
   const attempt = (): void => {
@@ -49,7 +49,8 @@ async function startMailer() {
   const Mailers = entity<Mailer>("mailer");
   const error = new StoreError("unreachable", "The connection is lost");
   const entities = await sim.start("a", async (process) => {
-    const store = interceptedStore(process.reach(new MemoryStore({ shards: 1, forgets: false })), {
+    const database = process.reach(new MemoryStore({ shards: 1, forgets: false }));
+    const store = interceptedStore(interceptedStore(database, interceptor), {
       call: (call, method) =>
         world.isStoreDown || (world.areLoadsDown && method === "load") ? Promise.reject(error) : call(),
     });
@@ -127,5 +128,56 @@ Deno.test("a projection continues promptly if its own service returns shortly af
   await sim.advance(2_000);
   Object.assign(world, { isMailDown: false, attempts: [] });
   await sim.advance(4_000);
+  assertEquals(world.attempts.length, 1);
+});
+
+Deno.test("a tell that could not be read is delivered as soon as the store is back", async () => {
+  let isReadable = false;
+  const { sim, mailer, attemptsAfterOutage } = await startMailer({
+    call: (call, method) => method === "tells" && !isReadable ? Promise.reject(new Error("No connection")) : call(),
+  });
+  await sim.run(mailer.send({ type: "pass" }));
+  isReadable = true;
+  assertEquals(await attemptsAfterOutage(), 1);
+});
+
+Deno.test("a read of tells that keeps failing is retried once when the store is back, and then backs off", async () => {
+  let reads = 0;
+  const { sim, mailer, attemptsAfterOutage } = await startMailer({
+    call(call, method) {
+      if (method !== "tells") return call();
+      reads++;
+      return Promise.reject(new Error("The table is locked"));
+    },
+  });
+  await sim.run(mailer.send({ type: "pass" }));
+  reads = 0;
+  await attemptsAfterOutage();
+  // The backoff that was cut short would end in this time. The next one lasts for a minute.
+  await sim.advance(40_000);
+  assertEquals(reads, 1);
+});
+
+Deno.test("a backoff ends when the lease is renewed, and not at a late reply to an old heartbeat", async () => {
+  let delay: Promise<void> | undefined = undefined;
+  const { sim, world, mailer, project } = await startMailer({
+    call: (call, method) => method === "renewLease" ? call().finally(() => delay) : call(),
+  });
+  world.isMailDown = true;
+  project();
+  await sim.run(mailer.send({ type: "draft" }));
+  await sim.until(() => world.attempts.length > 0);
+  const lateReply = Promise.withResolvers<void>();
+  const nextReply = Promise.withResolvers<void>();
+  delay = lateReply.promise;
+  await sim.advance(OUTAGE_MS);
+
+  Object.assign(world, { isMailDown: false, attempts: [] });
+  delay = nextReply.promise;
+  lateReply.resolve();
+  await sim.advance(2_000);
+  assertEquals(world.attempts.length, 0);
+  nextReply.resolve();
+  await sim.advance(2_000);
   assertEquals(world.attempts.length, 1);
 });
