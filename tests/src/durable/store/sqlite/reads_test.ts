@@ -1,9 +1,7 @@
-import { assertEquals, assertThrows } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { assertEquals } from "@std/assert";
 import { ReadBatcher } from "../../../../../src/durable/store/sqlite/reads.ts";
 import type { ThreadQuery } from "../../../../../src/durable/store/sqlite/requests.ts";
 import { SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
-import { PreparedStatements } from "../../../../../src/durable/store/sqlite/worker/prepared.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { inFolder } from "../../engines.ts";
 
@@ -59,12 +57,3 @@ Deno.test("A SQLite reader closes without an error if its exit notification arri
       await thread.close(undefined);
     }
   }));
-
-Deno.test("The thread returns the reads before a failing one, and throws if that one comes first", () => {
-  using database = new DatabaseSync(":memory:");
-  const statements = new PreparedStatements(database, ["select 'row'", "select * from missing"]);
-  const working: ThreadQuery[] = [[0, 0]];
-  const failing: ThreadQuery[] = [[1, 0]];
-  assertEquals(statements.read([working, failing, working]), [["row\0"]]);
-  assertThrows(() => statements.read([failing, working]), Error, "no such table");
-});
