@@ -85,9 +85,12 @@ export class LocalNode {
    * @param addr The address of a local or remote actor.
    * @param options `name` is the name that clients pass to `remoteAddr`.
    * @returns A handler to pass to {@linkcode MessageRouter.route}.
-   * @throws {TypeError} If the name is not a well-formed string of 1 to 255 characters.
+   * @throws {TypeError} If the name is missing, or is not a well-formed string of 1 to 255 characters.
    */
   handler<M extends AnyMessage>(addr: ActorRef<M>, options: { readonly name: string }): RemoteHandler<M> {
+    if (options === undefined || options === null) {
+      throw new TypeError('Cannot create a handler without a name: write node.handler(addr, { name: "..." })');
+    }
     const name = checkName("an actor", options.name);
     return new LocalHandler(addr as unknown as ActorRef<AnyMessage>, name, this.id);
   }

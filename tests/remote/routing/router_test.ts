@@ -98,6 +98,12 @@ Deno.test("LocalNode refuses names that are empty or too long", () => {
   assertEquals(new LocalNode("n".repeat(255)).id.length, 255);
 });
 
+Deno.test("LocalNode.handler() without options throws an error that asks for the name", () => {
+  for (const options of [undefined, null]) {
+    assertThrows(() => new LocalNode("n").handler(untyped({}), untyped(options)), TypeError, "handler(addr, { name:");
+  }
+});
+
 Deno.test("defaultRoute() receives unrouted messages as bytes, and its errors reach the caller", async () => {
   await using office = await Office.open();
   const seen: string[] = [];
