@@ -3,8 +3,7 @@
  * @module
  */
 
-import { ignore } from "../waiting/ignore.ts";
-import { sourceOf, type StreamSource } from "./stream_source.ts";
+import { listenForErrors, sourceOf, type StreamSource } from "./stream_source.ts";
 
 /** The source of a reply's chunks. */
 export interface ReplyChunks<T> extends StreamSource<T> {
@@ -15,11 +14,7 @@ export interface ReplyChunks<T> extends StreamSource<T> {
 /** Starts to read. Throws a `TypeError` for a locked stream, and for a value that cannot be read. */
 export function chunksOf<T>(result: unknown): ReplyChunks<T> {
   const items = Object(result);
-  // An `error` event without a listener ends the process, and iterators listen only between `next` and `return`.
-  // Streams and the lines of `readline` serve one reader. Other emitters may be shared, and would collect listeners.
-  if (typeof items.on === "function" && ("pipe" in items || "input" in items)) {
-    items.on("error", ignore("While there is a reader, the iterator throws the error"));
-  }
+  listenForErrors(items);
   if ("getReader" in items) return sourceOf(items);
   if (Symbol.asyncIterator in items) return "pipe" in items ? sourceOf(items) : chunksOfIterable(items);
   // `sourceOf` awaits the results of an iterator, so a synchronous one serves too.

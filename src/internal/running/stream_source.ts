@@ -3,6 +3,8 @@
  * @module
  */
 
+import { ignore } from "../waiting/ignore.ts";
+
 /** The part of a stream reader that an actor uses. */
 export interface StreamSource<T> {
   read(): Promise<IteratorResult<T, unknown> | ReadableStreamReadResult<T>>;
@@ -38,6 +40,22 @@ export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): Stream
     },
     releaseLock: () => {},
   };
+}
+
+/** The sources that have the listener of `listenForErrors`. An actor may attach the same one after each restart. */
+const listenedTo: WeakSet<object> = new WeakSet();
+
+/**
+ * Gives a Node.js stream or a `readline` a permanent listener for `error`. Without a listener, that event ends the
+ * process, and their iterators listen only between `next` and `return`.
+ */
+export function listenForErrors(source: object): void {
+  const emitter = Object(source);
+  // Streams and the lines of `readline` serve one reader. Other emitters may be shared, so their errors are left alone.
+  const hasOneReader = typeof emitter.on === "function" && ("pipe" in emitter || "input" in emitter);
+  if (!hasOneReader || listenedTo.has(emitter)) return;
+  listenedTo.add(emitter);
+  emitter.on("error", ignore("While there is a reader, the iterator throws the error"));
 }
 
 function isNodeStream(value: object): value is { destroy(): void } {
