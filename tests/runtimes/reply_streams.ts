@@ -1,20 +1,52 @@
-// Reply streams over files and child processes, whose `error` events each runtime handles in its own way.
+// Replies and attached streams over files and child processes, whose `error` events each runtime handles its own way.
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
+const LOGS = blocks(await read("examples/guide/actors/streams.md"), "ts").find((code) => code.includes("class Logs"))!;
+
+function playerOf(project: Project, file: string): (scene: string) => Promise<string> {
+  const flags = project.runtime.name === "Deno" ? "--allow-run --allow-env" : "";
+  return (scene) => project.run(`${flags} ${file} ${scene}`);
+}
+
 /** Runs the manual's examples and less careful programs, each with readers that leave. */
 export async function testReplyStreams(project: Project): Promise<void> {
-  const examples = blocks(await read("examples/guide/actors/streams.md"), "ts");
   await project.write({
-    "logs.ts": examples.find((code) => code.includes("class Logs"))!,
+    "logs.ts": LOGS,
     "reply_streams.ts": await read("tests/runtimes/reply_streams_program.ts"),
   });
-  const flags = project.runtime.name === "Deno" ? "--allow-run --allow-env" : "";
-  const play = (scene: string) => project.run(`${flags} reply_streams.ts ${scene}`);
+  const play = playerOf(project, "reply_streams.ts");
   assertEquals(await play("manual"), "5000\nENOENT\nCannot follow the log");
   assertEquals(await play("returned"), "ENOENT");
   if (project.runtime.name !== "Bun") assertEquals(await play("withoutListeners"), "left");
   await assertRejects(() => play("otherAbort"), Error, "Another abort");
+}
+
+/** Runs a script that has started work with the signal of a reply, and then leaves that reply. */
+export async function testAbortedWork(project: Project): Promise<void> {
+  await project.write({ "aborted_work.ts": await read("tests/runtimes/aborted_work_program.ts") });
+  assertEquals(await project.run("aborted_work.ts"), "ended");
+  const awaited = project.run("aborted_work.ts await");
+  // Deno reports a failed top-level await like any unhandled rejection, so Cinema cannot tell the two apart.
+  if (project.runtime.name === "Deno") assertEquals(await awaited, "");
+  else await assertRejects(() => awaited, Error, "AbortError");
+  if (project.runtime.name !== "Node.js") return;
+  assertEquals(await project.run("--unhandled-rejections=strict aborted_work.ts"), "ended");
+  assertEquals(await project.sh("NODE_OPTIONS=--unhandled-rejections=strict node aborted_work.ts"), "ended");
+}
+
+/** Attaches the manual's generators and bare sources to an actor, which restarts and then stops. */
+export async function testAttachedStreams(project: Project): Promise<void> {
+  await project.write({
+    // The methods then return their generators, which get the signal of the context.
+    "generators.ts": `${LOGS.replace(", replyStream }", " }")}\nconst replyStream = (ctx, open) => open(ctx.signal);`,
+    "attached_streams.ts": await read("tests/runtimes/attached_streams_program.ts"),
+  });
+  const play = playerOf(project, "attached_streams.ts");
+  for (const source of ["lines", "follow", "file", "readline", "generatorWithListeners"]) {
+    assertEquals(await play(source), "Bad item\nCrashed\nstopped after 3 starts", source);
+  }
+  await assertRejects(() => play("childWithoutListener"), Error, "AbortError");
 }
