@@ -121,6 +121,7 @@ export const PROGRAMS: readonly Program[] = [
     name: "an ask ends with its timeout or its signal, and the actor goes on",
     async run({ start }) {
       const journal = ask(await start(Journal));
+      await journal.lines({ count: 0 }); // A new name may take longer to spread than the next ask waits.
       const late = await errorOf(journal.lines({ count: 9 }, { timeout: 20 }));
       const stop = new AbortController();
       const aborted = errorOf(journal.lines({ count: 9 }, { signal: stop.signal }));
