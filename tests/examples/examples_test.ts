@@ -1,8 +1,9 @@
-// Every example is started with exactly the command and the permissions that its pages give.
+// Every example is started with exactly the command and the permissions that its pages give, and must not prompt.
 
 import { assert, assertEquals } from "@std/assert";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
+import { forbidPrompts } from "../support/prompts.ts";
 import { commandOf, readCommands, readExamples } from "./pages.ts";
 
 const isGranted = needs("net", "read", "run", "write");
@@ -116,7 +117,8 @@ for (const { programs, ports: defaults = [], portOption, play } of SCENES) {
         const placed = args.map((arg) => arg === `examples/${path}` ? new URL(path, EXAMPLES).href : withPorts(arg));
         const port = `${ports[started.length] ?? ports[0]}`;
         if (ports !== defaults && !placed.includes(port)) placed.push(portOption ? `${portOption}=${port}` : port);
-        started.push(stack.use(new Program({ cwd }, ...placed)));
+        const { env } = stack.use(forbidPrompts(args));
+        started.push(stack.use(new Program({ cwd, env }, ...placed)));
         await started.at(-1)!.until(withPorts(text));
       }
     }
@@ -131,7 +133,9 @@ for (const path of commands.keys()) {
     const [, block = ""] = texts.get(path)!.match(/(?:^ \* {5}.*\n)+/gm) ?? [];
     const args = await commandOf(path);
     assertEquals(args.filter((arg) => arg !== "--allow-net"), [`examples/${path}`]);
-    assertEquals(await runProgram(...args), { code: 0, stdout: block.replaceAll(/^ \* {5}/gm, ""), stderr: "" });
+    using audit = forbidPrompts(args);
+    const result = await runProgram({ env: audit.env }, ...args);
+    assertEquals(result, { code: 0, stdout: block.replaceAll(/^ \* {5}/gm, ""), stderr: "" });
   });
 }
 

@@ -5,16 +5,19 @@ import { isThere, readText, ROOT } from "../../.tools/lint/source_tree.ts";
 import { inFolder } from "../src/durable/engines.ts";
 import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
+import { forbidPrompts } from "../support/prompts.ts";
 import { readCommands } from "./pages.ts";
 
 needs("read", "run", "write");
 
-/** Runs a command that begins with `deno`, and returns what it prints. */
+/** Runs a command that begins with `deno`, and returns what it prints. Fails if it would prompt in a terminal. */
 async function type(command: string, cwd: string): Promise<{ stdout: string; stderr: string }> {
+  const args = command.split(" ").slice(1);
+  using audit = forbidPrompts(args);
   const { success, ...output } = await new Deno.Command(Deno.execPath(), {
-    args: command.split(" ").slice(1),
+    args,
     cwd,
-    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1" },
+    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", ...audit.env },
     signal: AbortSignal.timeout(HANG_MS),
   }).output();
   const [stdout, stderr] = [new TextDecoder().decode(output.stdout), new TextDecoder().decode(output.stderr)];

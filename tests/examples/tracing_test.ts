@@ -2,11 +2,12 @@ import { assert, assertEquals } from "@std/assert";
 import { Collector } from "../../examples/tracing/collector.ts";
 import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
+import { forbidPrompts } from "../support/prompts.ts";
 import { toLines } from "../support/to_lines.ts";
 import { commandOf } from "./pages.ts";
 import { HANG_MS } from "../support/patience.ts";
 
-needs("net", "read", "run");
+needs("net", "read", "run", "write");
 
 const MAIN = "examples/tracing/main.ts";
 
@@ -23,7 +24,9 @@ function withoutFigures(text: string): string {
 }
 
 Deno.test("tracing/ prints a trace that crosses two nodes, and some metrics, as its header promises", async () => {
-  const { code, stdout, stderr } = await runProgram(...await commandOf("tracing/main.ts"));
+  const args = await commandOf("tracing/main.ts");
+  using audit = forbidPrompts(args);
+  const { code, stdout, stderr } = await runProgram({ env: audit.env }, ...args);
   assertEquals([code, stderr], [0, ""]);
   assertEquals(withoutFigures(stdout), withoutFigures(await promised()));
   assert(stdout.includes("handle reserve      warehouse"));

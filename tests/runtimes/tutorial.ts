@@ -3,6 +3,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
+import { forbidPrompts } from "../support/prompts.ts";
 import { blocks, read } from "./pages.ts";
 import { NODE, type Project } from "./project.ts";
 
@@ -43,6 +44,7 @@ async function skipShipping(program: Served): Promise<void> {
 class Reader implements AsyncDisposable {
   readonly servers: Served[] = [];
   readonly #project: Project;
+  readonly #audits = new DisposableStack();
 
   constructor(project: Project) {
     this.#project = project;
@@ -57,8 +59,15 @@ class Reader implements AsyncDisposable {
   async type(section: string): Promise<void> {
     for (const entry of blocks(section, "console").join("").split(/^\$ /m).slice(1)) {
       const [command, ...lines] = entry.trimEnd().split("\n");
-      await this.#run(command!, lines.join("\n"));
+      await this.#run(this.#audited(command!), lines.join("\n"));
     }
+  }
+
+  /** Makes the reader's disposal fail if a command would prompt in a terminal. */
+  #audited(command: string): string {
+    if (!command.includes("deno run")) return command;
+    const { env } = this.#audits.use(forbidPrompts(command.split(" ")));
+    return `DENO_AUDIT_PERMISSIONS='${env.DENO_AUDIT_PERMISSIONS}' ${command}`;
   }
 
   async #run(command: string, shown: string): Promise<void> {
@@ -88,8 +97,13 @@ class Reader implements AsyncDisposable {
     await prints(page, "On its way");
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async stopServers(): Promise<void> {
     for (const server of this.servers.splice(0)) await server[Symbol.asyncDispose]();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopServers();
+    this.#audits.dispose();
   }
 }
 
@@ -137,7 +151,7 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
     reader.order(first, async () => {
       await reader.servers.pop()![Symbol.asyncDispose]();
       reader.servers.push(project.serve(/^\$ (.* server\.ts)$/m.exec(stages[5]!)![1]!));
-    }).finally(() => reader[Symbol.asyncDispose]()));
+    }).finally(() => reader.stopServers()));
   await follow(stages[6]!, async () => {
     if (isChecked && !isNode) await project.sh("deno check --quiet *.ts");
     await project.sh("cp orders.ts orders.kept");

@@ -2,27 +2,35 @@
 // `examples/guide/production/security.md`, and fails without them. Nothing here may ask, and nothing is granted
 // that the table does not say.
 
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { readText } from "../../.tools/lint/source_tree.ts";
 import { Authority } from "../support/certificates.ts";
 import config from "../../deno.json" with { type: "json" };
 import { longTest } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, type Result, runProgram } from "../support/program.ts";
 import { HANG_MS } from "../support/patience.ts";
+import { forbidPrompts } from "../support/prompts.ts";
 
-needs("net", "read", "run");
+needs("net", "read", "run", "write");
 
 /** All ports of this machine. */
 const HERE = "--allow-net=127.0.0.1";
 /** The right to start processes of this one program. */
 const DENO = `--allow-run=${Deno.execPath()}`;
 
-/** Runs a program that is given as text, as a file in the root would run. */
+/** Runs a program that is given as text, and fails if Deno would prompt for it in a terminal. */
 async function runText(permissions: readonly string[], text: string): Promise<Result> {
+  using audit = forbidPrompts(permissions);
+  return await runWithoutTerminal(permissions, text, audit.env);
+}
+
+/** Runs a program that is given as text, as a file in the root would run. */
+async function runWithoutTerminal(permissions: readonly string[], text: string, env = {}): Promise<Result> {
   const command = new Deno.Command(Deno.execPath(), {
     args: ["run", "--no-check", ...permissions, "-"],
     cwd: new URL("../../", import.meta.url),
-    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" },
+    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1", ...env },
     stdin: "piped",
     stdout: "piped",
     stderr: "piped",
@@ -96,6 +104,57 @@ for (const [what, text] of Object.entries(BARE)) {
     assertEquals(await runText([], text), { code: 0, stdout: "done\n", stderr: "" });
   });
 }
+
+const SILENT: Result = { code: 0, stdout: "", stderr: "" };
+
+const THREADS = `
+  import { Threads } from "@cinema/cinema/threads";
+  import { Solvers } from "./examples/queens/solver.ts";
+  await using threads = await Threads.start(Solvers, { count: 1 });`;
+
+/** The client reads its defaults before it connects, so this needs no server. Without a user, it looks that up too. */
+const POSTGRES = `
+  import { connectTo } from "./cluster/replica/database_url.ts";
+  await using parts = new AsyncDisposableStack();
+  connectTo("postgres://127.0.0.1/shop", parts);`;
+
+/** The first flags that follow a text in a file. */
+async function flagsIn(path: string, after = "deno run"): Promise<string[]> {
+  const [, rest] = (await readText(path)).split(after);
+  return /--[\w=,-]+(?: --[\w=,-]+)*/.exec(rest!)![0].split(" ");
+}
+
+Deno.test("threads do not prompt with the flags of the manual", async () => {
+  assertEquals(await runText(await flagsIn("examples/guide/actors/threads.md"), THREADS), SILENT);
+});
+
+for (
+  const [path, after] of [
+    ["README.md", "With a `postgres://` URL"],
+    ["examples/guide/production/replicas.md"],
+    ["examples/guide/production/stores.md", "| a `postgres://` URL"],
+    ["examples/agent/deno.json"],
+    ["examples/editor/deno.json"],
+    ["examples/service/deno.json"],
+    ["examples/tenants/README.md"],
+  ] as const
+) {
+  Deno.test(`the PostgreSQL client does not prompt with the flags of ${path}`, async () => {
+    assertEquals(await runText(await flagsIn(path, after), POSTGRES), SILENT);
+  });
+}
+
+Deno.test("without a terminal, threads need no --allow-env, and the PostgreSQL client no --allow-sys", async () => {
+  assertEquals(await runWithoutTerminal(["--allow-read"], THREADS), SILENT);
+  assertEquals(await runWithoutTerminal(["--allow-net", "--allow-env"], POSTGRES), SILENT);
+});
+
+Deno.test("forbidPrompts() fails for a refusal that the program catches, unless a flag covers it", async () => {
+  const text = "try { Deno.hostname(); } catch {} try { Deno.env.toObject(); } catch {}";
+  await assertRejects(() => runText(["-E", "--allow-sys=uid"], text), Error, "sys hostname");
+  await assertRejects(() => runText(["-RS", "--allow-env=HOME"], text), Error, "env (all)");
+  assertEquals(await runText(["--ignore-env", "--allow-sys=uid,hostname"], text), SILENT);
+});
 
 /** A program that says what a server or a client of the remote layer was refused. */
 const remote = (port: number, more = ""): string => `

@@ -18,7 +18,9 @@ interface Surroundings {
 }
 
 /** Builds the `deno run` command with which a user would start an example. */
-function command(args: readonly string[], stdin: "null" | "piped", { cwd, env }: Surroundings = {}): Deno.Command {
+function command(given: readonly (string | Surroundings)[], stdin: "null" | "piped"): Deno.Command {
+  const args = given.filter((arg) => typeof arg === "string");
+  const { cwd, env } = given.find((arg) => typeof arg !== "string") ?? {};
   // Deno finds no configuration for a data URL. It would compile the library again, and once more for the next program.
   const config = cwd === undefined && args.some((arg) => arg.startsWith("data:")) ? ["--config=deno.json"] : [];
   return new Deno.Command(Deno.execPath(), {
@@ -32,8 +34,8 @@ function command(args: readonly string[], stdin: "null" | "piped", { cwd, env }:
   });
 }
 
-/** Runs a program to its end. */
-export async function runProgram(...args: string[]): Promise<Result> {
+/** Runs a program to its end. Takes the same arguments as {@linkcode Program}. */
+export async function runProgram(...args: (string | Surroundings)[]): Promise<Result> {
   const { code, stdout, stderr } = await command(args, "null").output();
   return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
 }
@@ -50,8 +52,7 @@ export class Program implements AsyncDisposable {
 
   /** Takes the arguments of `deno run`, and optionally an object with `cwd` and `env`. */
   constructor(...args: (string | Surroundings)[]) {
-    const surroundings = args.find((arg) => typeof arg !== "string");
-    this.#child = command(args.filter((arg) => typeof arg === "string"), "piped", surroundings).spawn();
+    this.#child = command(args, "piped").spawn();
     this.#input = this.#child.stdin.getWriter();
     this.#reading = Promise.all([this.#read(), new Response(this.#child.stderr).text()]);
   }
