@@ -26,6 +26,15 @@ export function log(entry: { kind: string; error?: unknown; [field: string]: unk
   console.log(JSON.stringify({ time: new Date().toISOString(), ...entry, error: stackOf(entry.error) }));
 }
 
+let quietUntilMs = 0;
+
+/** Logs why a request got 503. In an outage all requests do, so it writes at most one line a second. */
+export function logUnanswered(error: Error): void {
+  if (performance.now() < quietUntilMs) return;
+  quietUntilMs = performance.now() + 1_000;
+  log({ kind: "request-unanswered", error });
+}
+
 /** Logs how the cluster changes. The contents of messages are left out, because they belong to your users. */
 export function logCluster(events: ReadableStream<{ kind: string }>): void {
   const write = (event: { kind: string }) =>

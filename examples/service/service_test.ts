@@ -1,6 +1,6 @@
 // The service through its API, in virtual time: without sockets, a database or waiting.
 
-import { ActorSystem } from "@cinema/cinema";
+import { ActorSystem, setLogger } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { Simulation } from "@cinema/cinema/testing";
@@ -44,6 +44,12 @@ async function setUp(seeds?: string[]) {
   return { sim, start, one };
 }
 
+/** Hides Cinema's log in a test that causes failures on purpose. */
+function muteLog(): Disposable {
+  setLogger(() => {});
+  return { [Symbol.dispose]: () => setLogger(undefined) };
+}
+
 Deno.test("a deposit that is sent again counts once, also after a crash", async () => {
   const { sim, start, one } = await setUp();
   assertEquals(await one("PUT /wallets/ada/deposits/gift", { cents: 50 }), [200, { cents: 1_050 }]);
@@ -74,6 +80,7 @@ Deno.test("a transfer may be sent again, but its id cannot be used for a differe
 });
 
 Deno.test("a transfer that is refused leaves the money with its sender", async () => {
+  using _muted = muteLog();
   const { sim, one } = await setUp();
   await one("PUT /transfers/typo", { from: "ada", to: "bbo", cents: 300 });
   await one("PUT /transfers/yacht", { from: "ada", to: "bob", cents: 1_001 });
@@ -94,6 +101,7 @@ Deno.test("when a node dies, the other one finishes its transfers", async () => 
 });
 
 Deno.test("while the database is down, clients are told to send again, and the health check fails", async () => {
+  using _muted = muteLog();
   const { sim, one } = await setUp(["one:7000"]);
   assertEquals(await one("GET /health"), [204, null]);
   const outage = sim.partition(["one"], ["store"]);

@@ -1,0 +1,90 @@
+// What examples/service/ promises beyond its own tests, which service_test.ts runs.
+
+import "../support/quiet.ts";
+import { fileURLToPath } from "node:url";
+import { ActorSystem, ask } from "@cinema/cinema";
+import { Entities, MemoryStore } from "@cinema/cinema/durable";
+import { Simulation } from "@cinema/cinema/testing";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { readText, ROOT } from "../../.tools/lint/source_tree.ts";
+import { hostWallets, Transfers, Wallets } from "../../examples/service/wallets.ts";
+import { inFolder } from "../src/durable/engines.ts";
+import { HANG_MS } from "../support/patience.ts";
+import { needs } from "../support/permissions.ts";
+import { Program, runProgram } from "../support/program.ts";
+import { forbidPrompts } from "../support/prompts.ts";
+import { test } from "../support/pure.ts";
+
+needs("net", "read", "run", "write");
+
+/** Lets the template import this tree. */
+const CONFIG = `--config=${fileURLToPath(new URL("deno.json", ROOT))}`;
+
+async function copyTemplate(folder: string): Promise<void> {
+  const source = new URL("examples/service/", ROOT);
+  for await (const { name } of Deno.readDir(source)) {
+    if (name.endsWith(".ts")) await Deno.copyFile(new URL(name, source), `${folder}/${name}`);
+  }
+}
+
+test("service/: a cancel at any moment of a transfer neither creates nor loses money", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const entities = await sim.start("one", (process) => {
+    return Entities.open(new ActorSystem(process), { store: process.reach(new MemoryStore()) });
+  });
+  hostWallets(entities);
+  const [ada, bob] = [ask(entities.at(Wallets, "ada")), ask(entities.at(Wallets, "bob"))];
+  await sim.run(Promise.all([ada.open(), bob.open(), ada.deposit({ cents: 100 })]));
+  for (let ms = 0;; ms++) {
+    const transfer = entities.at(Transfers, `${ms}`);
+    await sim.run(transfer.start({ from: "ada", to: "bob", cents: 30, delayMs: 0 }));
+    await sim.advance(ms);
+    await sim.run(transfer.cancel());
+    await sim.advance(1_000);
+    const isDone = (await sim.run(transfer.status())).kind === "done";
+    assertEquals(await sim.run(Promise.all([ada.balance(), bob.balance()])), isDone ? [70, 30] : [100, 0], `${ms} ms`);
+    if (isDone) return assert(ms > 1, "No cancel came during the transfer");
+  }
+});
+
+Deno.test("service/: a kind that is not hosted gets 503, and the log says why at most once a second", () =>
+  inFolder(async (cwd) => {
+    await copyTemplate(cwd);
+    const wallets = await Deno.readTextFile(`${cwd}/wallets.ts`);
+    await Deno.writeTextFile(`${cwd}/wallets.ts`, wallets.replace("entities.host(Wallets", "// "));
+    const args = JSON.parse(await readText("examples/service/deno.json")).tasks.start.split(" ").slice(2);
+    using audit = forbidPrompts(args);
+    const env = { ...audit.env, PORT: "0", DATABASE_URL: "data/wallets.db" };
+    await using service = new Program({ cwd, env }, CONFIG, ...args);
+    const { url } = JSON.parse(await service.until('"listening"'));
+    const startMs = performance.now();
+    for (let n = 0; n < 20; n++) {
+      const response = await fetch(`${url}/wallets/ada`, { method: "PUT" });
+      assertEquals([response.status, (await response.text()).includes("hosted")], [503, false]);
+    }
+    const seconds = (performance.now() - startMs) / 1_000;
+    await service[Symbol.asyncDispose]();
+    const lines = service.lines.filter((line) => line.includes('"request-unanswered"'));
+    assertStringIncludes(lines.join(), "not hosted");
+    assert(lines.length <= 1 + seconds, `${lines.length} lines in ${seconds} s`);
+  }));
+
+Deno.test("service/: the Dockerfile's command without DATABASE_URL names that variable", async () => {
+  const args: string[] = JSON.parse(/^CMD (.*)/m.exec(await readText("examples/service/Dockerfile"))![1]!);
+  // The tests themselves may run with the variable.
+  const unset = `--preload=data:text/javascript,Deno.env.delete("DATABASE_URL")`;
+  const { code, stderr } = await runProgram(CONFIG, unset, ...args.slice(1, -1), "examples/service/main.ts");
+  assertEquals(code, 1);
+  assertMatch(stderr, /^error: .*DATABASE_URL is not set/);
+});
+
+Deno.test("service/: its passing tests print no failure and no stack", async () => {
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["test", "--no-check", CONFIG, "examples/service/service_test.ts"],
+    cwd: ROOT,
+    env: { NO_COLOR: "1" },
+    signal: AbortSignal.timeout(HANG_MS),
+  }).output();
+  const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
+  assertEquals(output.match(/\S+ failed|^ +at .*/gm), ["0 failed"]);
+});
