@@ -35,6 +35,7 @@ async function respond(request: Request): Promise<Response> {
   } catch (error) {
     await system.stop(progress);
     if (!(error instanceof MessageError)) throw error;
+    console.error(`${pathname}: answered 503: ${error.message}`);
     return new Response("The worker is unavailable\n", { status: 503 });
   }
 }

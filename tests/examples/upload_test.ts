@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { gunzipSync } from "node:zlib";
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { needs } from "../support/permissions.ts";
 import { Program } from "../support/program.ts";
 
@@ -37,11 +37,13 @@ Deno.test("upload/: a web process passes uploads to a worker", async (t) => {
     await web.until("/large: all 17500000 bytes");
   });
 
-  await t.step("when the worker is killed, the response fails, and later ones have the status 503", async () => {
+  await t.step("when the worker is killed, the response fails, and later ones get 503, which is logged", async () => {
     const { read } = await startUpload("cut");
     await Promise.all([assertRejects(() => read), worker[Symbol.asyncDispose]()]);
     const response = await fetch(url, { method: "PUT", body: "text" });
     await response.body?.cancel();
     assertEquals(response.status, 503);
+    await web[Symbol.asyncDispose]();
+    assertMatch((await web.ended()).stderr, /^\/: answered 503: \w/m);
   });
 });
