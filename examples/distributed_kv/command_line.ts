@@ -14,6 +14,7 @@ export const USAGE = `Usage: deno run --allow-net examples/distributed_kv/main.t
   <seed>             The address of a running node, such as 127.0.0.1:7001; the first node needs none
 
   --database <url>   Keeps the values in PostgreSQL, such as postgres://me:secret@localhost/kv (default: in memory)
+                     For this, also give Deno --allow-sys
   --port <number>    The port to listen on, 0 for any free one (default: 7000 plus the number at the end of the id)
   --hostname <name>  The host to listen on (default: 127.0.0.1, reachable from this computer only)
   --key <secret>     The secret that all nodes share, at least 32 characters; required for other hosts

@@ -34,6 +34,11 @@ for (const where of ["in memory", "in a database"]) {
         ["delete greeting", "Deleted greeting"],
         ["delete greeting", "There is no greeting"],
         ["get greeting", "There is no greeting"],
+        ["SET Tea Earl Grey", "Tea = Earl Grey"],
+        ["Get Tea", "Earl Grey"],
+        ["GET tea", "There is no tea"],
+        ["DEL Tea", "Deleted Tea"],
+        ["Fetch", "Unknown command: Fetch. Type help"],
         ["set greeting", "Type: set <key> <value>"],
         ["get", "Type: get <key>"],
         ["fetch", "Unknown command: fetch. Type help"],
@@ -44,7 +49,10 @@ for (const where of ["in memory", "in a database"]) {
         ["", ""],
       ] as const
     ) assertEquals(await shell.run(line), { text }, line);
-    assertEquals(await shell.run("leave"), { text: "Leaving", ends: "leave" });
+    for (const line of ["leave", "LEAVE", "exit"]) {
+      assertEquals(await shell.run(line), { text: "Leaving", ends: "leave" });
+    }
+    assertEquals(await shell.run("Quit"), { text: "Ending without a goodbye", ends: "quit" });
   });
 }
 
