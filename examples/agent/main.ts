@@ -16,7 +16,7 @@ const script = await Deno.readTextFile(new URL("dist/page.js", import.meta.url))
 
 await using entities = await Entities.open(store);
 entities.host(Chats, () => new Chat({ messages: [], answer: null, problem: "" }));
-entities.host(Answers, { keep: 86_400_000 });
+entities.host(Answers, { keep: 86_400_000 }); // Each answer gets a new key, so a deleted one is never started again.
 
 const api = gateway(entities, {
   origins: [`http://localhost:${port}`, `http://127.0.0.1:${port}`],

@@ -38,7 +38,7 @@ setLogger(({ level, code, message, error }) => {
 await using entities = await Entities.open(path);
 hostShop(entities, ship);
 for (const sku of Object.keys(PRICES)) {
-  // The key keeps a restart of the shop from filling the shelf again.
+  // For a day, the key keeps a restart of the shop from filling the shelf again.
   await ask(entities.at(Shelves, sku, { idempotencyKey: "opening" })).fill({ count: 50 });
 }
 
