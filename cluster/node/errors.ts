@@ -43,8 +43,9 @@ export class NoActorError extends MessageError {
 
 /**
  * The error with which the connection to a node is closed because that node is down, has left or has restarted, or
- * because this node has left. An ask in flight fails with a `ConnectionLostError` that has this error as its `cause`.
- * To learn what became of the message, read the `outcome` of the `ConnectionLostError`.
+ * because this node has left. An ask in flight fails with a `ConnectionLostError` that has this error as its `cause`,
+ * unless the connection broke first, as when the node's process is killed. To learn what became of the message, read
+ * the `outcome` of the `ConnectionLostError`.
  *
  * @example
  * ```ts
