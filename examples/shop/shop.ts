@@ -132,6 +132,8 @@ export function hostShop(entities: Entities, ship: Ship): void {
   entities.host(Carts, () => new Cart({ items: {}, orders: 0 }));
   entities.host(Accounts, () => new Account(new Balance()));
   entities.host(Shelves, () => new Shelf({ left: 0 }));
+  // This step has no undo, which is safe only because the shop never cancels an order and sets no timeout. Otherwise an
+  // order could be both refunded and shipped, so this step and the call of `Parcels` would each need an undo.
   const shipping = (order: Order, { step }: StrictContext<Order>) =>
     step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
   // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.

@@ -41,11 +41,12 @@ async function serve(request: Request): Promise<Response> {
   } catch (error) {
     // The workflow does not exist, or has ended, perhaps because of an earlier click.
     if (!(error instanceof Rejection)) throw error;
-    if ((await signUp.status()).kind !== "done") {
+    if ((await signUp.status({ timeout: 10_000 })).kind !== "done") {
       return new Response("This link is not valid any more\n", { status: 410 });
     }
   }
-  return new Response(`${await signUp.result()}\n`);
+  // Without a timeout, this request would wait for as long as the workflow is held, or retries a mail.
+  return new Response(`${await signUp.result({ timeout: 10_000 })}\n`);
 }
 
 const onListen = ({ port }: Deno.NetAddr) =>
