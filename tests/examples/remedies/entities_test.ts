@@ -132,7 +132,7 @@ test("short jobs keep their rate beside urgent ones in another kind, or with spa
   assertLess(await backlogMs(4, Mails), boundMs);
 });
 
-for (const place of ["a sleep that races a step", "a step's last failure"]) {
+for (const place of ["a sleep that races a step", "a step's last failure", "a timeout during a sleep"]) {
   test(`terminate() directly after host() ends a workflow that kills its process after ${place}`, async () => {
     using _log = recordLog();
     const sim = new Service();
@@ -140,11 +140,12 @@ for (const place of ["a sleep that races a step", "a step's last failure"]) {
     async function open() {
       const entities = await sim.open();
       entities.host(Imports, async (_, { step, sleep }) => {
-        if (place.includes("sleep")) await Promise.race([step("fetch", () => work(entities, 20_000)), sleep(100)]);
-        else {await Promise.allSettled([step("fetch", () =>
-            work(entities, 100).then(() => JSON.parse("{")), { tries: 1 })]);}
+        const fail = () => work(entities, 100).then(() => JSON.parse("{"));
+        if (place.includes("races")) await Promise.race([step("fetch", () => work(entities, 20_000)), sleep(100)]);
+        else if (place.includes("timeout")) await Promise.allSettled([sleep(20_000)]);
+        else await Promise.allSettled([step("fetch", fail, { tries: 1 })]);
         await sim.die();
-      });
+      }, place.includes("timeout") ? { strict: true, timeout: 500 } : {});
       return { culprit: entities.at(Imports, "bad") };
     }
     for (let deaths = 0; deaths < 6; deaths++) {

@@ -3,7 +3,16 @@
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
 import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
-import { ActorSystem, ask, MethodActor, pool, SupervisorStrategy, tell } from "../../../mod.ts";
+import {
+  ActorSystem,
+  ask,
+  type ContextOf,
+  MethodActor,
+  pool,
+  replyStream,
+  SupervisorStrategy,
+  tell,
+} from "../../../mod.ts";
 import { type BindOptions, type ConnectOptions, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { test } from "../../support/pure.ts";
@@ -52,22 +61,74 @@ class Desk extends MethodActor {
     this.#stage.replies++;
     return this.#stage.jobs.shift();
   }
+  measure({ file }: { file: Uint8Array }): number {
+    return file.length;
+  }
   hang(_: { file: Uint8Array }): Promise<void> {
     return new Promise(() => {});
   }
 }
-const Desks = protocol(Desk, ["subscribe", "take", "hang"]);
+const Desks = protocol(Desk, ["subscribe", "take", "measure", "hang"]);
 const deskOf = (client: RemoteClient) => ask(client.remoteAddr("0", Desks));
 
-test("pipeThrough() with a signal fails the read of a quiet remote stream, and cancels its source", async () => {
+const abortRecipe = () => blockOf("actors/addresses_and_streams", "function abortable");
+
+recipeTest("abortable() fails the read of a quiet remote stream, and cancels its source", async ({ run }) => {
+  const abortable = await run(await abortRecipe(), "abortable");
   const sim = new Stage();
   await sim.serve();
   const stop = new AbortController();
   const stream = await sim.run(deskOf(await sim.connect("client")).subscribe());
-  const read = stream.pipeThrough(new TransformStream(), { signal: stop.signal }).getReader().read();
+  const read = abortable(stream, stop.signal).getReader().read();
   stop.abort(new Error("Enough"));
   await sim.run(assertRejects(() => read, Error, "Enough"));
   await sim.until(() => sim.readers.size === 0, 1_000);
+});
+
+recipeTest(
+  "abortable() ends the generator of a replyStream whose reader has stalled",
+  async ({ run, system, clock }) => {
+    const abortable = await run(await abortRecipe(), "abortable");
+    let hasEnded = false;
+    class Counter extends MethodActor {
+      count(_: object, ctx: ContextOf<Counter>): ReadableStream<number> {
+        return replyStream(ctx, function* () {
+          try {
+            for (let n = 0;; n++) yield n;
+          } finally {
+            hasEnded = true;
+          }
+        });
+      }
+    }
+    const stop = new AbortController();
+    const reader = abortable(await ask(system.spawn(() => new Counter())).count(), stop.signal).getReader();
+    await Promise.all([reader.read(), clock.advance(1_000)]);
+    assertEquals(hasEnded, false);
+    stop.abort(new Error("Enough"));
+    await clock.advance(1_000);
+    assertEquals(hasEnded, true);
+    await assertRejects(() => reader.read(), Error, "Enough");
+  },
+);
+
+test("a batch of asks succeeds if connect(), and not bind(), has a sendBytesMax a tenth above its size", async () => {
+  using _log = recordLog();
+  const file = new Uint8Array(50_000);
+  const batchBytes = 20 * file.length;
+  async function isAnswered({ client, server }: { client: number; server: number }): Promise<boolean> {
+    const sim = new Stage();
+    await sim.serve({ sendBytesMax: server });
+    const desk = deskOf(await sim.connect("client", { sendBytesMax: client }));
+    const asks = await sim.run(Promise.allSettled(Array.from({ length: 20 }, () => desk.measure({ file }))));
+    return asks.every(({ status }) => status === "fulfilled");
+  }
+  const small = batchBytes / 4;
+  const enough = batchBytes + batchBytes / 10;
+  assertEquals({
+    onServer: await isAnswered({ client: small, server: enough }),
+    onClient: await isAnswered({ client: enough, server: small }),
+  }, { onServer: false, onClient: true });
 });
 
 recipeTest("the manual's subscriber gets no item twice while its server is replaced", async ({ run }) => {
