@@ -3,10 +3,12 @@
 import "../support/quiet.ts";
 import { fileURLToPath } from "node:url";
 import { ActorSystem, ask } from "@cinema/cinema";
+import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { Simulation } from "@cinema/cinema/testing";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { readText, ROOT } from "../../.tools/lint/source_tree.ts";
+import { api } from "../../examples/service/api.ts";
 import { hostWallets, Transfers, Wallets } from "../../examples/service/wallets.ts";
 import { inFolder } from "../src/durable/engines.ts";
 import { HANG_MS } from "../support/patience.ts";
@@ -45,6 +47,24 @@ test("service/: a cancel at any moment of a transfer neither creates nor loses m
     assertEquals(await sim.run(Promise.all([ada.balance(), bob.balance()])), isDone ? [70, 30] : [100, 0], `${ms} ms`);
     if (isDone) return assert(ms > 1, "No cancel came during the transfer");
   }
+});
+
+test("service/: requests for a transfer get 503 while no worker runs", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const handle = await sim.start("web", async (process) => {
+    const node = new ClusterNode("web", process.addr, process);
+    await node.join([]);
+    const entities = await Entities.open(new ActorSystem(process), { store: process.reach(new MemoryStore()), node });
+    hostWallets(entities, "web");
+    return api(entities);
+  });
+  const statuses: (number | void)[] = [];
+  for (const init of [{ method: "PUT", body: '{"from":"ada","to":"bob","cents":1}' }, {}]) {
+    const status = handle(new Request("http://web/transfers/rent", init)).then(({ status }) => status);
+    await sim.advance(60_000);
+    statuses.push(await Promise.race([status, undefined]));
+  }
+  assertEquals(statuses, [503, 503]);
 });
 
 Deno.test("service/: a kind that is not hosted gets 503, and the log says why at most once a second", () =>
