@@ -76,3 +76,14 @@ Deno.test("A blocked event names the actor that waits, whatever its handler has 
   await clock.settle();
   assertEquals(ledger.handled, [0, 1, 2, 3, 4, 5, 7, 6]);
 });
+
+Deno.test("a sender with a timeout above 5 s still times out after its blocked event", async () => {
+  await using system = new VirtualSystem();
+  const { addr } = await spawnFull(system, system.clock);
+  const results: string[] = [];
+  addr.doSend(take(2), { timeout: 8_000 }).then((result) => results.push(result));
+  await system.clock.advance(7_999);
+  assertEquals(results, []);
+  await system.clock.advance(1);
+  assertEquals(results, ["timeout"]);
+});

@@ -2,8 +2,9 @@
 
 import { assertEquals, assertGreaterOrEqual, assertLess, assertRejects } from "@std/assert";
 import { Actor, ActorSystem, AskTimeoutError, type Context, LateReply, type Message } from "../../mod.ts";
-import { type Clock, systemClock } from "../../src/clock.ts";
+import { type Clock, isFaked, systemClock } from "../../src/clock.ts";
 import { DEADLINE_TICK_MS, TIMER_MAX_MS } from "../../src/limits.ts";
+import { ManualClock } from "../../src/testing/mod.ts";
 import { needs } from "../support/permissions.ts";
 import { act, Scripted } from "../support/scripted.ts";
 
@@ -261,4 +262,31 @@ Deno.test("systemClock.yield() works where the platform has no setImmediate", as
   } finally {
     platform.setImmediate = setImmediate;
   }
+});
+
+Deno.test("systemClock.yield() uses a timer where the platform has neither setImmediate nor MessageChannel", async () => {
+  const platform = { setImmediate: Reflect.get(globalThis, "setImmediate"), MessageChannel };
+  const specifier = `${new URL("../../src/clock.ts", import.meta.url).href}?without-message-channel`;
+  try {
+    Object.assign(globalThis, { setImmediate: undefined, MessageChannel: undefined });
+    const { systemClock: jsdom }: { systemClock: Clock } = await import(specifier);
+    assertEquals(await firesBetweenYields(jsdom), true);
+  } finally {
+    Object.assign(globalThis, platform);
+  }
+});
+
+Deno.test("systemClock.now() follows the clock that Sinon attaches to its setTimeout, even if Date is real", () => {
+  withPlatformTimers(() => {
+    const clock = { now: 5_000 };
+    Object.assign(setTimeout, { clock });
+    const before = systemClock.now();
+    clock.now += 60_000;
+    assertEquals(systemClock.now() - before, 60_000);
+  });
+});
+
+Deno.test("isFaked() is false for a ManualClock while fake timers are installed", () => {
+  using _ = new FakeTime(0);
+  assertEquals({ system: isFaked(systemClock), manual: isFaked(new ManualClock()) }, { system: true, manual: false });
 });

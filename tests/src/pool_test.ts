@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { ActorSystem, MailboxClosedError, MessageRefusedError, pool, Rejection } from "../../mod.ts";
+import { ActorSystem, MailboxClosedError, MailboxFullError, MessageRefusedError, pool, Rejection } from "../../mod.ts";
 import { hash, rendezvous } from "../../src/internal/data/rendezvous.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Desk, type DeskMessage, Gates, type Note } from "../support/desk.ts";
-import { act, Stage } from "../support/scripted.ts";
+import { act, boom, Stage } from "../support/scripted.ts";
 
 /** Three desks, and what each has noted. */
 function office() {
@@ -127,4 +127,27 @@ Deno.test("a pool skips a stopping worker even when called from that worker's ab
   );
   await all.send(act((ctx) => ctx.stop()));
   assertEquals(results, ["sent", "sent"]);
+});
+
+Deno.test("a keyed pool refuses a message whose key is a number", async () => {
+  await using o = office();
+  // Numbers would all have the same hash, so one worker would get every message.
+  const all = pool<Note>(o.desks, { routing: { key: ({ n }) => n as never } });
+  await assertRejects(() => all.send(note(1)), MessageRefusedError, "did not return a key");
+});
+
+Deno.test("a write to a keyed pool rejects if the message has no key", async () => {
+  await using stage = new Stage();
+  const all = pool([await stage.spawn("a")], { routing: { key: boom } });
+  await assertRejects(() => all.writable().getWriter().write(act(() => {})), MessageRefusedError);
+});
+
+Deno.test("a write to a pool rejects if the worker's mailbox is full and no sender may wait", async () => {
+  await using stage = new Stage();
+  const writer = pool([await stage.spawn("a", {}, { capacity: 1, maxWaiting: 0 })]).writable().getWriter();
+  const slow = act((ctx) => ctx.sleep(1_000));
+  await writer.write(slow);
+  await stage.clock.settle();
+  await writer.write(slow);
+  await assertRejects(() => writer.write(slow), MailboxFullError);
 });

@@ -371,3 +371,14 @@ Deno.test("addStream() throws without locking the stream if given a function ins
   await ask(system.spawn(() => new Reader())).attach();
   assertEquals(stream.locked, false);
 });
+
+Deno.test("disposing of an attached stream reports no failure if the stream has finished or was disposed of", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const finished = await attach(addr, new Source({ length: 1 }).readable, { item() {} });
+  const open = await attach(addr, new ReadableStream(), { item() {} });
+  await stage.clock.settle();
+  for (const handle of [finished, open, open]) handle[Symbol.dispose]();
+  await stage.clock.settle();
+  assertEquals(stage.unobserved, []);
+});

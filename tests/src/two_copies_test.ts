@@ -2,6 +2,8 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as first from "../../mod.ts";
 import { Consumer } from "../support/pack.ts";
 import { needs } from "../support/permissions.ts";
+import { act, Scripted, Stage } from "../support/scripted.ts";
+import { VirtualSystem } from "../support/virtual.ts";
 
 const isGranted = needs("read", "run");
 
@@ -132,4 +134,26 @@ Deno.test("an actor's unhandled rejection is reported once, however many copies 
   await heard.promise;
   await system.shutdown();
   assertEquals(errors, [error]);
+});
+
+Deno.test("a LateReply from another copy of the library answers its ask if it is settled before it is returned", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const reply = new second.LateReply<number>();
+  reply.resolve(7);
+  const [answer] = await Promise.all([addr.send(act(() => reply)), stage.clock.runUntilIdle()]);
+  assertEquals(answer, 7);
+});
+
+Deno.test("an unhandled rejection in an abort listener of another copy's LateReply is reported for its actor", async () => {
+  const reported = Promise.withResolvers<first.UnobservedFailure>();
+  await using system = new VirtualSystem({ onUnobservedFailure: reported.resolve });
+  const addr = system.spawn(() => new Scripted());
+  const reply = new second.LateReply();
+  reply.signal.addEventListener("abort", () => Promise.reject(new Error("Forgotten")));
+  const asked = assertRejects(() => addr.send(act(() => reply), { timeout: 10 }), first.AskTimeoutError);
+  await system.clock.advance(10);
+  await asked;
+  const failure = await reported.promise;
+  assertEquals({ id: failure.addr.id, error: `${failure.error}` }, { id: addr.id, error: "Error: Forgotten" });
 });

@@ -61,3 +61,20 @@ test("the members of a group share one wait for their cancellations", async () =
   };
   assertLessOrEqual(await microtasksOf(10, true) - await microtasksOf(10, false), 12);
 });
+
+test("a restart waits for the cancellation of the actor's pipe even if a child's stream is cancelled sooner", async () => {
+  await using stage = new Stage();
+  const log: string[] = [];
+  const child: Script = { started: (ctx) => void ctx.addStream(new ReadableStream(), { item() {} }) };
+  const started = (ctx: Context<Do>) => {
+    log.push("opened");
+    let pipe = new ReadableStream({ cancel: () => void log.push("cancelled") });
+    // A restart waits long enough for six transforms on Deno.
+    for (let n = 0; n < 6; n++) pipe = pipe.pipeThrough(new TransformStream());
+    ctx.addStream(pipe, { item() {} });
+    ctx.spawnChild(() => new Scripted(child));
+  };
+  await fail(await stage.spawn("top", { started }, { strategy }));
+  await stage.clock.settle();
+  assertEquals(log, ["opened", "cancelled", "opened"]);
+});

@@ -7,7 +7,9 @@ import {
   assertThrows,
 } from "@std/assert";
 import { ActorSystem, type Addr, MailboxClosedError, MailboxFullError, MessageRefusedError } from "../../../../mod.ts";
+import { askActor } from "../../../../src/internal/sending/delivery.ts";
 import { deadLetters, recordEvents } from "../../../support/record.ts";
+import { act, Stage } from "../../../support/scripted.ts";
 import { CountingSignal, watch } from "../../../support/signals.ts";
 import { spawnTaker, type Take, take } from "../../../support/taker.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
@@ -322,4 +324,21 @@ Deno.test("Addr gets a message to its handler within a few microtasks, without a
     await undefined;
   }
   assertLess(steps, 20);
+});
+
+Deno.test("askActor() reports the admission of an ask that has waited for capacity, before its reply", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { capacity: 1 });
+  const slow = act((ctx) => ctx.sleep(100));
+  for (let n = 0; n < 2; n++) await addr.doSend(slow);
+  const log: string[] = [];
+  askActor(addr as never, slow, 1_000, {
+    admitted: () => log.push("admitted"),
+    replied: () => log.push("replied"),
+    failed: () => log.push("failed"),
+  });
+  await stage.clock.settle();
+  assertEquals(log, []);
+  await stage.clock.advance(300);
+  assertEquals(log, ["admitted", "replied"]);
 });
