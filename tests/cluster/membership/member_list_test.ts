@@ -141,3 +141,11 @@ test("MemberList evicts departed members in order of departure", () => {
   for (const id of ["n3", "n2", "n1"]) list.set(memberOf(id, { status: "down" }));
   assertEquals(ids(list.down()), ["n1", "n2"]);
 });
+
+test("MemberList drops a forgotten member before a listed one when too many are gone", () => {
+  const list = make(0, 1, 2);
+  for (const id of ["b", "c"]) list.set(memberOf(id, { status: "down" }));
+  list.forget(list.get("c")!);
+  list.set(memberOf("d", { status: "down" }));
+  assertEquals({ down: ids(list.down()), forgotten: [...list.forgotten()] }, { down: ["b", "d"], forgotten: [] });
+});

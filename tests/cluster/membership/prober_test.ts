@@ -347,3 +347,23 @@ test("a member with a closed port is probed immediately, without worsening local
   view.pass(PRESETS.lan.probeIntervalMs - PRESETS.lan.probeTimeoutMs);
   assertEquals([view.statusOf("b"), view.awareness.score], ["suspect", 0]);
 });
+
+test("a member with a closed port is probed immediately while the probe of another member is in flight", () => {
+  const { prober, sent } = make(["b", "c"]);
+  for (const id of ["b", "c"]) prober.portClosed(memberOf(id));
+  assertEquals(sent().map(({ to }) => to), ["b", "c"]);
+});
+
+test("Prober.check() sends no further ping to a member that is being checked", () => {
+  const { prober, sent } = make(["b"]);
+  for (let i = 0; i < 3; i++) prober.check(memberOf("b"));
+  assertEquals(sent().map(({ to }) => to), ["b"]);
+});
+
+test("Prober.check() stops its timer once the member is down", () => {
+  const { view, prober } = make(["b"]);
+  prober.check(memberOf("b"));
+  view.apply(updateOf("b", { status: "down" }));
+  for (let i = 0; i < 3; i++) view.pass(PRESETS.lan.probeIntervalMs);
+  assertEquals(view.time.nextAt, Infinity);
+});

@@ -241,3 +241,33 @@ test("a closed-port report is gossiped immediately, even for an old suspicion", 
   const words = lone.run(11).sends.flatMap(({ packet }) => packet.updates);
   assert(words.some(({ from, isPortClosed }) => from === "d" && isPortClosed));
 });
+
+test("Swim does not answer its own join request, which arrives if a seed is an alias of its address", () => {
+  const lone = Lone.with([]);
+  const { sends, events } = lone.hear(lone.swim.self, { kind: "digest", digest: lone.swim.digest, isJoin: true });
+  assertEquals({ sends, events }, { sends: [], events: [] });
+});
+
+test("Swim refuses a node that advertises this node's address, and does not add it", () => {
+  const lone = Lone.with([]);
+  const outcome = lone.hear(memberOf("b", { addr: "a:1" }), PING);
+  assertEquals(outcome.ofKind("refusal").map(({ body }) => body.code), ["unreachable"]);
+  assertEquals(outcome.heard, [`rejected: "b" advertises a:1, which is this node's address`]);
+  assertEquals(lone.swim.members, []);
+});
+
+test("a second Swim.start() does not change what the node sends", () => {
+  const once = Lone.with(["b"]);
+  const twice = Lone.with(["b"]);
+  twice.swim.start(0);
+  assertEquals(twice.run(3_000).sends, once.run(3_000).sends);
+});
+
+test("Swim passes on a member's new status before the next round of gossip is due", () => {
+  const gossipIntervalMs = 200;
+  const lone = Lone.with(["b", "c", "d"], { gossipIntervalMs, probeIntervalMs: Infinity, syncIntervalMs: Infinity });
+  lone.run(10_000);
+  lone.gossip(memberOf("b"), updateOf("c", { status: "suspect", from: "b" }));
+  const updates = lone.run(gossipIntervalMs / 2).sends.flatMap(({ packet }) => packet.updates);
+  assert(updates.some(({ id, status }) => id === "c" && status === "suspect"));
+});
