@@ -1,6 +1,6 @@
 // Needs its own isolate: it waits for garbage collection.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertLess } from "@std/assert";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import {
@@ -13,9 +13,11 @@ import {
   type Message,
   MethodActor,
 } from "../../mod.ts";
+import { Directory } from "../../cluster/directory/directory.ts";
 import { protocol } from "../../remote/mod.ts";
 import { serve, Source } from "../remote/stage.ts";
 import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
+import { pageOf, present, removed } from "../support/cluster_records.ts";
 
 interface Ping extends Message<string> {
   type: "ping";
@@ -29,10 +31,11 @@ class Idle extends Actor<Ping> {
   }
 }
 
+setFlagsFromString("--expose-gc");
+const collect: () => void = runInNewContext("gc");
+
 /** How many of the objects survive garbage collection. */
 async function leftOf(refs: readonly WeakRef<object>[]): Promise<number> {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   const left = () => refs.filter((ref) => ref.deref() !== undefined).length;
   for (let round = 0; round < 20 && left() > 0; round++) {
     await new Promise((resolve) => setTimeout(resolve, 10));
@@ -137,4 +140,25 @@ Deno.test("a received stream that the program drops is collected, which cancels 
     await sim.advance(10);
   }
   assertEquals(source.isCancelled, true);
+});
+
+/** How many bytes of heap each of `count` calls leaves behind, after as many calls to warm up. */
+function bytesKeptPerCall(count: number, call: (n: number) => void): number {
+  const heapAfterCalls = (first: number) => {
+    for (let n = first; n < first + count; n++) call(n);
+    collect();
+    return Deno.memoryUsage().heapUsed;
+  };
+  const before = heapAfterCalls(0);
+  return (heapAfterCalls(count) - before) / count;
+}
+
+Deno.test("a cluster's directory keeps no memory for names that were removed", () => {
+  const directory = new Directory(100);
+  const bytes = bytesKeptPerCall(10_000, (n) => {
+    const name = `${n}`.padStart(200, "x");
+    directory.take("b", pageOf({ since: n, version: n + 1, changes: [present(name), removed(name)] }));
+  });
+  assertLess(bytes, 100);
+  assertEquals(directory.versionOf("b", 1), 20_000);
 });

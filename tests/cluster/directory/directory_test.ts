@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { Directory } from "../../../cluster/directory/directory.ts";
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
+import { NAME_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries, REMOVALS_KEPT } from "../../../cluster/directory/own_entries.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import {
@@ -13,6 +14,7 @@ import {
   removed,
 } from "../../support/cluster_records.ts";
 import { shortened } from "../../support/long.ts";
+import { test } from "../../support/pure.ts";
 
 const permissions = "none";
 
@@ -226,4 +228,11 @@ Deno.test({
     assertEquals(directory.take("a", first!), []);
     assertEquals([directory.versionOf("a", 5), directory.lookup("n0")], [own.version, []]);
   },
+});
+
+test("Directory.take() skips the names that no node can register, and keeps the rest of the page", () => {
+  const directory = new Directory(100);
+  const changes = ["", "x".repeat(NAME_MAX + 1), "bank"].map((name) => present(name));
+  directory.take("b", pageOf({ version: 3, changes }));
+  assertEquals(namesOf(directory, "b"), ["bank"]);
 });

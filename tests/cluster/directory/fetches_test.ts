@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { CATCH_UP_MAX_MS, Fetches, RETRY_MS, type Wanted } from "../../../cluster/directory/fetches.ts";
+import { SMALL_PAGE_BYTES } from "../../../cluster/directory/limits.ts";
 import { test } from "../../support/pure.ts";
 
 const WANTED: readonly Wanted[] = [{ id: "a", uid: 1, version: 3 }, { id: "b", uid: 2, version: 5 }];
@@ -88,4 +89,13 @@ test("pages grow again after a pause of any length, and ever more rarely while l
     return pages;
   }
   assertEquals([pagesUntilGrowth(5), pagesUntilGrowth(1), pagesUntilGrowth(1)], [1, 16, 256]);
+});
+
+test("the byte limit that a lost request sets for pages is lifted once large pages arrive", () => {
+  const fetches = new Fetches();
+  fetches.start("a", 0);
+  fetches.start("a", RETRY_MS);
+  assertEquals(fetches.bytesMaxOf("a"), SMALL_PAGE_BYTES);
+  for (let pages = 0; pages < 20; pages++) fetches.received("a", "a");
+  assertEquals(fetches.bytesMaxOf("a"), undefined);
 });

@@ -1,7 +1,10 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
+import type { Location } from "../../../cluster/directory/entry.ts";
+import { Groups, numberedName } from "../../../cluster/directory/groups.ts";
 import { ClusterClient } from "../../../cluster/mod.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
+import { test } from "../../support/pure.ts";
 
 const KEYS = Array.from({ length: 300 }, (_, i) => `key-${i}`);
 
@@ -61,4 +64,15 @@ Deno.test("registering a group member is idempotent, and a group cannot share it
   node.register("store", cluster.desk(), DeskProtocol);
   assertThrows(() => node.register("store", cluster.desk(), DeskProtocol, { group: true }), TypeError);
   assertEquals(node.actors.length, 2);
+});
+
+test("Groups forgets a group once its last numbered member is gone", () => {
+  const second: Location = { name: numberedName("desk", 2), node: "a", uid: 1, actorType: "Desk", entryUid: 0 };
+  const hosts = [second];
+  const groups = new Groups(() => hosts);
+  groups.changed(second);
+  assertEquals(groups.has("desk"), true);
+  hosts.pop();
+  groups.changed(second);
+  assertEquals(groups.has("desk"), false);
 });

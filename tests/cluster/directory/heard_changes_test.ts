@@ -1,9 +1,12 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import { Directory } from "../../../cluster/directory/directory.ts";
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
+import { HEARD_REMOVALS_MAX, PAGE_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
+import { pageOf, present, removed } from "../../support/cluster_records.ts";
 import { sampleOf } from "../../support/long.ts";
+import { test } from "../../support/pure.ts";
 
 const permissions = "none";
 
@@ -73,4 +76,30 @@ Deno.test({
     assertEquals(full.page("nobody", request), undefined);
     assertEquals(small.page("owner", request), undefined);
   },
+});
+
+/** A directory that has fetched these pages of changes from the owner, one version each. */
+function relayOf(pages: readonly DirectoryPage["changes"][]): Directory {
+  const relay = new Directory(100_000);
+  for (const [since, changes] of pages.entries()) relay.take("owner", pageOf({ since, version: since + 1, changes }));
+  return relay;
+}
+
+const FIRST_REQUEST = { uid: 1, since: 0, compacted: 0 };
+
+test("Directory.page() relays a large directory in pages of at most PAGE_MAX changes", () => {
+  const relay = relayOf(Array.from({ length: PAGE_MAX + 1 }, (_, n) => [present(`actor-${n}`)]));
+  const first = relay.page("owner", FIRST_REQUEST)!;
+  const second = relay.page("owner", { ...FIRST_REQUEST, since: first.version });
+  assertEquals([first.changes.length, second?.changes.length], [PAGE_MAX, 1]);
+});
+
+test("a relayed page reaches the owner's version even if the owner's last page had no changes", () => {
+  assertEquals(relayOf([[present("bank")], []]).page("owner", FIRST_REQUEST)?.version, 2);
+});
+
+test("a relay forgets old removals, so names that come and go do not fill its log", () => {
+  const names = Array.from({ length: 5 * HEARD_REMOVALS_MAX }, (_, n) => `actor-${n}`);
+  const relay = relayOf(names.map((name) => [present(name), removed(name)]));
+  assertLessOrEqual(relay.page("owner", FIRST_REQUEST)!.changes.length, 2 * HEARD_REMOVALS_MAX);
 });
