@@ -6,6 +6,7 @@ import { ActorSystem, ask, MethodActor, tell } from "../../../mod.ts";
 import { CodecTable } from "../../../remote/codec/protocol.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 class Worker extends MethodActor {
   take(order: object): object {
@@ -43,13 +44,25 @@ test("ask() and tell() refuse a protobuf message with the advice to call toObjec
   }
 });
 
-test("the refusal of another class with a static toObject() gives no advice about protobuf", async () => {
+test("the refusal of any other value gives no advice about protobuf", async () => {
   await using system = new ActorSystem();
+  const worker = ask(system.spawn(() => new Worker()));
   class Model {
     static toObject(): void {}
   }
-  const error = await assertRejects(() => ask(system.spawn(() => new Worker())).take(new Model()), TypeError);
-  assertEquals(error.message, `${REFUSAL} Model`);
+  class Token {
+    static decode(): void {}
+  }
+  for (const type of [Model, Token]) {
+    assertEquals((await assertRejects(() => worker.take(new type()), TypeError)).message, `${REFUSAL} ${type.name}`);
+  }
+  await assertRejects(() => worker.take({ __proto__: null, type: "take" }), TypeError, 'without "type"');
+});
+
+test("ask(addr).send() with a protobuf message advises to use the address", async () => {
+  await using system = new ActorSystem();
+  const worker = ask(system.spawn(() => new Worker())) as unknown as { send(message: object): Promise<unknown> };
+  await assertRejects(() => worker.send(new protobuf.Message()), TypeError, "Use the address");
 });
 
 test("toObject() with defaults keeps the zeros of proto3, and the presence of optional and nested fields", async () => {
