@@ -35,6 +35,8 @@ export async function testAbortedWork(project: Project): Promise<void> {
   if (project.runtime.name !== "Node.js") return;
   assertEquals(await project.run("--unhandled-rejections=strict aborted_work.ts"), "ended");
   assertEquals(await project.sh("NODE_OPTIONS=--unhandled-rejections=strict node aborted_work.ts"), "ended");
+  await project.write({ "strict.json": '{ "nodeOptions": { "unhandled-rejections": "strict" } }' });
+  assertEquals(await project.run("--no-warnings --experimental-config-file=strict.json aborted_work.ts"), "ended");
 }
 
 /** Attaches the manual's generators and bare sources to an actor, which restarts and then stops. */
