@@ -49,7 +49,8 @@ async function main(): Promise<void> {
       const input = createReadStream("app.log", { signal }).on("error", () => {});
       yield* createInterface({ input }).on("error", () => {});
     },
-    childWithoutListener: ({ signal }) => spawn("tail", ["-f", "app.log"], { signal }).stdout,
+    // This child ends with its input, and so does not outlive the crash of this process.
+    childWithoutListener: ({ signal }) => spawn("cat", ["app.log", "-"], { signal }).stdout,
   };
   const system = new ActorSystem({
     onUnobservedFailure({ error }) {

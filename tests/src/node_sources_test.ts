@@ -51,6 +51,13 @@ test("a readline that is attached again and again collects no listeners", async 
   assertEquals(lines.listenerCount("error"), 1);
 });
 
+test("an iterable with a pipe() that is no emitter can be attached", async () => {
+  await using system = new ActorSystem();
+  const first = Promise.withResolvers<unknown>();
+  await attach(system, Object.assign(ReadableStream.from([7]), { pipe() {} }), { item: first.resolve });
+  assertEquals(await first.promise, 7);
+});
+
 test("an attached emitter that is no stream keeps no listener after the actor has stopped", async () => {
   await using system = new ActorSystem();
   const feed: EventEmitter = new EventEmitter();
