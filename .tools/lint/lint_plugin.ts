@@ -2,7 +2,7 @@
  * The rules of this repository that the built-in lint rules do not know, as a plugin of `deno lint`.
  *
  * Each rule says in its message what to do instead. `.github/CONTRIBUTING.md` lists them, and
- * `lint_plugin_test.ts` beside this file shows what each one refuses and what it lets through.
+ * `tests/tidy/lint_plugin_test.ts` shows what each one refuses and what it lets through.
  *
  * @module
  */

@@ -62,25 +62,3 @@ export interface Reading {
   /** How many messages were taken while none was finished. */
   readonly taken: number;
 }
-
-/** Counts what is handled; for a contender whose actor has no other way to say that it has handled all. */
-export class Tally {
-  #handled = 0;
-  #expected = Infinity;
-  #reached = Promise.withResolvers<number>();
-
-  /** Counts one, and returns how much it is by now. */
-  readonly add = (): number => {
-    if (++this.#handled === this.#expected) {
-      this.#reached.resolve(this.#handled);
-    }
-    return this.#handled;
-  };
-
-  /** Resolves when so much more has been counted, with how much that is in all. */
-  after(more: number): Promise<number> {
-    this.#expected = this.#handled + more;
-    this.#reached = Promise.withResolvers();
-    return this.#reached.promise;
-  }
-}

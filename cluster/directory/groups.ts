@@ -61,11 +61,6 @@ export class Groups {
     return numbered === undefined ? this.#hosts(name) : [name, ...numbered].flatMap((one) => this.#hosts(one));
   }
 
-  /** The actors that receive messages for a name. */
-  receivers(name: string): readonly Location[] {
-    return receiversAmong(this.hosts(name));
-  }
-
   /** The actor for a key, the same on every node. When an actor joins or leaves, only its keys move. */
   place(name: string, key: string): Location | undefined {
     return chooseAmong(name, key, this.hosts(name));

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { servicesOf } from "../../../cluster/node/cluster_node.ts";
+import { engineOf } from "../../../cluster/node/cluster_node.ts";
 import { FileService, type FilesMessage, FilesProtocol, marked } from "../../support/file_service.ts";
 import { test } from "../../support/pure.ts";
 
@@ -18,8 +18,8 @@ async function blockedNode() {
   });
   await sim.advance(2_000);
   const options = { name: "test", protocol: FilesProtocol, receive: () => seen.push(1) };
-  servicesOf(files.node).open<FilesMessage>(options);
-  const service = servicesOf(node).open<FilesMessage>(options);
+  engineOf(files.node).services.open<FilesMessage>(options);
+  const service = engineOf(node).services.open<FilesMessage>(options);
   const fault = sim.blockConnections(["leaver"], ["server"]);
   assertEquals(service.tryTell("server", PUT, { key: "" }), "sent");
   return { sim, seen, node, service, fault };

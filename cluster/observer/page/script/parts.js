@@ -170,14 +170,13 @@ export function nothingFound(sentence, hint) {
  * Links to the first and the next page of a list, where it has several.
  * @param {URLSearchParams} query
  * @param {string | number | undefined} next
- * @param {string} [field]
  */
-export function pager(query, next, field = "after") {
-  return (query.has(field) || next !== undefined) && box(
+export function pager(query, next) {
+  return (query.has("after") || next !== undefined) && box(
     "nav",
     "pager",
-    query.has(field) && html("a", { href: addressWith({ [field]: undefined }) }, "First page"),
-    next !== undefined && html("a", { href: addressWith({ [field]: next }) }, "Next page"),
+    query.has("after") && html("a", { href: addressWith({ after: undefined }) }, "First page"),
+    next !== undefined && html("a", { href: addressWith({ after: next }) }, "Next page"),
   );
 }
 
