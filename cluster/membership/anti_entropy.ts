@@ -37,7 +37,7 @@ export class AntiEntropy {
   constructor(options: AntiEntropyOptions) {
     const { view: { list }, random, togetherMs } = options;
     this.#options = options;
-    const hasEnded = ({ id, uid }: MemberRecord) => options.view.fateOf(id, uid) === "ended";
+    const hasEnded = ({ id, uid }: MemberRecord) => options.view.livenessOf(id, uid) === "ended";
     this.#reconnects = new Reconnects({ list, random, togetherMs, hasEnded });
   }
 

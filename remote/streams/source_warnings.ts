@@ -5,7 +5,7 @@
  */
 
 import { type Clock, framesOf, isMachineTime, realSetImmediate, warnOnce } from "../../src/spi.ts";
-import type { Losses } from "../losses.ts";
+import type { LossReporter } from "../loss_reporter.ts";
 
 /** How long a source may be read without a turn of the event loop. A node that blocks longer may be declared down. */
 const BLOCKING_MS = 1_000;
@@ -42,7 +42,7 @@ export function warnIfBlocking(source: ReadableStream, messageType: string, cloc
  * Logs where the source of a reply's stream has thrown, because its reader gets only the text. The text stays out of
  * the log: it may have a secret, and a program that filters its actors' failures cannot filter this one.
  */
-export function warnIfBug(error: unknown, messageType: string, losses: Pick<Losses, "warn">): void {
+export function warnIfBug(error: unknown, messageType: string, losses: Pick<LossReporter, "warn">): void {
   const bug = BUGS.find((kind) => error instanceof kind);
   if (bug === undefined) return;
   const summary = `The stream in a reply to "${messageType}" failed with a ${bug.name}. Its reader got the message`;

@@ -37,7 +37,7 @@ const OF_WORKFLOWS = ["allow", "start", "send", "ask", "cancel", "output", "live
 const NOTHING = Object.freeze({});
 
 /** One exposed kind. */
-export class Listed {
+export class ExposedKind {
   readonly kind: Kind;
   readonly isWorkflow: boolean;
   readonly options: ExposeOptions;
@@ -71,7 +71,7 @@ export class Listed {
 }
 
 /** Throws if a kind is exposed with different `onPresence` handlers, or if clients could call that handler. */
-export function checkPresenceHandlers(all: readonly Listed[]): void {
+export function checkPresenceHandlers(all: readonly ExposedKind[]): void {
   for (const { kind: { name }, options: { onPresence: handler } } of all) {
     if (handler === undefined) continue;
     for (const { options: { send, live, onPresence } } of all.filter(({ kind }) => kind.name === name)) {
@@ -130,5 +130,5 @@ function accept(schema?: StandardSchema, make?: (checked: unknown, user: Gateway
 /** The argument of the gateway's `kinds` callback. Its public type is `GatewayTools`. */
 export const TOOLS: unknown = {
   accept,
-  expose: (kind: Kind, options: ExposeOptions): Listed => new Listed(kind, options),
+  expose: (kind: Kind, options: ExposeOptions): ExposedKind => new ExposedKind(kind, options),
 };

@@ -14,7 +14,7 @@ interface Receiver {
 }
 
 /** The default reports of one client, server or node. */
-export class Losses {
+export class LossReporter {
   readonly #reports: Reports;
   readonly #events: { readonly isObserved: boolean };
 

@@ -50,7 +50,7 @@ export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOpti
 export type AnyActor = Actor<AnyMessage>;
 
 /** A kind of in-memory actors that this process hosts: ordinary actors that are addressed by key. */
-export class NonDurableKind {
+export class InMemoryKind {
   readonly name: string;
   /** The keys whose actors always run. */
   readonly always: readonly string[];
