@@ -9,7 +9,7 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, type ListOptions, PostgresStore, SqliteStore, type Store, workflow } from "@cinema/cinema/durable";
-import { tagHash } from "../../src/durable/store/postgres/sql.ts";
+import { tagHash } from "../../src/durable/store/postgres/schema/sql.ts";
 import { tagOf } from "../../src/durable/workflow/index/run_row.ts";
 import { interceptedStore } from "../../src/testing/intercepted_store.ts";
 import { inFolder } from "../../tests/src/durable/engines.ts";

@@ -7,7 +7,7 @@
 import process from "node:process";
 import postgres from "postgres";
 import type { ConnectToOptions } from "../../src/durable/opening/platform.ts";
-import { SCHEMA } from "../../src/durable/store/postgres/tables.ts";
+import { SCHEMA } from "../../src/durable/store/postgres/schema/tables.ts";
 import { ignore, systemClock, textOf, waitAtMost } from "../../src/spi.ts";
 import { rootCertificate } from "./root_certificate.ts";
 

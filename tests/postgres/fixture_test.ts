@@ -4,7 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, ask, Rejection } from "@cinema/cinema";
 import { Caller, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { replicaTableOf } from "../../src/durable/store/postgres/replica_table.ts";
-import { inSchema } from "../../src/durable/store/postgres/tables.ts";
+import { inSchema } from "../../src/durable/store/postgres/schema/tables.ts";
 import {
   Account,
   Accounts,

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { LEASE_MS } from "../../common/limits.ts";
-import { EVENT_ID_STEP } from "../limits.ts";
+import { LEASE_MS } from "../../../common/limits.ts";
+import { EVENT_ID_STEP } from "../../limits.ts";
 import { DURABLY } from "./sql.ts";
 
 /** Error code of `take_in`: a line is invalid. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LEASE_MS } from "../../common/limits.ts";
+import { LEASE_MS } from "../../../common/limits.ts";
 
 /** How long a node's lease lasts after a heartbeat, as a SQL interval. */
 export const LEASE = `interval '${LEASE_MS} ms'` as string;

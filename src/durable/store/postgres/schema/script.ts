@@ -3,8 +3,8 @@
  * @module
  */
 
-import { SHARDS } from "../limits.ts";
-import { SHARD_HASH } from "../shard_of.ts";
+import { SHARDS } from "../../limits.ts";
+import { SHARD_HASH } from "../../shard_of.ts";
 import { PACKET_SCRIPT } from "./packet_script.ts";
 import { FORMATS, inSchema, SCHEMA } from "./tables.ts";
 

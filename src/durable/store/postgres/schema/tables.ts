@@ -4,8 +4,8 @@
  * @module
  */
 
-import { shardOf } from "../shard_of.ts";
-import { keyOf, kindOf } from "../turn.ts";
+import { shardOf } from "../../shard_of.ts";
+import { keyOf, kindOf } from "../../turn.ts";
 import { FORMAT_1 } from "./format_1.ts";
 import { FORMAT_2 } from "./format_2.ts";
 import { FORMAT_3 } from "./format_3.ts";
