@@ -88,7 +88,8 @@ export class RelayLog {
   }
 
   #firstAfter(version: number): number {
-    let [low, high] = [0, this.#versions.length];
+    let low = 0;
+    let high = this.#versions.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#versions[middle]! > version) high = middle;

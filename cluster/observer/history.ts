@@ -56,7 +56,8 @@ export class History {
 
   #schedule(): void {
     const { clock, inspection, troubles, cluster, sockets, sampled } = this.#options;
-    const [since, turnsBefore] = [clock.now(), inspection.turns];
+    const since = clock.now();
+    const turnsBefore = inspection.turns;
     this.#timer = clock.schedule(INTERVAL_MS, () => {
       this.#schedule();
       this.#samples.add({

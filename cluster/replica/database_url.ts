@@ -130,7 +130,8 @@ export function translate(
   if (query.has("sslcert") && !query.has("sslkey") && !query.has("sslrootcert")) {
     query.set("sslrootcert", take("sslcert")!);
   }
-  const [ssl, isStrict] = [take("ssl"), take("sslaccept") === "strict"];
+  const ssl = take("ssl");
+  const isStrict = take("sslaccept") === "strict";
   // As libpq does, it prefers TLS. Heroku and RDS require that, and print no parameter for it.
   const unsaid = query.has("sslrootcert") || query.has("sslcert") ? "require" : "prefer";
   const named = take("sslmode") ?? ssl ?? (env["PGSSLMODE"] || env["PGSSL"] || unsaid);

@@ -42,7 +42,8 @@ export class Slab {
 }
 
 // Handlers can reach the buffer of a received payload, so outgoing payloads have another one.
-const [incoming, outgoing] = [new Slab(), new Slab()];
+const incoming = new Slab();
+const outgoing = new Slab();
 
 /** Copies a range of at most {@linkcode PIECE_BYTES_MAX} received bytes. */
 export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {

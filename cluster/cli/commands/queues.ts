@@ -67,7 +67,8 @@ function queueCommand(change: "pause" | "resume", { summary, details }: Pick<Com
     options: {},
     examples: ["order --service http://localhost:8000/observer/"],
     async run(args, context) {
-      const [{ kind }, { terminal }] = [args, context];
+      const { kind } = args;
+      const { terminal } = context;
       const { writer } = await context.connect("change");
       context.ifInterrupted(`The queue may or may not be ${change}d: repeat the command`);
       const isChanged = await writer!.changeQueue(change, kind);

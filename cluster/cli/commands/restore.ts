@@ -32,7 +32,8 @@ export const RESTORE: Command = {
     const store = await openEmpty(where, context);
     context.ifInterrupted("The store has all of the backup or nothing. Run the command again: it refuses a full store");
     const startedAt = clock.now();
-    let [lines, bytes] = [0, 0];
+    let lines = 0;
+    let bytes = 0;
     {
       const total = size > 0 ? ` of ${sizeText(size)}` : "";
       using _reports = reportProgress(context, () => `Restoring: ${lines} lines, ${sizeText(bytes)}${total}`);

@@ -19,7 +19,8 @@ export const SCHEDULES: Command = {
   options: {},
   examples: ["--service http://localhost:8000/observer/", "report --json"],
   async run(args, context) {
-    const [kind, { terminal }] = [args.operands.length > 0 ? args.kind : undefined, context];
+    const kind = args.operands.length > 0 ? args.kind : undefined;
+    const { terminal } = context;
     const schedules = await (await connect(context)).list(kind);
     if (args.has("json")) return await terminal.printJson(schedules.map((row) => ({ ...row, input: undefined })));
     if (schedules.length === 0) terminal.note("There are no schedules.");
@@ -44,7 +45,8 @@ export const DELETE_SCHEDULE: Command = {
   options: {},
   examples: ["report daily --service http://localhost:8000/observer/"],
   async run(args, context) {
-    const [{ kind, key: name }, { terminal }] = [args, context];
+    const { kind, key: name } = args;
+    const { terminal } = context;
     const schedules = await connect(context);
     context.ifInterrupted('The schedule may or may not be deleted: check with "cinema schedules"');
     await schedules.delete(kind, name);

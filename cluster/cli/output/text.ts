@@ -42,7 +42,8 @@ export function widthOf(text: string): number {
 
 /** A printable text, cut to a width. */
 export function clip(text: string, width: number): string {
-  let [kept, used] = ["", 0];
+  let kept = "";
+  let used = 0;
   for (const [character, columns] of charactersOf(text)) {
     used += columns;
     if (used > width) return `${kept}…`;

@@ -39,7 +39,8 @@ function layoutOf({ value, omitted, types = [] }: Value): Layout {
 
   function part(data: unknown, path: readonly string[]): Layout {
     const place = JSON.stringify(path);
-    const [type, missing] = [typeAt.get(place), missingAt.get(place)];
+    const type = typeAt.get(place);
+    const missing = missingAt.get(place);
     if (type !== undefined && Object.hasOwn(LITERALS, type)) return LITERALS[type]!(data);
     if (typeof data !== "object" || data === null) {
       const text = printable(JSON.stringify(data) ?? "undefined") + (missing ? `… ${missing} more characters` : "");

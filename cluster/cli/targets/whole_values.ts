@@ -14,7 +14,8 @@ export async function wholeOf(
 ): Promise<Excerpt> {
   if (first.omitted.length === 0) return first;
   const root: Holder = { value: structuredClone(first.value) };
-  const [gaps, types] = [[...first.omitted], [...first.types ?? []]];
+  const gaps = [...first.omitted];
+  const types = [...first.types ?? []];
   for (let gap; (gap = gaps.pop()) !== undefined;) {
     const { path, from, total } = gap;
     const part = await readPart(path, from);

@@ -17,7 +17,8 @@ import { OUTPUTS } from "./actor.ts";
 export async function awaitOutputDeleted(shard: Shard, workflow: string): Promise<void> {
   const { builtIns, tells, clock } = shard;
   builtIns.need(OUTPUTS);
-  const [output, time] = [streamOf(OUTPUTS.name, workflow), shard.now() + 1];
+  const output = streamOf(OUTPUTS.name, workflow);
+  const time = shard.now() + 1;
   const handled = async (): Promise<void> => {
     while (tells.hasEarlier(output, time)) await tells.progress(output, time);
   };
