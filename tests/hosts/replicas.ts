@@ -4,10 +4,11 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes 
 import { delay } from "@std/async";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { behindPgBouncer, hasPgBouncer } from "../postgres/pgbouncer.ts";
-import { Replica, totals, until } from "../postgres/replicas/process.ts";
+import { Replica, totals } from "../postgres/replicas/process.ts";
 import type { Setup } from "../postgres/replicas/program.ts";
 import { ServiceNode } from "../postgres/service/node.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { until } from "../support/patience.ts";
 import { type Host, startHosts } from "./network.ts";
 
 /** The addresses of the database. The second one is from a range for documentation, and stands for a public one. */
@@ -40,7 +41,7 @@ function test(name: string, act: (start: Start, url: string) => Promise<void>, i
 async function assertCluster(replicas: readonly Replica[]): Promise<void> {
   const addrs = replicas.map(({ addr }) => addr).sort().join();
   for (const replica of replicas) {
-    await until("A cluster", async () => (await replica.members()).sort().join() === addrs);
+    await until(async () => (await replica.members()).sort().join() === addrs, "A cluster");
   }
 }
 
@@ -102,7 +103,7 @@ test("A rolling deployment under load fails no call", async (start) => {
     let isReplaced = false;
     const replacing = start(host).then(async (replica) => {
       running.push(replica);
-      await until("It gets shards", async () => (await replica.events()).includes("shard-taken"));
+      await until(async () => (await replica.events()).includes("shard-taken"), "It gets shards");
       await running.shift()!.stop();
     }).finally(() => isReplaced = true);
     for (; !isReplaced; await delay(20)) assertEquals(await caller.add(), totals(++calls));
@@ -143,7 +144,7 @@ test("A partition between replicas loses no change, and heals", async (start) =>
   const [first, second] = replicas as [Replica, Replica];
   assertEquals(await first.add(), totals(1));
   await cut(one, two.address);
-  await until("Each is alone", async () => [...await first.members(), ...await second.members()].length === 2);
+  await until(async () => [...await first.members(), ...await second.members()].length === 2, "Each is alone");
   const sides = await Promise.all([first.add(), second.add()]);
   await one.allow();
   await assertCluster(replicas);
@@ -226,7 +227,7 @@ test("On a closed network, the starter's web process and worker are replaced wit
   };
   const replace = async () => {
     const old = nodes;
-    await until("There is load", () => transfers > 50);
+    await until(() => transfers > 50, "There is load");
     nodes = await deploy({ web: three, worker: four });
     await delay(5_000);
     const signalledAt = performance.now();
@@ -236,7 +237,7 @@ test("On a closed network, the starter's web process and worker are replaced wit
   };
   await call("PUT", "/wallets/shop");
   await Promise.all([replace().finally(() => isReplaced = true), ...[..."abcdefgh"].map(customer)]);
-  await until("Each transfer has arrived once", async () => (await call("GET", "/wallets/shop")).cents === transfers);
+  await until(async () => (await call("GET", "/wallets/shop")).cents === transfers, "Each transfer has arrived once");
   console.log(`${2 * transfers} requests have succeeded`);
 });
 
@@ -255,10 +256,10 @@ test("Single-process instances that overlap during a deployment lose no change",
     while (!(isClosed = (await old.events()).includes("closed"))) await add(old);
   })();
   const fresh = await start(two, { isAlone: true });
-  await until("The old instance closes", async () => {
+  await until(async () => {
     assertEquals((await add(fresh)).filter((total) => typeof total === "string"), []);
     return isClosed;
-  });
+  }, "The old instance closes");
   await oldLoad;
   assert((await add(old)).every((total) => typeof total === "string"));
   await old.stop();

@@ -1,9 +1,9 @@
 // What the tests of the `transaction` step share.
 
-import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, type Store } from "@cinema/cinema/durable";
 import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
+import { until } from "../support/patience.ts";
 import { inStore, serverUrl, type Trial } from "./clients.ts";
 import { type Drivers, driversFor } from "./databases.ts";
 
@@ -47,14 +47,6 @@ export async function hosting(store: Store, code: Code, act: Act): Promise<void>
 export async function resultOf(job: Job): Promise<unknown> {
   await job.start(1);
   return await job.result();
-}
-
-export async function until<T>(read: () => Promise<T>): Promise<NonNullable<T>> {
-  for (const end = performance.now() + 30_000; performance.now() < end; await delay(10)) {
-    const value = await read();
-    if (value) return value;
-  }
-  throw new Error(`Still false: ${read}`);
 }
 
 /** Starts a workflow, and waits until its status has an error. */

@@ -1,14 +1,13 @@
 // Actors of a store that several processes share, while one of them is killed and another one shuts down.
 
 import { assert, assertEquals } from "@std/assert";
-import { delay } from "@std/async";
 import { ActorSystem, MessageError } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
 import { Program } from "../support/program.ts";
 import { inStore, serverUrl } from "./clients.ts";
 import { Counters } from "./counters.ts";
-import { HANG_MS } from "../support/patience.ts";
+import { HANG_MS, until } from "../support/patience.ts";
 
 const CLIENTS = 8;
 const PROGRAM = "tests/postgres/cluster_process.ts";
@@ -62,7 +61,7 @@ Deno.test("no answered change is lost when a process of a cluster is killed, and
     const failures = () => clients.reduce((sum, { unknown }) => sum + unknown, 0);
     const everyKeyCalled = async () => {
       const goals = clients.map(({ calls }) => calls + KEYS + 1);
-      while (clients.some(({ calls }, at) => calls < goals[at]!)) await delay(10);
+      await until(() => clients.every(({ calls }, at) => calls >= goals[at]!));
     };
 
     await everyKeyCalled();

@@ -1,12 +1,11 @@
 // The options of compact() on PostgreSQL, and what is removed without it.
 
 import { assertEquals } from "@std/assert";
-import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, workflow } from "@cinema/cinema/durable";
-import { HANG_MS } from "../support/patience.ts";
 import { COMPACTION_RULES } from "../src/durable/store/compaction_rules.ts";
 import { ENDED_STEPS_RULES } from "../src/durable/store/ended_steps_rules.ts";
+import { until } from "../support/patience.ts";
 import { CLIENTS, inStore, newDatabase, postgresJs } from "./clients.ts";
 
 for (const [name, rule] of Object.entries(COMPACTION_RULES)) {
@@ -22,18 +21,17 @@ Deno.test("compact() removes the replies that have expired, and no others", () =
 
 Deno.test("A process purges the data that a short-lived process deleted, even for a kind that it does not host", () =>
   inStore(async ({ store, schema, run }) => {
-    const signal = AbortSignal.timeout(HANG_MS);
     const Mails = workflow("mail", (_to: string, { step }) => step("send", () => {}));
     await using system = new ActorSystem();
     {
       await using first = await Entities.open(system, { store });
       first.host(Mails, { keep: 1_000 });
       for (const key of "abc") await first.at(Mails, key).start("ada@example.com");
-      while (await first.count(Mails) > 0) await delay(50, { signal });
+      await until(async () => await first.count(Mails) === 0);
     }
     await using _second = await Entities.open(system, { store });
     const left = `select from "${schema}".event where text like '%ada@%' union all select from "${schema}".obsolete`;
-    while ((await run(left) as unknown[]).length > 0) await delay(50, { signal });
+    await until(async () => (await run(left) as unknown[]).length === 0);
   }));
 
 for (const [name, rule] of Object.entries(ENDED_STEPS_RULES)) {

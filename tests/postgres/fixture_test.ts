@@ -14,8 +14,9 @@ import {
   Diary,
   type Note,
 } from "../src/durable/fixtures/actors.ts";
+import { until } from "../support/patience.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
-import { Echoes, Log, Logs, until } from "./inbox_shop.ts";
+import { Echoes, Log, Logs } from "./inbox_shop.ts";
 
 /** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
 const RELEASED = [1, 2, 3, 4, 5];

@@ -1,13 +1,13 @@
 // The examples that the gate's step for snippets leaves out, because they need a PostgreSQL in `DATABASE_URL`.
 
 import { assert, assertEquals } from "@std/assert";
-import { delay } from "@std/async";
 import postgres from "postgres";
 import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
 import { readSources, readText } from "../../.tools/lint/source_tree.ts";
 import { cinema, ok } from "../cluster/cli/support.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
+import { until } from "../support/patience.ts";
 import { newDatabase } from "./clients.ts";
 
 const PAGES = ["examples/guide/sql/start_from_a_transaction.md", "examples/guide/sql/transaction_steps.md"];
@@ -125,7 +125,7 @@ Deno.test("the recipe for many workers makes 1,024 shards, in which restored wor
     await Promise.all(keys.map(async (key) => {
       const video = entities.at(Videos, key);
       await video.start();
-      while ((await video.status()).waits !== "receive approved") await delay(5);
+      await until(async () => (await video.status()).waits === "receive approved");
     }));
   }
 

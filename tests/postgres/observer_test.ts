@@ -3,8 +3,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { observer } from "../../cluster/observer/mod.ts";
 import { client, TOKEN } from "../cluster/observer/client.ts";
+import { until } from "../support/patience.ts";
 import { isLong } from "./clients.ts";
-import { Echoes, Logs, Shop, until } from "./inbox_shop.ts";
+import { Echoes, Logs, Shop } from "./inbox_shop.ts";
 
 Deno.test("The observer shows a rejected inbox row, rejects a key too long to index, and exports the store", async () => {
   await using shop = await Shop.open();

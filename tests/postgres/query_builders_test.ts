@@ -11,7 +11,8 @@ import { type Kysely, sql as raw } from "kysely";
 import type { Database } from "@cinema/cinema/durable";
 import { ignore } from "../../src/internal/waiting/ignore.ts";
 import type { Code } from "../src/durable/workflow/jobs.ts";
-import { type Books, errorOf, hosting, resultOf, until, withBooks } from "./books.ts";
+import { until } from "../support/patience.ts";
+import { type Books, errorOf, hosting, resultOf, withBooks } from "./books.ts";
 import { serverUrl } from "./clients.ts";
 
 /** Uses of one query builder. */

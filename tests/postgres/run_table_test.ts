@@ -5,6 +5,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { Entities, type Store } from "@cinema/cinema/durable";
 import { durableStoresOf } from "../../src/durable/core/inspection.ts";
 import { trip, Trips } from "../src/durable/fixtures/actors.ts";
+import { until } from "../support/patience.ts";
 import { inStore, pgPool } from "./clients.ts";
 
 /** Hosts the trips until the process counts as many under way as expected. */
@@ -14,13 +15,6 @@ async function live(store: Store, underWay: number, act: (entities: Entities) =>
   entities.host(Trips, trip([]));
   await act(entities);
   await until(() => durableStoresOf(system).views[0]!.workflows(0).total === underWay);
-}
-
-async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (let tries = 0; !await holds(); tries++) {
-    if (tries === 2_000) throw new Error("The condition does not hold after 20 s");
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 Deno.test("The next shard owner repairs workflow index rows that a format 1 node left missing or stale", () =>

@@ -1,11 +1,11 @@
 // Branches, shields, time and randomness on PostgreSQL, while the workflows move between the nodes of a cluster.
 
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, type Message, Rejection } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore, workflow, type WorkflowCode } from "@cinema/cinema/durable";
+import { until } from "../support/patience.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
-import { HANG_MS } from "../support/patience.ts";
 
 type Go = Message & { type: "go" };
 const Trips = workflow<void, string, Go>("trip");
@@ -49,14 +49,6 @@ async function startNode(id: string, schema: string, seeds: string[], reports: u
   await node.join(seeds);
   const entities = stack.use(await Entities.open(system, { store, node }));
   return { entities, addr: node.addr, [Symbol.asyncDispose]: () => stack.disposeAsync() };
-}
-
-async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + HANG_MS;
-  while (!await isTrue()) {
-    assert(performance.now() < deadline, `${isTrue} has not become true`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 Deno.test("race(), map(), shield(), time and random values replay on another node after a handover", async () => {

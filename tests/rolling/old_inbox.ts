@@ -11,8 +11,8 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Caller, Entities, PostgresStore } from "@cinema/cinema/durable";
 import { postgresJs } from "../postgres/clients.ts";
-import { until } from "../postgres/inbox_shop.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { until } from "../support/patience.ts";
 import { Chat, ChatLog, Chats, order, Orders } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 

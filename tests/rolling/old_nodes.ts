@@ -6,12 +6,12 @@
  */
 
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
-import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Collection, DurableActor, Entities, PostgresStore } from "@cinema/cinema/durable";
 import { postgresJs } from "../postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { until } from "../support/patience.ts";
 import { type Close, type Post, Rooms } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
@@ -26,11 +26,6 @@ class Room extends DurableActor<Post | Close, { last: number }> {
   close(): string {
     return "new";
   }
-}
-
-/** Tries for half a minute. */
-async function until(what: string, isTrue: () => Promise<boolean>): Promise<void> {
-  for (const end = performance.now() + 30_000; !await isTrue(); await delay(200)) assert(performance.now() < end, what);
 }
 
 async function check(commit: string): Promise<void> {
@@ -49,20 +44,20 @@ async function check(commit: string): Promise<void> {
 
   // The old node answers for its rooms with -1. The new one may not store rows in its own.
   let own = "";
-  await until("The new node gets shards", async () => {
+  await until(async () => {
     const results = await Promise.all(KEYS.map(post));
     assert(results.every((result) => result === -1 || result instanceof Error), `Rows were written: ${results}`);
     own = KEYS[results.findIndex((result) => result instanceof Error)] ?? "";
     return own !== "";
-  });
+  }, "The new node gets shards");
   assertStringIncludes(`${await post(own)}`, "Upgrade or stop every such node");
 
   // The old node misses its heartbeats for a moment, and stays in the cluster.
-  await until("A row is written", async () => {
+  await until(async () => {
     await client.run("update cinema.node set heard_at = now() - interval '1 minute' where format < 3");
     return await post(own) === 1;
-  });
-  for (const key of KEYS) await until(`The new node takes ${key}`, async () => Number(await post(key)) > 0);
+  }, "A row is written");
+  for (const key of KEYS) await until(async () => Number(await post(key)) > 0, `The new node takes ${key}`);
 
   // With the new node gone, every shard is free. The old one still gets none.
   await entities.close();

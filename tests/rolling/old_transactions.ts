@@ -6,11 +6,11 @@
  */
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, SqliteStore, workflow, type WorkflowContext } from "@cinema/cinema/durable";
 import { inStore, postgresJs } from "../postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { until } from "../support/patience.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
 const PROGRAM = "tests/rolling/old_transactions.ts";
@@ -38,7 +38,7 @@ async function write(url: string): Promise<string> {
     });
     for (const [key, steps] of Object.entries(STEPS)) {
       await entities.at(Jobs, key).start(steps);
-      while ((await entities.at(Jobs, key).status()).waits === undefined) await delay(100);
+      await until(async () => (await entities.at(Jobs, key).status()).waits !== undefined);
     }
     return await new Response(store.export()).text();
   }, { url });

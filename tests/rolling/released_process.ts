@@ -14,6 +14,7 @@ const HELPERS = [
   "examples/support/kill.ts",
   "tests/rolling/released_process.ts",
   "tests/support/check_out.ts",
+  "tests/support/patience.ts",
   "tests/support/to_lines.ts",
   ".tools/postgres/server.ts",
   ".tools/postgres/binaries.ts",

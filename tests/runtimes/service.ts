@@ -1,7 +1,7 @@
 // The starter as two processes without a port for each other.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { until } from "../postgres/replicas/process.ts";
+import { until } from "../support/patience.ts";
 import type { Project } from "./project.ts";
 
 /** A transfer goes from the web process to the worker, whose steps call the wallets of the web process. */
@@ -11,7 +11,7 @@ export async function testWebAndWorker(project: Project, databaseUrl: string): P
   const flags = project.runtime.package === undefined ? "--allow-env" : "";
   await using web = project.serve(`ROLE=web ${command} ${flags} examples/service/main.ts`);
   await using worker = project.serve(`ROLE=worker WORKER_PORT=0 ${command} ${flags} examples/service/main.ts`);
-  await until("Both are ready", () => web.output().includes('"listening"') && worker.output().includes('"listening"'));
+  await until(() => web.output().includes('"listening"') && worker.output().includes('"listening"'), "Both are ready");
   const [url] = /http:[^"]+/.exec(web.output())!;
   for (
     const [path, body] of Object.entries({
@@ -26,7 +26,7 @@ export async function testWebAndWorker(project: Project, databaseUrl: string): P
       undefined,
     );
   }
-  await until("The money has arrived", async () => (await (await fetch(`${url}/wallets/bob`)).json()).cents === 3);
+  await until(async () => (await (await fetch(`${url}/wallets/bob`)).json()).cents === 3, "The money has arrived");
   const ofWorker = async (path: string) => await (await fetch(/http:[^"]+/.exec(worker.output())![0] + path)).text();
   assertStringIncludes(await ofWorker("/ops/metrics"), 'cinema_failing_workflow_seconds{kind="transfer"} 0');
   assertStringIncludes(await ofWorker("/wallets/bob"), "A worker serves only");

@@ -13,3 +13,16 @@ export function cpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1_000;
 }
+
+const POLL_MS = 10;
+
+/** Polls in real time until `read` gives a truthy value, and returns that. Throws after {@linkcode HANG_MS}. */
+export async function until<T>(read: () => T | Promise<T>, what = `${read}`): Promise<NonNullable<T>> {
+  const deadline = performance.now() + HANG_MS;
+  do {
+    const value = await read();
+    if (value) return value;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  } while (performance.now() < deadline);
+  throw new Error(`Still false after ${HANG_MS} ms: ${what}`);
+}

@@ -3,9 +3,10 @@
 import type { ActorRef } from "../../mod.ts";
 import { CallError } from "../../src/web/browser/mod.ts";
 import { ORIGIN } from "../src/web/site.ts";
+import { until } from "../support/patience.ts";
 import { Clerks, Diaries, type Give, type Job, Jobs, Pages, received, type Take, Vaults, type Way } from "./kinds.ts";
 import { boxOf, describe } from "./samples.ts";
-import { eventually, type Life, type Others } from "./world.ts";
+import type { Life, Others } from "./world.ts";
 
 /** The sample is refused, with an error that has its path. */
 export const REFUSED = "refused";
@@ -76,10 +77,10 @@ async function first<T>(items: AsyncIterable<T>, isWanted: (item: T) => boolean 
 /** A refusal in a workflow has no caller, and holds it. */
 async function unlessHeld<T>(c: Crossing, waiting: Promise<T>): Promise<T> {
   let isOver = false;
-  const watching = eventually(async () => {
+  const watching = until(async () => {
     const status = isOver ? undefined : await job(c).status();
     if (status?.kind === "held") throw new Error(status.error);
-    return isOver || undefined;
+    return isOver;
   });
   await Promise.race([watching, Promise.allSettled([waiting])]);
   isOver = true;
@@ -89,10 +90,10 @@ async function unlessHeld<T>(c: Crossing, waiting: Promise<T>): Promise<T> {
 
 /** Waits until a workflow has stored the sample, and is waiting for the question about it. */
 async function untilAsking(c: Crossing): Promise<void> {
-  await eventually(async () => {
+  await until(async () => {
     const { kind, error, waits } = await job(c).status();
     if (kind === "held") throw new Error(error);
-    return JSON.stringify(waits ?? "").includes("give") || undefined;
+    return JSON.stringify(waits ?? "").includes("give");
   });
 }
 
@@ -139,7 +140,7 @@ function asked(
 
 /** A page is told only that the server has failed. The operator hears why. */
 function toPage(read: (c: Crossing) => Promise<unknown>, except: Outcomes): Boundary {
-  const reason = (c: Crossing) => eventually(() => c.life.reports.get(c.key));
+  const reason = (c: Crossing) => until(() => c.life.reports.get(c.key));
   return {
     read: (c) =>
       read(c).then(describe, async (error) => {
@@ -171,10 +172,10 @@ const firstChunk = async (items: AsyncIterable<Item>) => (await first(items, ({ 
 export const BOUNDARIES: Readonly<Record<string, Boundary>> = {
   "a state": { write: keep("state"), read: (c) => vault(c).send({ type: "show" }) },
   "a row": { write: keep("row"), read: (c) => vault(c).send({ type: "show" }) },
-  "a timer": { write: keep("timer"), read: (c) => eventually(() => vault(c).send({ type: "show" })) },
+  "a timer": { write: keep("timer"), read: (c) => until(() => vault(c).send({ type: "show" })) },
   "a tell": {
     write: keep("tell"),
-    read: (c) => eventually(() => vault({ ...c, key: `told ${c.name}` }).send({ type: "show" })),
+    read: (c) => until(() => vault({ ...c, key: `told ${c.name}` }).send({ type: "show" })),
   },
   "an event": { write: note, read: (c) => diary(c).send({ type: "show" }) },
   "a followed event": {

@@ -1,6 +1,5 @@
 // A program with every boundary: a store, a gateway, a server, a thread, and two nodes.
 
-import { delay } from "@std/async";
 import { type ActorRef, ActorSystem } from "../../mod.ts";
 import { ClusterNode } from "../../cluster/mod.ts";
 import { Threads } from "../../cluster/threads/mod.ts";
@@ -28,15 +27,6 @@ import {
 
 function newSystem(): ActorSystem {
   return new ActorSystem({ askTimeout: 60_000, onUnobservedFailure: () => {} });
-}
-
-/** Polls until there is a value. */
-export async function eventually<T>(read: () => T | undefined | Promise<T | undefined>): Promise<T> {
-  for (const end = performance.now() + 60_000; performance.now() < end; await delay(50)) {
-    const value = await read();
-    if (value !== undefined) return value;
-  }
-  throw new Error("It never arrived");
 }
 
 /** One life of a process on a store, with a gateway and a page. */

@@ -4,6 +4,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { Entities, workflow } from "../../../src/durable/mod.ts";
 import { get } from "../../support/observer.ts";
 import { recordLog } from "../../support/recorded_log.ts";
+import { until } from "../../support/patience.ts";
 import { fails, json, ok, openShop, TOKEN } from "./support.ts";
 
 const Mails = workflow("mail", async (waits: boolean, { step, sleep }) => {
@@ -15,10 +16,6 @@ async function recipe(): Promise<(entities: unknown, name: string) => Promise<vo
   const page = await Deno.readTextFile(new URL("../../../examples/guide/workflows/versions.md", import.meta.url));
   const code = /## Retire or rename a kind[^]+?```ts\n([^]+?)```/.exec(page)![1]!;
   return (await import(`data:application/typescript,${encodeURIComponent(code)}`)).retire;
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  while (!await holds()) await new Promise((resolve) => setTimeout(resolve, 50));
 }
 
 /** `where` is the path or the URL of an empty store. */

@@ -7,7 +7,7 @@ import { observer } from "@cinema/cinema/observer";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { get } from "../../support/observer.ts";
 import { recordLog } from "../../support/recorded_log.ts";
-import { until } from "../replicas/process.ts";
+import { until } from "../../support/patience.ts";
 
 const Jobs = workflow(
   "job",
@@ -29,14 +29,14 @@ Deno.test("the failing workflow gauge shows a job in a long backoff after a rest
       await using first = await Entities.open(where);
       first.host(Jobs);
       await first.at(Jobs, "a").start();
-      await until("It has failed", async () => await first.count(Jobs, { isFailing: true }) === 1);
+      await until(async () => await first.count(Jobs, { isFailing: true }) === 1, "It has failed");
     }
     await using entities = await Entities.open(where);
-    await until("Nobody hosts it", async () => await gauge(entities, 'unserved_kinds{kind="job"}') === 1);
+    await until(async () => await gauge(entities, 'unserved_kinds{kind="job"}') === 1, "Nobody hosts it");
     entities.host(Jobs);
-    await until("The gauge rises", async () => await gauge(entities, FAILING) > 1);
+    await until(async () => await gauge(entities, FAILING) > 1, "The gauge rises");
     await entities.at(Jobs, "a").cancel();
-    await until("The gauge is clear", async () => await gauge(entities, FAILING) === 0);
+    await until(async () => await gauge(entities, FAILING) === 0, "The gauge is clear");
   }
 });
 
@@ -55,10 +55,10 @@ Deno.test("the store gauges show a full or stopped server until it recovers", as
   assertEquals(await gauge(entities, "durable_unwritable_stores"), 0);
 
   await server.stop();
-  await until("It is silent", async () => await gauge(entities, "durable_silent_stores") === 1);
+  await until(async () => await gauge(entities, "durable_silent_stores") === 1, "It is silent");
   assertEquals(await gauge(entities, "durable_blocked_stores"), 0);
   await server.run();
-  await until("It answers", async () => await gauge(entities, "durable_silent_stores") === 0);
+  await until(async () => await gauge(entities, "durable_silent_stores") === 0, "It answers");
 });
 
 Deno.test("the blocked store gauge shows a locked table until the lock ends, although the lease is renewed", async () => {
@@ -71,9 +71,9 @@ Deno.test("the blocked store gauge shows a locked table until the lock ends, alt
   const sql = postgres(server.url, { max: 1 });
   await sql.unsafe("begin; lock table cinema.event");
   const started = entities.at(Jobs, "b").start(undefined, { timeout: 60_000 });
-  await until("It is blocked", async () => await gauge(entities, "durable_blocked_stores") === 1);
+  await until(async () => await gauge(entities, "durable_blocked_stores") === 1, "It is blocked");
   assertEquals(await gauge(entities, "durable_silent_stores"), 0);
   await sql.end();
   await started;
-  await until("It works", async () => await gauge(entities, "durable_blocked_stores") === 0);
+  await until(async () => await gauge(entities, "durable_blocked_stores") === 0, "It works");
 });

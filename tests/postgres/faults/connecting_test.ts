@@ -7,7 +7,7 @@ import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { TcpProxy } from "../../../.tools/proxy.ts";
 import { connectTo } from "../../../cluster/replica/database_url.ts";
 import { postgresJs } from "../clients.ts";
-import { until } from "../replicas/process.ts";
+import { until } from "../../support/patience.ts";
 
 const Echoes = workflow("echo", (text: string) => Promise.resolve(text));
 
@@ -40,7 +40,7 @@ Deno.test("a replica, a Caller and a LISTEN connection keep working after a pass
 
   await admin.run(`alter role app password '${secret = "second"}'`);
   await admin.run("select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = 'app'");
-  await until("It listens again", () => listens === 2);
+  await until(() => listens === 2, "It listens again");
   await caller.start(Echoes, "a", "hello");
   assertEquals(await caller.result(Echoes, "a"), "hello");
 

@@ -6,7 +6,8 @@ import { whyNoServer } from "../../../.tools/postgres/binaries.ts";
 import { Relay } from "../../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { isLong } from "../clients.ts";
-import { KEYS, Replica, until } from "../replicas/process.ts";
+import { KEYS, Replica } from "../replicas/process.ts";
+import { until } from "../../support/patience.ts";
 
 const ignore = !isLong || whyNoServer() !== undefined;
 
@@ -53,8 +54,8 @@ Deno.test("Replicas with listen: false recover from faults and lose no acknowled
       };
       await Promise.all([load(), delay(1_000).then(fault).finally(() => endedAt = performance.now())]);
       for (const replica of replicas) {
-        await until("All are members", async () => (await replica.members()).length === replicas.length);
-        await until("All counters answer", () => books.add(replica));
+        await until(async () => (await replica.members()).length === replicas.length, "All are members");
+        await until(() => books.add(replica), "All counters answer");
       }
       console.log(`${books.failures} calls failed; healed after ${Math.round(performance.now() - endedAt!)} ms`);
     });

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Relay } from "../../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { posixTest } from "../../support/posix.ts";
-import { Replica, until } from "./process.ts";
+import { until } from "../../support/patience.ts";
+import { Replica } from "./process.ts";
 
 interface Scene {
   readonly server: PostgresServer;
@@ -39,10 +40,10 @@ for (const [way, listen] of [["TCP", "127.0.0.1:0"], ["the tunnel", false]] as c
       await using relay = new Relay(server.url);
       await using replica = await Replica.start({ url: relay.url, listen, hasStep: true });
       await using peer = await Replica.start({ url: server.url, listen });
-      await until("The peer has shards", async () => {
+      await until(async () => {
         assert((await replica.add()).every((total) => typeof total === "number"));
         return (await peer.events()).includes("shard-taken");
-      });
+      }, "The peer has shards");
       const before = await replica.add() as number[];
       await enter({ server, relay, peer });
 
@@ -56,7 +57,7 @@ for (const [way, listen] of [["TCP", "127.0.0.1:0"], ["the tunnel", false]] as c
 
       await leave?.({ server, relay, peer });
       await using next = await Replica.start({ url: server.url, listen });
-      await until("Only living replicas have a lease", async () => !await server.value(HAS_SILENT_LEASE));
+      await until(async () => !await server.value(HAS_SILENT_LEASE), "Only living replicas have a lease");
       const after = await next.add();
       for (const [key, reply] of replies.entries()) {
         const added = Number(after[key]) - before[key]! - 1;

@@ -5,7 +5,6 @@
  */
 
 import { assert } from "@std/assert";
-import { delay } from "@std/async";
 import { toLines } from "../../support/to_lines.ts";
 import type { Setup } from "./program.ts";
 
@@ -100,9 +99,4 @@ export class Replica implements AsyncDisposable {
 /** What `add` gives when it is called for the `n`th time. */
 export function totals(n: number): number[] {
   return KEYS.map(() => n);
-}
-
-/** Tries for a minute. */
-export async function until(what: string, isTrue: () => Promise<boolean> | boolean): Promise<void> {
-  for (const end = performance.now() + 60_000; !await isTrue(); await delay(100)) assert(performance.now() < end, what);
 }

@@ -9,7 +9,8 @@ import { Account, Accounts, Balance, Diaries, Diary } from "../../src/durable/fi
 import { isLong, newDatabase, newSchema, postgresJs } from "../clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { freePort } from "../../../.tools/postgres/server.ts";
-import { Replica, totals, until } from "./process.ts";
+import { until } from "../../support/patience.ts";
+import { Replica, totals } from "./process.ts";
 
 const FORMAT_3 = await Deno.readTextFile(new URL("../fixtures/format_3.sql", import.meta.url));
 
@@ -27,7 +28,7 @@ async function assertFormCluster(url: string): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const replicas = await Promise.all([1, 2, 3].map(async () => stack.use(await Replica.start({ url }))));
   for (const [n, replica] of replicas.entries()) {
-    await until("All are members", async () => (await replica.members()).length === 3);
+    await until(async () => (await replica.members()).length === 3, "All are members");
     assertMatch(replica.addr!, /^127\.0\.0\.1:[1-9]/);
     assertEquals(await replica.add(), totals(n + 1));
   }
@@ -125,7 +126,7 @@ Deno.test({ name: "A replica re-registers its lost address and removes stale one
   await using entities = await open(database.url);
   await client.run("update cinema.replica set name = 'former', added_at = now() - interval '1 hour'");
   const names = async () => (await client.run("select name from cinema.replica") as { name: string }[]);
-  await until("Its address is back", async () => (await names()).some(({ name }) => name === entities.node!.id));
+  await until(async () => (await names()).some(({ name }) => name === entities.node!.id), "Its address is back");
   assertEquals((await names()).length, 1);
 });
 

@@ -17,7 +17,8 @@ import { assertLawOver } from "../../transparency/over_connection.ts";
 import { inStore, newDatabase, newSchema, postgresJs, serverUrl } from "../clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { PostgresProxy } from "../proxy.ts";
-import { Replica, totals, until } from "./process.ts";
+import { until } from "../../support/patience.ts";
+import { Replica, totals } from "./process.ts";
 
 const FORMAT_5 = await Deno.readTextFile(new URL("../fixtures/format_5.sql", import.meta.url));
 
@@ -94,7 +95,7 @@ async function assertAllWorks(url: string): Promise<void> {
   }));
   const [page] = [web, rooms].map(({ system, node }) => stack.use(observer(system, { cluster: node, token: TOKEN })));
   const { ask: get } = observerClient(page!, (promise) => promise);
-  await until("The observer shows the other", async () => (await get(`state?node=${rooms.node!.id}`)).status === 200);
+  await until(async () => (await get(`state?node=${rooms.node!.id}`)).status === 200, "The observer shows the other");
 }
 
 Deno.test("Asks, workflows, queues, feeds, indexes, presence and the observer work through the database tunnel", async () => {

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { isLong, newDatabase, postgresJs } from "../clients.ts";
-import { until } from "../replicas/process.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
+import { until } from "../../support/patience.ts";
 import { ServiceNode } from "./node.ts";
 
 Deno.test("examples/service keeps a deposit through a restart, and ends well after SIGTERM", async () => {
@@ -27,7 +27,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     using slow = await Deno.connect({ hostname: node.url.hostname, port: Number(node.url.port) });
     await slow.write(new TextEncoder().encode("PUT /transfers/a HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\n{"));
     await (await fetch(new URL("/health", node.url))).text();
-    const repeated = until("It is stopping", () => node.logged.has("stopping")).then(() => node.stop("SIGTERM"));
+    const repeated = until(() => node.logged.has("stopping"), "It is stopping").then(() => node.stop("SIGTERM"));
     await Promise.all([node.stop(signal), repeated]);
     assertEquals([...await client.run("select name from cinema.node") as []], []);
   });
@@ -46,8 +46,8 @@ Deno.test({ name: "examples/service is unhealthy if PostgreSQL is down or read-o
   await server.stop();
   assertEquals(await status(), 503);
   await server.run();
-  await until("It is healthy again", async () => await status() === 204);
+  await until(async () => await status() === 204, "It is healthy again");
   await server.value("alter system set default_transaction_read_only = on");
   await server.value("select pg_reload_conf()");
-  await until("It cannot renew its lease", async () => await status() === 503);
+  await until(async () => await status() === 503, "It cannot renew its lease");
 });

@@ -12,8 +12,8 @@ import {
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { backendOf } from "../../../../src/durable/store/store.ts";
-import { HANG_MS } from "../../../support/patience.ts";
 import { sharedStoreOf } from "../engines.ts";
+import { until } from "../../../support/patience.ts";
 import type { Database } from "./compaction_rules.ts";
 
 const HOUR = 3_600_000;
@@ -45,11 +45,6 @@ const Moves = workflow("move", async (how: string, { step }) => {
   await step("prepare", () => {}, { undo: (_, ctx) => move(ctx), backoff });
   throw new Rejection("No");
 });
-
-async function until(isTrue: () => Promise<unknown>): Promise<void> {
-  const signal = AbortSignal.timeout(HANG_MS);
-  while (!await isTrue()) await delay(5, { signal });
-}
 
 async function open(store: Database) {
   const system = new ActorSystem({ onUnobservedFailure: () => {} });
