@@ -15,7 +15,6 @@ jobs:
       fail-fast: false
       matrix:
         task:
-          - test:slow kills
           - test:slow large-rows
           - test:slow large-values
           - test:slow small-heap

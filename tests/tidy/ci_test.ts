@@ -7,10 +7,13 @@ needs("read");
 
 const read = (name: string) => Deno.readTextFile(new URL(`../../.github/workflows/${name}`, import.meta.url));
 
-Deno.test("every slow suite has a job in ci.yml or weekly.yml", async () => {
+/** The job of `long` runs all tests of these suites. */
+const PARTS_OF_LONG = ["exhaustion", "kills", "membership"];
+
+Deno.test("every slow suite has a job in ci.yml or weekly.yml, unless it is a part of long", async () => {
   const jobs = await read("ci.yml") + await read("weekly.yml") + await read("../../.ci/run");
   const suites = new Set(jobs.match(/(?<=test:slow )[\w-]+/g));
-  assertEquals([...suites].sort(), Object.keys(SLOW_TESTS).sort());
+  assertEquals([...suites, ...PARTS_OF_LONG].sort(), Object.keys(SLOW_TESTS).sort());
 });
 
 Deno.test("weekly.yml compares the stores with those of the latest release", async () => {
