@@ -271,3 +271,9 @@ test("Swim passes on a member's new status before the next round of gossip is du
   const updates = lone.run(gossipIntervalMs / 2).sends.flatMap(({ packet }) => packet.updates);
   assert(updates.some(({ id, status }) => id === "c" && status === "suspect"));
 });
+
+test("Swim.livenessOf() reports an earlier run of this node as ended, and a later one as unknown", () => {
+  const { swim } = new Lone();
+  const { id, uid } = swim.self;
+  assertEquals([uid - 1, uid, uid + 1].map((run) => swim.livenessOf(id, run)), ["ended", "alive", "unknown"]);
+});
