@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { Answers } from "./answers.ts";
 import { chunksOf, model } from "./model.ts";
 
-const [half, finish] = [chunksOf("Half").slice(0, -1), chunksOf("").at(-1)];
+const half = chunksOf("Half").slice(0, -1);
+const finish = chunksOf("").at(-1);
 const FAULTS = {
   "an error": [[...half, { type: "error", error: new Error("Overloaded") }], 1],
   "a broken stream": [half, 1],

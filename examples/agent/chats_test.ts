@@ -34,7 +34,8 @@ Deno.test("a completed refund stays in the chat when the agent's answer is cance
 });
 
 Deno.test("cancelling an answer does not wait for its tool, whose late result does not affect the next answer", async () => {
-  const [begun, paid] = [Promise.withResolvers<AbortSignal>(), Promise.withResolvers<string>()];
+  const begun = Promise.withResolvers<AbortSignal>();
+  const paid = Promise.withResolvers<string>();
   shop.refund = (_, { signal }) => (begun.resolve(signal), paid.promise);
   await using entities = await Entities.open();
   const { chat, answer, ended } = await approveRefund(entities);

@@ -120,7 +120,8 @@ export class Crawler extends MethodActor {
 
   #visit(url: URL, ctx: ContextOf<Crawler>): void {
     const { retries, timeoutMs } = this.#options;
-    const [throttle, crawler] = [this.#throttle, ctx.address];
+    const throttle = this.#throttle;
+    const crawler = ctx.address;
     const visit = ctx.spawnChild(() => new Visit({ url, timeoutMs, throttle, crawler }), {
       strategy: SupervisorStrategy.restart(retries, 60_000, { backoff: (n) => 50 * 2 ** (n - 1) }),
     });

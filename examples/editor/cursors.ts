@@ -41,7 +41,8 @@ function decodeCursors(update: Uint8Array): Cursor[] {
   const decoder = decoding.createDecoder(update);
   const cursors: Cursor[] = [];
   for (let left = decoding.readVarUint(decoder); left > 0; left--) {
-    const [id, clock] = [decoding.readVarUint(decoder), decoding.readVarUint(decoder)];
+    const id = decoding.readVarUint(decoder);
+    const clock = decoding.readVarUint(decoder);
     cursors.push({ id, clock, json: decoding.readVarString(decoder) });
   }
   return cursors;

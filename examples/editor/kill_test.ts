@@ -50,7 +50,8 @@ Deno.test("no edit is lost or doubled when replicas are killed", { ignore: !data
 
   await t.step("pages in Chromium share their text and cursors across a server kill", async () => {
     await using browser = await launchBrowser();
-    const [ada, bob] = [await browser.newPage(), await browser.newPage()];
+    const ada = await browser.newPage();
+    const bob = await browser.newPage();
     await ada.goto(`http://127.0.0.1:${ports[0]}/?document=${key}-pages&name=Ada`);
     await bob.goto(`http://127.0.0.1:${ports[1]}/?document=${key}-pages&name=Bob`);
     await ada.locator(".cm-content").pressSequentially("Hello");

@@ -12,9 +12,15 @@ import * as encoding from "lib0/encoding";
 import { encodeCursor, OwnCursor } from "./cursors.ts";
 import { Documents, type News } from "./documents.ts";
 
-/** The types of frames, and those of a `SYNC` frame. */
-const [SYNC, AWARENESS, QUERY_AWARENESS] = [0, 1, 3];
-const [VECTOR, MISSING, UPDATE] = [0, 1, 2];
+/** The types of frames. */
+const SYNC = 0;
+const AWARENESS = 1;
+const QUERY_AWARENESS = 3;
+
+/** The types of a `SYNC` frame. */
+const VECTOR = 0;
+const MISSING = 1;
+const UPDATE = 2;
 
 /** WebSockets have no back-pressure, so what waits in each direction needs a limit. */
 const WAITING_BYTES_MAX = 8 * 2 ** 20;
@@ -70,7 +76,8 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
     const cursor = type === AWARENESS && own.take(decoding.readVarUint8Array(decoder));
     if (cursor) await document.relay({ news: { cursor } });
     if (type !== SYNC) return;
-    const [step, bytes] = [decoding.readVarUint(decoder), decoding.readVarUint8Array(decoder)];
+    const step = decoding.readVarUint(decoder);
+    const bytes = decoding.readVarUint8Array(decoder);
     if (step !== VECTOR) await document.edit({ update: bytes });
     else if (isSubscribed) await catchUp(bytes);
     else subscribe(bytes).catch(fail);

@@ -11,7 +11,8 @@ const PAGE_BYTES = 16_384;
 const NAME_LENGTH_MAX = 200;
 /** Spreadsheets choose one of these according to the user's language. */
 const SEPARATORS = [",", ";", "\t"];
-const [LF, CR] = [10, 13];
+const LF = 10;
+const CR = 13;
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
 /** One line of the list. */

@@ -48,7 +48,9 @@ export interface Imported {
 export const Imports: WorkflowWithCode<string, Imported> = workflow("import", importFile);
 
 async function importFile(path: string, { step }: StrictContext<string>): Promise<Imported> {
-  let [products, wrong, linesRead] = [0, 0, 0];
+  let products = 0;
+  let wrong = 0;
+  let linesRead = 0;
   const problems: string[] = [];
   let source: Source | undefined;
   for (let start: number | undefined = 0; start !== undefined;) {

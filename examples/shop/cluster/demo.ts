@@ -65,7 +65,8 @@ async function audit(entities: Entities, orders: ReadonlyMap<string, string>): P
   }
   const { cents, things, orders: { done, undone } } = await countBooks(entities);
   const paid = shipped.reduce((sum, sku) => sum + PRICES[sku]!, 0);
-  const [deposited, stocked] = [CENTS * CUSTOMERS.length, THINGS * SKUS.length];
+  const deposited = CENTS * CUSTOMERS.length;
+  const stocked = THINGS * SKUS.length;
   console.log(`\n${orders.size} orders: ${done} shipped, ${undone} taken back for lack of money`);
   console.log(`${deposited} cents: ${paid} paid, ${cents} in the accounts`);
   console.log(`${stocked} things: ${shipped.length} shipped, ${things} on the shelves`);
