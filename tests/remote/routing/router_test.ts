@@ -100,7 +100,7 @@ Deno.test("LocalNode refuses names that are empty or too long", () => {
 
 Deno.test("LocalNode.handler() without options throws an error that asks for the name", () => {
   for (const options of [undefined, null]) {
-    assertThrows(() => new LocalNode("n").handler(untyped({}), untyped(options)), TypeError, "handler(addr, { name:");
+    assertThrows(() => new LocalNode("n").handler(untyped({}), options as never), TypeError, "handler(addr, { name:");
   }
 });
 
