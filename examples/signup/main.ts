@@ -9,7 +9,7 @@
  * @module
  */
 
-import { Rejection } from "@cinema/cinema";
+import { AskTimeoutError, Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { interrupted } from "../support/interrupted.ts";
 import { signUpWorkflow } from "./sign_up.ts";
@@ -49,7 +49,17 @@ async function serve(request: Request): Promise<Response> {
   return new Response(`${await signUp.result({ timeout: 10_000 })}\n`);
 }
 
+/** Repeating a click is safe, so a request that has timed out invites a retry. */
+function answerTimeout(error: unknown): Response {
+  if (!(error instanceof AskTimeoutError)) throw error;
+  console.error(`Answered 503: ${error.message}`);
+  return new Response("This takes longer than usual. Please try again\n", { status: 503 });
+}
+
 const onListen = ({ port }: Deno.NetAddr) =>
   console.log(`Sign up on port ${port}: curl -X POST localhost:${port}/sign-ups -d ada@example.com`);
-await using _server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, serve);
+await using _server = Deno.serve(
+  { hostname: "127.0.0.1", port: Number(port), onListen },
+  (request) => serve(request).catch(answerTimeout),
+);
 await interrupted();
