@@ -13,12 +13,15 @@ function playerOf(project: Project, file: string): (scene: string) => Promise<st
 
 /** Runs the manual's examples and less careful programs, each with readers that leave. */
 export async function testReplyStreams(project: Project): Promise<void> {
+  const recipes = blocks(await read("examples/guide/actors/addresses_and_streams.md"), "ts");
   await project.write({
     "logs.ts": LOGS,
+    "abortable.ts": recipes.find((code) => code.includes("function abortable"))!,
     "reply_streams.ts": await read("tests/runtimes/reply_streams_program.ts"),
   });
   const play = playerOf(project, "reply_streams.ts");
   assertEquals(await play("manual"), "5000\nENOENT\nCannot follow the log");
+  assertEquals(await play("stalledReader"), "ended");
   assertEquals(await play("returned"), "ENOENT");
   if (project.runtime.name !== "Bun") assertEquals(await play("withoutListeners"), "left");
   await assertRejects(() => play("otherAbort"), Error, "Another abort");

@@ -55,6 +55,23 @@ const SCENES: Record<string, () => Promise<void>> = {
     console.log(await outcomeOf(logs.lines()));
     console.log(await outcomeOf(logs.follow()));
   },
+  async stalledReader() {
+    const { abortable } = await import(import.meta.resolve("./abortable.ts"));
+    const ended = Promise.withResolvers<string>();
+    const stop = new AbortController();
+    function* open(): Generator<number> {
+      try {
+        while (true) yield 1;
+      } finally {
+        ended.resolve("ended");
+      }
+    }
+    await abortable(await host.answer({ open }), stop.signal).getReader().read();
+    // The reader takes no further chunk, so a pipe that reads ahead gets stuck in a write.
+    await sleep(20);
+    stop.abort();
+    console.log(await ended.promise);
+  },
   async returned() {
     await leaveSource((signal) => sleep(20).then(() => createReadStream("app.log", { signal })));
     await leaveSource((signal) => createInterface({ input: createReadStream("app.log", { signal }) }));
