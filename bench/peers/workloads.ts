@@ -1,8 +1,7 @@
 /**
  * What is measured of each contender, and how much of it. A contender starts once and serves all rounds, and garbage is
  * collected when it has to be, as in a system in use. To collect it before each round would throw optimized code away,
- * and measure the compiler: Cinema's tells took 2.5 times as long, and 6 times with a system made anew for each round.
- * No result counts unless everything was handled.
+ * and measure the compiler. No result counts unless everything was handled.
  *
  * @module
  */
