@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows
 import {
   BindError,
   ConnectError,
+  MemoryNetwork,
   MessageRouter,
   RemoteClient,
   RemoteServer,
@@ -125,4 +126,10 @@ Deno.test("TLS without `ca` listens only on loopback, unless a key or `insecure`
   assert(await bind({ tls: pair, insecure: true }));
   // A transport of one's own has its own addresses.
   await (await tlsTransport(pair).listen(local)).close();
+});
+
+Deno.test("a custom transport may use an address that is no host name", async () => {
+  const options = { hostname: "sockets/app", port: 1, transport: new MemoryNetwork() };
+  await using _server = await RemoteServer.bind(options, new MessageRouter());
+  await using _client = await RemoteClient.connect(options);
 });
