@@ -9,7 +9,7 @@ import { codeOf } from "./errors.ts";
 
 /**
  * It is synchronous, so an interruption cannot leave it half done. `checkName` throws if what is at `path` must not be
- * replaced. The caller removes `partial`.
+ * replaced. If it throws, the caller removes `partial`.
  */
 export function publishFile(partial: string, path: string, checkName: () => void): void {
   withFile(partial, "r+", fs.fsyncSync);
@@ -21,6 +21,8 @@ export function publishFile(partial: string, path: string, checkName: () => void
     checkName();
     fs.renameSync(partial, path);
   }
+  // Before the sync, or a power cut could leave the file with two names.
+  fs.rmSync(partial, { force: true });
   try {
     withFile(dirname(path), "r", fs.fsyncSync);
   } catch (error) {
