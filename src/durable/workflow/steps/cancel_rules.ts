@@ -23,21 +23,26 @@ export interface StepNeeds {
   /** Whether the workflow needs no more steps, apart from undos. */
   readonly needsNone: boolean;
   /** How to treat leftover steps, such as those of a branch that lost a race, by step name. */
-  readonly fates: ReadonlyMap<string, LeftoverAction> | undefined;
+  readonly leftoverActions: ReadonlyMap<string, LeftoverAction> | undefined;
   /** Which of the cancelled steps may still be retried. */
   readonly retries: Retries;
 }
 
 /** The default for a workflow in which nothing is cancelled. */
-export const NEEDS_ALL: StepNeeds = { isCancelled: false, needsNone: false, fates: undefined, retries: "all" };
+export const NEEDS_ALL: StepNeeds = {
+  isCancelled: false,
+  needsNone: false,
+  leftoverActions: undefined,
+  retries: "all",
+};
 
-function fateOf({ fates, needsNone }: StepNeeds, { command }: Step): LeftoverAction | undefined {
-  const fate = fates?.get(command.name);
-  return needsNone && command.undoes === undefined ? CANCELLED[fate?.retries ?? "all"] : fate;
+function actionOf({ leftoverActions, needsNone }: StepNeeds, { command }: Step): LeftoverAction | undefined {
+  const action = leftoverActions?.get(command.name);
+  return needsNone && command.undoes === undefined ? CANCELLED[action?.retries ?? "all"] : action;
 }
 
 export function isCancelled(needs: StepNeeds, step: Step): boolean {
-  return fateOf(needs, step)?.isCancelled === true;
+  return actionOf(needs, step)?.isCancelled === true;
 }
 
 /** Whether a step is cancelled and has `abortOnCancel`. */
@@ -47,7 +52,7 @@ export function isAborted(needs: StepNeeds, step: Step): boolean {
 
 /** Whether a step is still retried: always, only if it has an undo, or never. */
 export function retriesOf(needs: StepNeeds, step: Step): Retries {
-  const own = fateOf(needs, step)?.retries;
+  const own = actionOf(needs, step)?.retries;
   if (own === undefined) return "all";
   return own === "all" || needs.retries === "none" ? needs.retries : own;
 }
