@@ -16,6 +16,7 @@ import { Trial, verdict } from "../postgres/chaos/trial.ts";
 
 /** The released commits, and whether their tables need the script. */
 const RELEASED: Readonly<Record<string, boolean>> = {
+  "37166f08": false,
   "05f0fc3d": false,
   "9cbbe2f5": false,
   "81aa9b73": false,
