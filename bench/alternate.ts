@@ -3,13 +3,15 @@
  * @module
  */
 
+import { medianPair, type Pair, ratioOf } from "./median_pair.ts";
+
 const RUNS = 5;
 
-/** Prints the medians of two sides, and that of their ratios. The first run only warms up. */
+/** Prints the median pair of runs, and its ratio. The first pair only warms up. */
 export async function alternate(name: string, unit: string, sides: readonly (() => Promise<number>)[]): Promise<void> {
-  const runs: [number, number][] = [];
+  const runs: Pair[] = [];
   for (let run = 0; run <= RUNS; run++) runs.push([await sides[0]!(), await sides[1]!()]);
-  const median = (figure: (run: [number, number]) => number) =>
-    +runs.slice(1).map(figure).sort((a, b) => a - b)[RUNS >> 1]!.toPrecision(3);
-  console.log(`${name}: ${median(([a]) => a)} and ${median(([, b]) => b)} ${unit}, ratio ${median(([a, b]) => b / a)}`);
+  const pair = medianPair(runs.slice(1));
+  const show = (figure: number): number => Number(figure.toPrecision(3));
+  console.log(`${name}: ${show(pair[0])} and ${show(pair[1])} ${unit}, ratio ${show(ratioOf(pair))}`);
 }

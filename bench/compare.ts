@@ -4,6 +4,7 @@
  * @module
  */
 
+import { medianPair, type Pair, ratioOf } from "./median_pair.ts";
 import { summarize } from "./summary.ts";
 
 /** One thing to measure. */
@@ -56,8 +57,7 @@ export const comparisons: Comparison[] = [];
 
 /**
  * Registers a benchmark that runs both sides in turns. The table of `deno bench` shows the time of one run of Cinema;
- * the summary below it the medians of both sides, in ns an operation, and the median of the ratios of neighbouring
- * runs: a machine whose speed drifts does so for both.
+ * the summary below it shows the median pair of runs, in ns an operation, and its ratio.
  */
 export function compare(comparison: Comparison): void {
   comparisons.push(comparison);
@@ -79,11 +79,13 @@ export function compare(comparison: Comparison): void {
   });
   summarize(() => {
     if (isSmoke) return;
-    const ratios = cinemas.map((ns, i) => ns / floors[i]!).slice(warmup).sort((a, b) => a - b);
-    if (ratios.length === 0) return;
-    const spread = `${ratios[0]!.toFixed(2)} to ${ratios.at(-1)!.toFixed(2)}`;
-    const medians = `floor ${median(floors.slice(warmup))} ns, ${subject} ${median(cinemas.slice(warmup))} ns`;
-    return `${name}\n  ${medians}, ratio ${ratios[ratios.length >> 1]!.toFixed(2)} (${spread}; ${ratios.length} runs)`;
+    const pairs = cinemas.map((ns, i): Pair => [floors[i]!, ns]).slice(warmup);
+    if (pairs.length === 0) return;
+    const ratios = pairs.map(ratioOf);
+    const spread = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+    const pair = medianPair(pairs);
+    const sides = `floor ${pair[0].toFixed(0)} ns, ${subject} ${pair[1].toFixed(0)} ns`;
+    return `${name}\n  ${sides}, ratio ${ratioOf(pair).toFixed(2)} (${spread}; ${pairs.length} runs)`;
   });
 }
 
@@ -108,8 +110,4 @@ export async function nsPerOperation(run: Side, operations: number, isMedian: bo
 
 function middle(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
-}
-
-function median(values: readonly number[]): string {
-  return middle(values).toFixed(0);
 }

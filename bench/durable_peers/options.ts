@@ -6,9 +6,20 @@
 
 import { type System, SYSTEMS } from "./systems.ts";
 
-const PARTS = ["changes", "rooms", "workflows", "restart", "memory", "distance", "jobs", "waits", "sizes"] as const;
+const PARTS = [
+  "changes",
+  "rooms",
+  "workflows",
+  "restart",
+  "memory",
+  "distance",
+  "jobs",
+  "waits",
+  "sizes",
+  "requests",
+] as const;
 /** The parts for systems that can run as a fleet of workers. */
-const FLEET_PARTS: Options["parts"] = ["waits", "sizes"];
+const FLEET_PARTS: Options["parts"] = ["waits", "sizes", "requests"];
 /** The parts that have no systems of their own. */
 const COMMON_PARTS = PARTS.filter((part) => !FLEET_PARTS.includes(part) && !SYSTEMS.some(({ only }) => only === part));
 

@@ -199,7 +199,7 @@ async function measureFleet(system: System, commands: string[][], round: number)
     record(system, "mean wait", waits.meanMs);
   }
   if (parts.includes("sizes")) record(system, "uneven jobs", await unevenJobs(options));
-  if (!parts.includes("jobs")) return;
+  if (!parts.includes("requests") && !parts.includes("jobs")) return;
   const { medianMs, longestMs } = await requestsBesideJobs(options);
   record(system, "busy request", medianMs);
   record(system, "longest request", longestMs);

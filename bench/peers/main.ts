@@ -36,7 +36,7 @@ rows.push(...await flood());
 
 for (const { hello: { name, use } } of contenders) console.log(`${name}${version(name)}: ${use}`);
 console.log(`Deno ${Deno.version.deno}, ${sizes.rounds} rounds, ${seconds()} s`);
-console.log("In brackets: how many times what Cinema takes, the median of the ratios of the rounds");
+console.log("Each figure is the median of the rounds. In brackets: that figure divided by Cinema's");
 console.log(sizes === SMOKE ? "A smoke run: the figures mean nothing\n" : "");
 console.log(table(contenders.map(({ hello: { name } }) => name), rows));
 
@@ -49,12 +49,13 @@ async function compare(workload: number): Promise<Row> {
     const values = (await inTurns({ workload, sizes })).map(({ value }) => value);
     if (round >= 1) rounds.push(values);
   }
-  const cells = contenders.map((_, contender): Cell => {
-    const valueIn = (values: readonly (number | undefined)[]) => values[contender];
-    const own = rounds.map(valueIn).filter((value) => value !== undefined);
-    if (own.length === 0) return "none";
-    return { value: middle(own), ratio: middle(own.map((value, round) => value / rounds[round]![CINEMA]!)), unit };
+  const medians = contenders.map((_, contender): number | undefined => {
+    const own = rounds.map((values) => values[contender]).filter((value) => value !== undefined);
+    return own.length === 0 ? undefined : middle(own);
   });
+  const cells = medians.map((value): Cell =>
+    value === undefined ? "none" : { value, ratio: value / medians[CINEMA]!, unit }
+  );
   return { name, cells };
 }
 

@@ -6,6 +6,7 @@
  *
  *     deno task bench savina                      # everything; Erlang takes part where it is installed
  *     deno task bench savina --quick              # only Cinema beside the floors, in three rounds instead of five
+ *     deno task bench savina --rounds=3           # everything, in three rounds
  *     deno task bench savina sieve big cinema     # two programs, and only Cinema beside the floors
  *     deno task bench savina --smoke              # only shows that all of them work
  *
@@ -24,14 +25,17 @@ const PEERS = ["nact", "effect", "erlang"];
 const TITLES: Record<string, string> = { cinema: "Cinema", effect: "Effect", erlang: "Erlang" };
 const isQuick = Deno.args.includes("--quick");
 const isSmoke = Deno.args.includes("--smoke");
-const ROUNDS = isQuick ? 3 : 5;
+const roundsFlag = Deno.args.find((arg) => /^--rounds=[1-9]\d*$/.test(arg));
+const DEFAULT_ROUNDS = isQuick ? 3 : 5;
+const ROUNDS = Number(roundsFlag?.split("=")[1] ?? DEFAULT_ROUNDS);
 /** A peer takes part in no further round of a program when its runs add up to this many ms. */
 const PEER_MS_MAX = 1_000;
 const WARMUPS = isSmoke ? 0 : 2;
 
 const known = [...NAMES, ...OWN, ...PEERS, "--quick", "--smoke"];
 for (const arg of Deno.args) {
-  if (!known.includes(arg)) throw new TypeError(`Cannot run "${arg}": it must be one of ${known.join(", ")}`);
+  if (known.includes(arg) || arg === roundsFlag) continue;
+  throw new TypeError(`Cannot run "${arg}": it must be one of ${known.join(", ")}, or --rounds=N`);
 }
 
 const beams = await Deno.makeTempDir();
@@ -54,7 +58,7 @@ function chosen<T extends string>(all: readonly T[]): readonly T[] {
 }
 
 /**
- * Prints the time of the first floor, and how many times as long the others take in the same round. One more column
+ * Prints the median time of the first floor, and the median times of the others divided by it. One more column
  * compares Cinema with the second floor.
  */
 async function compare(contenders: readonly string[], names: readonly Name[]): Promise<void> {
@@ -71,10 +75,9 @@ async function compare(contenders: readonly string[], names: readonly Name[]): P
         if (!PEERS.includes(folder) || sum(own) < PEER_MS_MAX) own.push(...await measure(folder, [name]));
       }
     }
-    const ratios = columns.map(({ contender, base }) =>
-      median(times.get(contender)!.map((ms, round) => ms / times.get(base)![round]!))
-    );
-    rows.push({ name, floorMs: median(times.get("floor")!), ratios });
+    const medianMs = (contender: string): number => median(times.get(contender)!);
+    const ratios = columns.map(({ contender, base }) => medianMs(contender) / medianMs(base));
+    rows.push({ name, floorMs: medianMs("floor"), ratios });
   }
   const means = columns.map((_, n) => Math.exp(sum(rows.map(({ ratios }) => Math.log(ratios[n]!))) / rows.length));
   const show = (ratio: number) => ratio.toFixed(ratio < 10 ? 2 : 0);
@@ -126,6 +129,7 @@ async function outputOf([command, ...args]: readonly string[]): Promise<string> 
   return text;
 }
 
+/** Of two middle values this takes the lower, in favour of a peer that stops after two rounds. */
 function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+  return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1]!;
 }
