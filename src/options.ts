@@ -311,7 +311,8 @@ export interface ShutdownOptions {
   readonly drain?: boolean;
   /**
    * The time in milliseconds for the whole shutdown. After that, handlers that are still running are abandoned. It must
-   * be >= 0; `Infinity` leaves only each actor's own `stopTimeout` as a limit.
+   * be >= 0; `Infinity` leaves only each actor's own `stopTimeout` as a limit. It does not raise that limit, which by
+   * default is 5 s for each handler.
    *
    * @default {10_000}
    */

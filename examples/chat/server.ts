@@ -52,7 +52,7 @@ class Server extends Actor {
   override started(ctx: Context<never>): void {
     // The chat cannot continue without its room.
     this.#room = ctx.spawnChild(() => new Room(), { name: "room", strategy: SupervisorStrategy.escalate });
-    ctx.addStream(ReadableStream.from(this.#listener), {
+    ctx.addStream(this.#listener, {
       item: (conn) => this.#accept(new Socket(conn), ctx),
       finished: () => this.#close(ctx),
     });

@@ -4,7 +4,7 @@
  */
 
 import { AskTimeoutError, type AskTimeoutErrorOptions, type SendResult } from "../../mod.ts";
-import { Deadline, onAbort, warnOnce } from "../../src/spi.ts";
+import { type Cell, Deadline, onAbort, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
@@ -64,6 +64,8 @@ export function sendTellNow(session: OutgoingSession, outgoing: OutgoingMessage)
 
 /** A tell that waits for room. */
 export class PendingTell extends PendingSend {
+  /** The sending actor, if known, and the number of the turn in which it has sent the tell. */
+  sender: { readonly cell: Cell; readonly turn: number } | undefined;
   readonly #settle: (result: SendResult, error: unknown) => void;
 
   /** Creates a tell; `settle` is called once. */

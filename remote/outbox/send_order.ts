@@ -49,6 +49,11 @@ export class SendOrder<T extends OrderedTarget<T>> {
     return this.#lastLarge;
   }
 
+  /** The actor's target on the first connection, while this one waits for it. */
+  get predecessor(): T | undefined {
+    return this.#predecessor;
+  }
+
   /** Whether the second connection has messages that the actor has not accepted. */
   get hasLargeInFlight(): boolean {
     return this.#large?.isAllAccepted === false;

@@ -7,6 +7,7 @@ await import("../src/internal/data/transient_map_test.ts");
 await import("../src/internal/life/failure_test.ts");
 await import("../src/internal/platform/socket_polls_test.ts");
 await import("../src/internal/running/scheduler_test.ts");
+await import("../src/listener_reset_test.ts");
 await import("../src/log_test.ts");
 await import("../src/mailbox_stream_test.ts");
 await import("../src/method_calls_test.ts");

@@ -5,6 +5,7 @@ await import("../examples/one_line_test.ts");
 await import("../examples/quota_test.ts");
 await import("../examples/remedies/entities_test.ts");
 await import("../examples/remedies/exceptions_test.ts");
+await import("../examples/remedies/load_test.ts");
 await import("../examples/service_test.ts");
 await import("../package/package_json_test.ts");
 await import("../releases/comparison_test.ts");

@@ -3,6 +3,7 @@ import { CLUSTER_MESSAGES } from "./cluster_messages.ts";
 import { CONVERGENCE } from "./convergence.ts";
 import { DIRECTORY } from "./directory.ts";
 import { FRAMES } from "./frames.ts";
+import { FULL_TREES } from "./full_trees.ts";
 import { GATEWAY } from "./gateway.ts";
 import { MAILBOX } from "./mailbox.ts";
 import { MEMBERSHIP } from "./membership.ts";
@@ -18,7 +19,7 @@ import { PARKED_WORKFLOWS, WORKFLOWS } from "./workflows.ts";
 /** Every law, by the part of the system that it is about. */
 export const ALL_PROPERTIES: Readonly<Record<string, readonly Property[]>> = {
   mailbox: MAILBOX,
-  supervision: SUPERVISION,
+  supervision: [...SUPERVISION, FULL_TREES],
   accounting: ACCOUNTING,
   frames: FRAMES,
   gateway: GATEWAY,

@@ -63,7 +63,8 @@ function causeOfEnd(cell: Cell): string {
       return "an ancestor of the actor failed or restarted, which stops its children without a drain";
     case "drain":
       return "the drain ran out of time or was cut short by another stop. Raise the timeout of stop or shutdown, or " +
-        "the stopTimeout of the actor";
+        "the stopTimeout of the actor. The timeout of a shutdown does not raise an actor's default of 5 s for each " +
+        "handler, but its stopTimeout does";
     case "stop":
       return runtime.isForced
         ? "the shutdown ran out of time, and the actor was stopped without a drain. A shutdown needs { drain: true } " +

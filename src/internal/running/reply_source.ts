@@ -9,7 +9,7 @@ import { ContextClosedError } from "../../errors.ts";
 import { ActorContext } from "../life/actor_context.ts";
 import type { SideWork } from "../platform/async_context.ts";
 import { interceptRejections, muteExceptions } from "../platform/rejections.ts";
-import { newSideWork } from "../sending/deadlocks.ts";
+import { newSideWork } from "../sending/waits.ts";
 import { runSideWork } from "../sending/sender.ts";
 import { onAbort } from "../waiting/abort_listeners.ts";
 import { causeChainOf, isAbortBy } from "../waiting/aborts.ts";

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { isCausedByPeer } from "../platform/accept_errors.ts";
 import { ignore } from "../waiting/ignore.ts";
 
 /** The part of a stream reader that an actor uses. */
@@ -24,11 +25,15 @@ export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): Stream
   let broken: { readonly error: unknown } | undefined;
   return {
     read: async () => {
-      try {
-        return await iterator.next();
-      } catch (error) {
-        broken = { error };
-        throw error;
+      for (;;) {
+        try {
+          return await iterator.next();
+        } catch (error) {
+          // A Deno listener is its own iterator. Unlike a generator, it can continue after it has thrown.
+          if ("accept" in iterator && isCausedByPeer(error)) continue;
+          broken = { error };
+          throw error;
+        }
       }
     },
     cancel: async () => {

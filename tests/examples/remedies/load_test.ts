@@ -1,0 +1,60 @@
+// The remedies for actors under load. Those for restarts are in `restart_waits_test.ts`.
+
+import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
+import { test } from "../../support/pure.ts";
+import { act, type Do, Stage } from "../../support/scripted.ts";
+
+test("an actor that calls its own method finishes a load under which tells to itself hang", async () => {
+  const rowsOf = async (way: "tell" | "call") => {
+    await using stage = new Stage();
+    const addr = await stage.spawn("importer");
+    let rows = 0;
+    const save = () => rows++;
+    const file = act(async () => {
+      for (let n = 0; n < 1_000; n++) await (way === "tell" ? addr.doSend(act(save)) : save());
+    });
+    for (let n = 0; n < 20; n++) addr.doSend(file);
+    await stage.clock.advance(20_000);
+    return rows;
+  };
+  assertEquals({ tell: await rowsOf("tell"), call: await rowsOf("call") }, { tell: 0, call: 20_000 });
+});
+
+test("a pipe into writable() keeps up beside a busy mailbox, where an attached stream falls behind", async () => {
+  const pricesOf = async (way: "attach" | "pipe") => {
+    await using stage = new Stage();
+    let prices = 0;
+    const price = act(() => prices++);
+    const feed = new ReadableStream<Do>({
+      start(controller) {
+        for (let n = 1; n <= 50; n++) stage.clock.schedule(100 * n, () => controller.enqueue(price));
+        stage.clock.schedule(5_000, () => controller.close());
+      },
+    });
+    const desk = await stage.spawn("desk");
+    if (way === "pipe") feed.pipeTo(desk.writable());
+    else await desk.send(act((ctx) => ctx.addStream(feed, { item: () => prices++ })));
+    const order = async () => {
+      while (await desk.doSend(act((ctx) => ctx.sleep(10))) === "sent");
+    };
+    order();
+    await stage.clock.advance(8_000);
+    return prices;
+  };
+  assertLess(await pricesOf("attach"), 5);
+  assertGreater(await pricesOf("pipe"), 45);
+});
+
+test("a drain finishes long handlers with a stopTimeout, and its report says that a timeout is not enough", async () => {
+  const drain = async (options: { stopTimeout?: number }) => {
+    await using stage = new Stage();
+    const worker = await stage.spawn("worker", {}, options);
+    let done = 0;
+    for (let n = 0; n < 2; n++) worker.doSend(act((ctx) => ctx.sleep(8_000).then(() => done++)));
+    stage.system.shutdown({ drain: true, timeout: 60_000 });
+    await stage.clock.advance(60_000);
+    return { done, reports: stage.unobserved.map(({ error }) => error).join() };
+  };
+  assertStringIncludes((await drain({})).reports, "The timeout of a shutdown does not raise an actor's default of 5 s");
+  assertEquals(await drain({ stopTimeout: 60_000 }), { done: 2, reports: "" });
+});

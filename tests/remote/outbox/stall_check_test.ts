@@ -1,0 +1,111 @@
+// A warning comes once for each remote actor, so every test has names of its own.
+
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
+import { MethodActor, tell } from "../../../mod.ts";
+import { Simulation } from "../../../cluster/testing/mod.ts";
+import { protocol } from "../../../remote/mod.ts";
+import { test } from "../../support/pure.ts";
+import { recordLog } from "../../support/recorded_log.ts";
+import { type Host, startNode } from "../stage.ts";
+
+const JOBS = 3_000;
+
+/** An actor whose handlers run the functions of its test. */
+class Station extends MethodActor {
+  readonly #take: () => unknown;
+  constructor(take: () => unknown) {
+    super();
+    this.#take = take;
+  }
+  async take(): Promise<void> {
+    await this.#take();
+  }
+  async run({ work }: { work: () => unknown }): Promise<void> {
+    await work();
+  }
+}
+const Taking = protocol(Station, ["take"]);
+
+function register(host: Host, name: string, take: () => unknown) {
+  const addr = host.system.spawn(() => new Station(take), { name, capacity: 4 });
+  host.node.register(name, addr, Taking);
+  return addr;
+}
+
+async function send(from: Host, name: string, count = 1) {
+  for (let n = 0; n < count; n++) await tell(from.client.remoteAddr(name, Taking)).take();
+}
+
+async function twoNodes() {
+  const sim = new Simulation({ seed: 1 });
+  return { sim, a: await startNode(sim, "a"), b: await startNode(sim, "b") };
+}
+
+test("actors on two nodes that await tells to each other are logged once, with the remedy", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const boss = register(a, "boss", () => {});
+  register(b, "worker", () => send(b, "boss"));
+  await sim.advance(2_000);
+  await tell(boss).run({ work: () => send(a, "worker", JOBS) });
+  await sim.advance(30_000);
+  assertEquals(log.records, []);
+  await sim.advance(60_000);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+  for (const part of ["/boss", "worker", "a second actor"]) assertStringIncludes(log.records[0]!.message, part);
+});
+
+test("results that go to a second actor all arrive, and its stall is not logged", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  let results = 0;
+  const source = register(a, "source", () => {});
+  register(b, "stage", () => send(b, "collector"));
+  register(a, "collector", () => ++results === 1 && a.sleep(50_000));
+  await sim.advance(2_000);
+  await tell(source).run({ work: () => send(a, "stage", JOBS) });
+  await sim.advance(60_000);
+  assertEquals({ results, records: log.records }, { results: JOBS, records: [] });
+});
+
+test("a sender with a full mailbox is not logged while its receiver makes progress", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  let handled = 0;
+  const sender = register(a, "sender", () => {});
+  register(b, "slow", () => b.sleep(1_000).then(() => handled++));
+  await sim.advance(2_000);
+  await tell(sender).run({ work: () => Promise.all(Array.from({ length: JOBS }, () => send(a, "slow"))) });
+  await sim.advance(1_000);
+  send(b, "sender", 100);
+  await sim.advance(60_000);
+  assertLess(handled, JOBS);
+  assertEquals(log.records, []);
+});
+
+test("a stalled receiver is not logged if the sender holds back only the tells of a third node", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const c = await startNode(sim, "c");
+  const middle = register(a, "middle", () => {});
+  register(b, "last", () => b.sleep(100_000));
+  await sim.advance(2_000);
+  await tell(middle).run({ work: () => send(a, "last", JOBS) });
+  await sim.advance(1_000);
+  send(c, "middle", 100);
+  await sim.advance(50_000);
+  assertEquals(log.records, []);
+});
+
+test("a tell that an earlier handler has left behind is not logged", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const feeder = register(a, "feeder", () => a.sleep(100_000));
+  register(b, "stalled", () => b.sleep(100_000));
+  await sim.advance(2_000);
+  await tell(feeder).run({ work: () => void send(a, "stalled", JOBS) });
+  await sim.advance(1_000);
+  send(b, "feeder", 100);
+  await sim.advance(50_000);
+  assertEquals(log.records, []);
+});

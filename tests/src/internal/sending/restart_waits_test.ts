@@ -1,0 +1,289 @@
+// Restarts with full mailboxes: a tell that holds up a restart is released, and all others keep their back-pressure.
+
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { type Addr, type Context, type SendOptions, type SpawnOptions, SupervisorStrategy } from "../../../../mod.ts";
+import { RELEASED_MAX } from "../../../../src/limits.ts";
+import { test } from "../../../support/pure.ts";
+import { act, boom, type Child, type Do, hang, parentOf, type Script, Stage } from "../../../support/scripted.ts";
+
+const strategy = SupervisorStrategy.restart(3, 10_000);
+const nothing = act(() => {});
+const upTo = (count: number) => [...Array(count).keys()];
+
+/** A parent named "parent" with its children. The test's tells are numbered in the order in which they are sent. */
+class Family extends Stage {
+  readonly addrs = new Map<string, Addr<Do>>();
+  readonly handled: number[] = [];
+  readonly results: string[] = [];
+  #count = 0;
+
+  async start(children: Record<string, Child>, options: SpawnOptions<Do> = {}) {
+    const script = parentOf(this.log, this.addrs, children);
+    this.addrs.set("parent", await this.spawn("parent", script, { capacity: 1, strategy, ...options }));
+    this.take();
+  }
+
+  /** Fills the actor's mailbox of one, behind a handler that fails after 10 ms. */
+  async crash(name = "parent") {
+    await this.run(name, (ctx) => ctx.sleep(10).then(boom));
+    await this.run(name, () => {});
+  }
+
+  async run(name: string, handler: Do["run"]) {
+    this.addrs.get(name)!.doSend(act(handler));
+    await this.clock.settle();
+  }
+
+  async tell(name: string, count = 1, options?: SendOptions) {
+    for (const _ of upTo(count)) {
+      const n = this.#count++;
+      this.results.push(await this.addrs.get(name)!.doSend(act(() => this.handled.push(n)), options));
+    }
+  }
+
+  pause(ms: number) {
+    return new Promise<void>((resolve) => this.clock.schedule(ms, resolve));
+  }
+
+  get abandoned() {
+    const causes = this.unobserved.map(({ error }) => `${(error as Error).cause}`);
+    return causes.filter((text) => text.startsWith("HandlerAbandonedError"));
+  }
+}
+
+const childrenOf = (count: number, script: Script = {}) =>
+  Object.fromEntries(upTo(count).map((n) => [`child${n}`, { script }]));
+const afterRestart = (run: () => unknown): Script => ({ started: (ctx) => ctx.restarts > 0 && run() });
+
+for (const stopOrder of ["last-first", "together"] as const) {
+  test(`a parent restarts immediately although twenty children await tells to it (${stopOrder})`, async () => {
+    await using family = new Family();
+    await family.start(childrenOf(20), { stopOrder });
+    await family.crash();
+    for (const n of upTo(20)) await family.run(`child${n}`, () => family.tell("parent"));
+    await family.clock.advance(10);
+    const hooks = family.log.filter((line) => line.startsWith("-child")).length;
+    assertEquals({ hooks, handled: family.handled }, { hooks: 20, handled: upTo(20) });
+  });
+}
+
+test("a restart releases the tells of a grandchild's stopped hook", async () => {
+  await using family = new Family();
+  const script = parentOf([], family.addrs, childrenOf(1, { stopped: () => family.tell("parent", 2) }));
+  await family.start({ middle: { script } });
+  await family.crash();
+  await family.clock.advance(10);
+  assertEquals(family.handled, [0, 1]);
+});
+
+test("a restart releases a child's tell to an outsider that waits for the parent", async () => {
+  await using family = new Family();
+  family.addrs.set("outsider", await family.spawn("outsider", {}, { capacity: 1 }));
+  await family.start(childrenOf(1));
+  await family.crash();
+  await family.run("outsider", () => family.tell("parent"));
+  await family.run("child0", () => family.tell("outsider", 2));
+  await family.clock.advance(10);
+  assertEquals(family.handled, [0, 1, 2]);
+});
+
+test("two parents restart together although each one's child awaits a tell to the other parent", async () => {
+  await using family = new Family();
+  const parent = (other: string) => {
+    const script = parentOf([], new Map(), childrenOf(1, { stopped: () => family.tell(other) }));
+    return { script, capacity: 1, strategy };
+  };
+  await family.start({ left: parent("right"), right: parent("left") });
+  await family.crash("left");
+  await family.crash("right");
+  await family.clock.advance(10);
+  assertEquals(family.handled.toSorted(), [0, 1]);
+});
+
+for (const children of ["one-for-all", "rest-for-one"] as const) {
+  test(`a group restarts although a member's handler awaits a tell to the failed one (${children})`, async () => {
+    await using family = new Family();
+    await family.start({ worker: { capacity: 1, strategy }, source: {} }, { children });
+    await family.crash("worker");
+    await family.run("source", () => family.tell("worker"));
+    await family.clock.advance(10);
+    assertEquals(family.handled, [0]);
+  });
+}
+
+test("a group restarts although started tells a parent that waits for a younger member", async () => {
+  await using family = new Family();
+  const script = afterRestart(() => family.tell("parent", 2));
+  await family.start({ first: { script }, worker: { capacity: 1, strategy } }, { children: "one-for-all" });
+  await family.crash("worker");
+  await family.run("parent", () => family.tell("worker"));
+  await family.clock.advance(10);
+  assertEquals(family.handled.toSorted(), [0, 1, 2]);
+});
+
+test("a group restarts although the tells of stopped have used up a small maxWaiting", async () => {
+  await using family = new Family();
+  const script = { ...afterRestart(() => family.tell("log")), stopped: () => family.tell("log") };
+  await family.start({ first: { script }, log: { capacity: 1, maxWaiting: 1, strategy } }, { children: "one-for-all" });
+  await family.crash("log");
+  await family.clock.advance(10);
+  assertEquals(family.handled, [0, 1]);
+});
+
+test("a handler and the stopped hook after it may each have eight tells released", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(1, { stopped: () => family.tell("parent", RELEASED_MAX) }));
+  await family.crash();
+  await family.run("child0", () => family.tell("parent", RELEASED_MAX));
+  await family.clock.advance(10);
+  assertEquals(family.handled, upTo(2 * RELEASED_MAX));
+});
+
+test("a longer loop waits again, and the error of its abandoned handler names the full mailbox", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(1));
+  await family.crash();
+  await family.run("child0", () => family.tell("parent", 100));
+  await family.clock.advance(1_000);
+  assertEquals(family.results.length, RELEASED_MAX);
+  await family.clock.advance(5_000);
+  assertStringIncludes(family.abandoned[0]!, "running. The actor was waiting for room in the mailbox of /parent");
+  assertEquals(family.handled, upTo(100));
+});
+
+test("the error of an abandoned handler names the actor whose reply it awaited", async () => {
+  await using family = new Family();
+  const silent = await family.spawn("silent");
+  await family.start(childrenOf(1));
+  await family.crash();
+  await family.run("child0", () => silent.send(act(hang), { timeout: 60_000 }));
+  await family.clock.advance(6_000);
+  assertStringIncludes(family.abandoned[0]!, "The actor was waiting for a reply from /silent");
+});
+
+test("ending children have no more tells released than maxWaiting", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(5, { stopped: () => family.tell("parent") }), { maxWaiting: 2 });
+  await family.crash();
+  await family.clock.advance(1_000);
+  assertEquals(family.results, ["sent", "sent"]);
+});
+
+test("a tell with a timeout still times out during a restart", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(1, { stopped: () => family.tell("parent", 1, { timeout: 100 }) }));
+  await family.crash();
+  await family.clock.advance(500);
+  assertEquals(family.results, ["timeout"]);
+});
+
+test("outside senders keep waiting during a restart, and a released tell stays behind them", async () => {
+  await using family = new Family();
+  const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 1_000 });
+  await family.start(childrenOf(1, { stopped: () => family.tell("parent") }), { strategy: slowly });
+  await family.crash();
+  for (const _ of upTo(10)) family.tell("parent");
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
+  await family.clock.advance(510);
+  assertEquals(family.handled, upTo(11));
+});
+
+test("a child keeps waiting for room while the restart waits for its sibling", async () => {
+  await using family = new Family();
+  await family.start({ reader: {}, slow: { script: { stopped: () => family.pause(1_000) } } });
+  await family.crash();
+  await family.run("reader", () => family.tell("parent"));
+  await family.clock.advance(500);
+  assertEquals(family.results, []);
+});
+
+test("a feed that was waiting before a slow stopped hook keeps waiting", async () => {
+  await using family = new Family();
+  const stopped = () => Promise.all([family.addrs.get("parent")!.doSend(nothing), family.pause(1_000)]);
+  await family.start(childrenOf(1, { stopped }));
+  await family.crash();
+  await family.run("child0", () => void family.tell("parent", 100));
+  await family.clock.advance(500);
+  assertEquals(family.results, []);
+});
+
+test("a stopped hook keeps waiting for a slow sibling that does not wait for the restart", async () => {
+  await using family = new Family();
+  const stopped = () => Promise.all([family.addrs.get("parent")!.doSend(nothing), family.tell("writer", 5)]);
+  await family.start({ writer: { capacity: 1 }, buffer: { script: { stopped } } });
+  await family.run("writer", () => family.pause(1_000));
+  await family.crash();
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
+});
+
+test("a drain after a restart handles the released tells", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(5));
+  await family.run("parent", (ctx) => ctx.sleep(10).then(boom));
+  await family.run("parent", (ctx) => void ctx.system.stop(ctx.address, { drain: true }));
+  for (const n of upTo(5)) await family.run(`child${n}`, () => family.tell("parent"));
+  await family.clock.advance(10);
+  assertEquals(family.handled, upTo(5));
+});
+
+test("released tells leave the overflow to a parent that tells itself", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(4), { maxWaiting: 4 });
+  await family.run("parent", (ctx) => ctx.sleep(10).then(boom));
+  await family.run("parent", () => family.tell("parent", 3));
+  for (const n of upTo(4)) await family.run(`child${n}`, () => family.tell("parent"));
+  await family.clock.advance(10);
+  assertEquals(family.handled, upTo(7));
+});
+
+// The remedies of the manual's known limits.
+
+test("a long loop that passes ctx.signal does not delay a restart, even if its receiver is stuck", async () => {
+  for (const receiver of ["parent", "stuck"]) {
+    await using family = new Family();
+    family.addrs.set("stuck", await family.spawn("stuck", {}, { capacity: 1 }));
+    await family.run("stuck", hang);
+    await family.start(childrenOf(1));
+    await family.crash();
+    await family.run("child0", async ({ signal }) => {
+      while (await family.addrs.get(receiver)!.doSend(nothing, { signal }) === "sent");
+    });
+    await family.clock.advance(10);
+    assertEquals(family.log, ["-child0", "-parent", "+parent", "+child0"]);
+  }
+});
+
+test("with stopOrder together, the stop timeouts of stuck children do not add up", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(3), { stopOrder: "together" });
+  await family.crash();
+  for (const n of upTo(3)) await family.run(`child${n}`, hang);
+  await family.clock.advance(5_010);
+  assertEquals(family.log.slice(0, 2), ["-parent", "+parent"]);
+});
+
+test("stopChild and terminated end a child that waits for its parent's mailbox, without a delay", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(1));
+  await family.run("parent", (ctx) => ctx.sleep(10).then(() => ctx.stopChild(family.addrs.get("child0")!)));
+  await family.run("child0", () => family.tell("parent", 20));
+  await family.clock.advance(10);
+  assertEquals(family.log, ["-child0", "parent heard /parent/child0 stopped"]);
+});
+
+test("a member may ask, await and flood a younger sibling in a handler that started has scheduled", async () => {
+  await using family = new Family();
+  const connect = act(async () => {
+    await family.addrs.get("worker")!.ready;
+    await family.addrs.get("worker")!.send(nothing);
+    await family.tell("worker", 100);
+  });
+  const started = (ctx: Context<Do>) => ctx.restarts > 0 && ctx.runLater(0, connect);
+  const members = { first: { script: { started } }, worker: { capacity: 1, strategy } };
+  await family.start(members, { children: "one-for-all" });
+  await family.crash("worker");
+  await family.clock.advance(10);
+  assertEquals(family.handled, upTo(100));
+});

@@ -1,0 +1,184 @@
+// Cycles whose overflow is used up. A warning comes once for each actor's id, so every test has names of its own.
+
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
+import { ActorSystem, type Addr, type Context, type SendOptions, SupervisorStrategy } from "../../../../mod.ts";
+import { backgroundClock, type Clock } from "../../../../src/clock.ts";
+import { RESCUED_MAX, WAITING_MAX } from "../../../../src/limits.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../../../support/scripted.ts";
+
+const TINY = { capacity: 1, maxWaiting: 2 };
+const nothing = act(() => {});
+
+async function tellMany(to: Addr<Do>, count: number, message = nothing, options?: SendOptions) {
+  for (let n = 0; n < count; n++) await to.doSend(message, options);
+}
+
+for (const size of [1, 2]) {
+  test(`a cycle of ${size} whose overflow producers have used up continues after 5 s, and logs nothing`, async () => {
+    using log = recordLog();
+    await using stage = new Stage();
+    const ring = await Promise.all(["a", "b"].slice(0, size).map((name) => stage.spawn(name, {}, { capacity: 4 })));
+    let indexed = 0;
+    const index = act(() => indexed++);
+    for (const [n, addr] of ring.entries()) {
+      const save = act(() => ring[(n + 1) % size]!.doSend(index));
+      for (let i = 0; i < 100; i++) addr.doSend(save);
+      for (let producer = 0; producer < 500; producer++) tellMany(addr, 25);
+    }
+    await stage.clock.advance(4_999);
+    assertLess(indexed, 100 * size);
+    await stage.clock.advance(1);
+    assertEquals(indexed, 100 * size);
+    await stage.clock.advance(60_000);
+    assertEquals(log.records, []);
+  });
+}
+
+test("a feed in the background is held back at the end of the overflow, also beside a slow handler", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("feed", {}, { capacity: 4 });
+  addr.doSend(act((ctx) => {
+    tellMany(addr, 2 * WAITING_MAX);
+    return ctx.sleep(20_000);
+  }));
+  await stage.clock.advance(19_000);
+  assertLess(-addr.desiredSize!, WAITING_MAX + 20);
+});
+
+test("after a rescued backlog is gone, the next rescue waits 5 s again", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("twice", {}, { capacity: 1 });
+  let finished = 0;
+  for (const round of [0, 1]) {
+    addr.doSend(act(() => tellMany(addr, WAITING_MAX + 5).then(() => finished++)));
+    await stage.clock.advance(4_999);
+    assertEquals(finished, round);
+    await stage.clock.advance(1);
+    assertEquals(finished, round + 1);
+  }
+});
+
+test("rescues end at their limit if each message causes thousands of others", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const addr = await stage.spawn("growing");
+  let rounds = 0;
+  const grow: Do = act(() => rounds++ < 20 && Promise.all(Array.from({ length: 9_000 }, () => addr.doSend(grow))));
+  addr.doSend(grow);
+  await stage.clock.advance(60_000);
+  assertLess(-addr.desiredSize!, RESCUED_MAX + 2 * WAITING_MAX);
+  assertEquals(log.records.map(({ subject }) => subject), ["/growing"]);
+});
+
+test("a cycle that maxWaiting keeps from being broken is logged once after 30 s, with its actors", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const ping = await stage.spawn("ping", {}, TINY);
+  const pong = await stage.spawn("pong", {}, TINY);
+  ping.doSend(act(() => tellMany(pong, 6)));
+  pong.doSend(act(() => tellMany(ping, 6)));
+  await stage.clock.advance(29_999);
+  assertEquals(log.records, []);
+  await stage.clock.advance(600_000);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+  for (const part of ["/ping -> /pong", "a second actor"]) assertStringIncludes(log.records[0]!.message, part);
+  assertEquals(stage.unobserved, []);
+});
+
+test("a cycle is logged only when its youngest tell has waited 30 s", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const early = await stage.spawn("early", {}, TINY);
+  const late = await stage.spawn("late", {}, TINY);
+  // The overflow of `late` is used up from the start, so that the tell of `early` stays the same one.
+  late.doSend(act((ctx) => tellMany(late, 3).then(() => ctx.sleep(19_000)).then(() => tellMany(early, 6))));
+  await stage.clock.settle();
+  early.doSend(act(() => tellMany(late, 6)));
+  await stage.clock.advance(48_999);
+  assertEquals(log.records, []);
+  await stage.clock.advance(6_000);
+  assertEquals(log.records.length, 1);
+});
+
+test("neither a stalled pipeline nor a cycle of tells with timeouts is logged", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const sink = await stage.spawn("sink", {}, TINY);
+  const source = await stage.spawn("source");
+  const timed = await stage.spawn("timed", {}, TINY);
+  sink.doSend(act(hang));
+  source.doSend(act(() => tellMany(sink, 6)));
+  timed.doSend(act(() => tellMany(timed, 6, nothing, { timeout: 60_000 })));
+  await stage.clock.advance(600_000);
+  assertEquals(log.records, []);
+});
+
+/** Restarts a group whose older member then runs `started`, which gets the address of the younger one. */
+async function restartGroup(stage: Stage, name: string, started: (younger: Addr<Do>) => unknown) {
+  const addrs = new Map<string, Addr<Do>>();
+  const script = parentOf([], addrs, {
+    older: { script: { started: (ctx: Context<Do>) => ctx.restarts > 0 && started(addrs.get("younger")!) } },
+    younger: { capacity: 1, strategy: SupervisorStrategy.restart(3, 10_000) },
+  });
+  await stage.spawn(name, script, { children: "one-for-all" });
+  addrs.get("younger")!.doSend(act(boom));
+}
+
+test("a group restart that still waits for a full mailbox is logged once after 30 s", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  await restartGroup(stage, "group", (younger) => tellMany(younger, 100));
+  await stage.clock.advance(29_999);
+  assertEquals(log.records, []);
+  await stage.clock.advance(600_000);
+  assertEquals(log.records.map(({ code, subject }) => `${code} ${subject}`), ["tells-stuck /group/older"]);
+  assertStringIncludes(log.records[0]!.message, "the mailbox of /group/younger");
+});
+
+test("a group restart that waits for a slow receiver with many senders is not logged", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const slow = await stage.spawn("slow", {}, { capacity: 1 });
+  for (let n = 0; n < 10; n++) slow.doSend(act((ctx) => ctx.sleep(10_000)));
+  await restartGroup(stage, "patient", () => slow.doSend(nothing));
+  await stage.clock.advance(200_000);
+  assertEquals(log.records, []);
+});
+
+test("runUntilIdle does not wait for the check of a stuck tell", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("idle", {}, TINY);
+  addr.doSend(act(() => tellMany(addr, 6)));
+  await stage.clock.runUntilIdle();
+  assertEquals(stage.clock.now(), 5_000);
+});
+
+test("in real time, the check uses a background timer, which a shutdown cancels", async () => {
+  const manual = new ManualClock();
+  const clock: Clock = {
+    tickMs: 5,
+    now: () => manual.now(),
+    schedule: (ms, callback) => manual.schedule(ms, callback),
+    yield: () => manual.yield(),
+  };
+  const { schedule } = backgroundClock;
+  let timers = 0;
+  backgroundClock.schedule = () => {
+    timers++;
+    return { cancel: () => timers-- };
+  };
+  try {
+    const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+    const addr = system.spawn(() => new Scripted(), TINY);
+    addr.doSend(act(() => tellMany(addr, 6)));
+    await manual.advance(6_000);
+    assertEquals(timers, 1);
+    await system.shutdown();
+    assertEquals(timers, 0);
+  } finally {
+    backgroundClock.schedule = schedule;
+  }
+});
