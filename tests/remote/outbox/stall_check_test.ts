@@ -1,5 +1,6 @@
 // A warning comes once for each remote actor, so every test has names of its own.
 
+import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { MethodActor, tell } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";

@@ -34,7 +34,7 @@ class Family extends Stage {
     await this.clock.settle();
   }
 
-  async tell(name: string, count = 1, options?: SendOptions) {
+  async tell(name: string, count = 1, options: SendOptions = {}) {
     for (const _ of upTo(count)) {
       const n = this.#count++;
       this.results.push(await this.addrs.get(name)!.doSend(act(() => this.handled.push(n)), options));

@@ -12,7 +12,7 @@ import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../../../su
 const TINY = { capacity: 1, maxWaiting: 2 };
 const nothing = act(() => {});
 
-async function tellMany(to: Addr<Do>, count: number, message = nothing, options?: SendOptions) {
+async function tellMany(to: Addr<Do>, count: number, message = nothing, options: SendOptions = {}) {
   for (let n = 0; n < count; n++) await to.doSend(message, options);
 }
 
