@@ -62,6 +62,7 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/compat/rust_cluster_",
   "tests/cluster/scenarios_",
   "tests/examples/readme_",
+  "tests/examples/service_money_",
   "tests/examples/shop_",
   "tests/examples/tracing_",
   "tests/process/calls_",

@@ -98,6 +98,26 @@ Deno.test("service/: the Dockerfile's command without DATABASE_URL names that va
   assertMatch(stderr, /^error: .*DATABASE_URL is not set/);
 });
 
+Deno.test("service/: the Dockerfile's health check asks the port of the process's role", async () => {
+  const dockerfile = (await readText("examples/service/Dockerfile")).replaceAll("\\\n", "");
+  const [, ...args]: string[] = JSON.parse(/^HEALTHCHECK .*? CMD (.*)/m.exec(dockerfile)![1]!);
+  const serve = (status: number) =>
+    Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, () => new Response(null, { status }));
+  await using healthy = serve(204);
+  await using failing = serve(503);
+  const good = `${healthy.addr.port}`;
+  const bad = `${failing.addr.port}`;
+  const check = async (env: Record<string, string>) =>
+    (await new Deno.Command(Deno.execPath(), { args, env, signal: AbortSignal.timeout(HANG_MS) }).output()).code;
+  assertEquals({
+    web: await check({ PORT: good, WORKER_PORT: bad }),
+    failingWeb: await check({ PORT: bad }),
+    worker: await check({ ROLE: "worker", PORT: bad, WORKER_PORT: good }),
+    failingWorker: await check({ ROLE: "worker", PORT: good, WORKER_PORT: bad }),
+    workerWithoutPort: await check({ ROLE: "worker", PORT: bad }),
+  }, { web: 0, failingWeb: 1, worker: 0, failingWorker: 1, workerWithoutPort: 0 });
+});
+
 Deno.test("service/: its passing tests print no failure and no stack", async () => {
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["test", "--no-check", CONFIG, "examples/service/service_test.ts"],

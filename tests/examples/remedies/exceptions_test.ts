@@ -218,7 +218,8 @@ test("service/: a transfer that is cancelled during its deposit leaves the money
     for (const key of ["ada", "bob"]) await walletOf(key).open();
     await walletOf("ada").deposit({ cents: 900 });
     await entities.at(Transfers, "rent").start({ from: "ada", to: "bob", cents: 900, delayMs: 0 });
-    await releases.advance(1_500);
+    await releases.advance(2_500);
+    assertEquals((await entities.at(Transfers, "rent").status()).step, "deposit");
     await entities.at(Transfers, "rent").cancel();
     await releases.advance(MINUTE);
     assertEquals({ ada: await walletOf("ada").balance(), bob: await walletOf("bob").balance() }, { ada: 900, bob: 0 });
