@@ -113,7 +113,10 @@ export const Orders: WorkflowWithCode<Order, number> = workflow("order", async (
   return cents;
 });
 
-/** Takes the products from the shelves, charges for them, and returns their price. */
+/**
+ * Takes the products from the shelves, charges for them, and returns their price. The undos assume that no step is
+ * given up or skipped. Otherwise, [undo only what happened](../guide/workflows/workflows.md#undo-only-what-happened).
+ */
 async function takeAndCharge({ customer, items }: Order, { step }: StrictContext<Order>): Promise<number> {
   const cents = Object.entries(items).reduce((sum, [sku, count]) => sum + count * PRICES[sku]!, 0);
   for (const [sku, count] of Object.entries(items)) {

@@ -57,10 +57,11 @@ const FORGETTING_POINTS_MAX = 100;
  * import { killEverywhere } from "@cinema/cinema/testing";
  * import { assertEquals } from "@std/assert";
  *
- * let paid = new Map<string, number>(); // a fake bank, which deduplicates by idempotency key
+ * let paid = new Map<string, number>(); // a fake bank, which deduplicates by id
  * const Orders = workflow("order", async (cents: number, { step }) => {
- *   await step("charge", ({ idempotencyKey }) => void paid.set(idempotencyKey, cents), {
- *     undo: (_, { idempotencyKey }) => paid.set(idempotencyKey, -cents),
+ *   const id = await step("id", () => crypto.randomUUID());
+ *   await step("charge", () => void paid.set(id, cents), {
+ *     undo: () => paid.has(id) && paid.set(`refund of ${id}`, -cents),
  *   });
  *   await step("ship", () => {
  *     throw new Rejection("No parcels today");

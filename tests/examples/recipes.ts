@@ -40,7 +40,7 @@ export function recipeTest(name: string, act: (context: RecipeContext) => Promis
     await using entities = await durable.Entities.open(system, { store: new durable.MemoryStore({ forgets: false }) });
     async function run(code: string, result: string, scope: object = {}): Promise<Untyped> {
       const names = { ...core, ...durable, clock, system, entities, ...scope };
-      const body = code.replaceAll(/^(?:(?:import|await using|const clock) .*$|export )/gm, "");
+      const body = code.replaceAll(/^(?:(?:import|declare function|await using|const clock) .*$|export )/gm, "");
       const module = `export default async ({ ${Object.keys(names)} }) => { {${body}\nreturn ${result}; } }`;
       return await (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default(names);
     }

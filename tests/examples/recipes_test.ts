@@ -69,12 +69,17 @@ recipeTest("the approval accepts each action only at its stage", async ({ run })
 
 recipeTest("a cancelled review sends its mail, and then unlocks", async ({ run, clock }) => {
   const code = `${await blockOf("workflows/races_and_clean_up", "Reviews")} entities.host(Reviews);`;
-  const [review, log] = await run(code, '[entities.at(Reviews, "17"), log]');
+  const log: string[] = [];
+  const review = await run(code, 'entities.at(Reviews, "17")', {
+    lock: (owner: string) => log.push(`locked by ${owner}`),
+    unlock: (owner: string) => log.push(`unlocked by ${owner}`),
+    mail: (text: string) => log.push(text),
+  });
   await review.start();
   await clock.advance(1_000);
   await review.cancel("Withdrawn");
   await assertRejects(() => review.result(), Rejection, "Withdrawn");
-  assertEquals(log, ["locked", "The review is over", "unlocked"]);
+  assertEquals(log, ["locked by 17", "The review is over", "unlocked by 17"]);
 });
 
 recipeTest("the manual's encrypted payout returns a receipt under the current key", async ({ run }) => {

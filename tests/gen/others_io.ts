@@ -15,6 +15,7 @@ await import("../examples/service_template_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../examples/shop_test.ts");
 await import("../examples/tracing_test.ts");
+await import("../examples/undos_test.ts");
 await import("../examples/web_recipes_test.ts");
 await import("../package/consumer_test.ts");
 await import("../package/entry_points_test.ts");
