@@ -50,8 +50,9 @@ export class Connection extends Actor<Print> {
     });
   }
 
-  async print({ text }: Print, ctx: Context<Print>): Promise<void> {
-    if (!await this.#socket.write(text)) ctx.stop();
+  /** A client that is gone may have sent lines that are still unread, so only the end of those ends the connection. */
+  async print({ text }: Print): Promise<void> {
+    await this.#socket.write(text);
   }
 
   /** When the session ends, the connection ends too. */

@@ -6,7 +6,8 @@
 import { Actor, type ActorRef, type Addr, type Context, Rejection, type Terminated } from "@cinema/cinema";
 import type { Join, NameOf, Print, RoomMessage, Say } from "./messages.ts";
 
-const NAME = /^[\p{L}\p{N}_-]{1,20}$/u;
+/** Many scripts need marks after their letters. Invisible characters would let two names look the same. */
+const NAME = /^(?!\p{M})(?!.*\p{DI})[\p{L}\p{M}\p{N}_-]{1,20}$/u;
 
 interface Member {
   readonly name: string;

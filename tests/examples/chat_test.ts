@@ -356,3 +356,32 @@ Deno.test("chat: closing while clients are connecting leaves nothing open", asyn
     }
   }
 });
+
+for (const when of ["before its welcome", "with its welcome unread"]) {
+  Deno.test(`chat: all lines arrive from a client that sends and closes ${when}`, async () => {
+    await using chat = startChat();
+    using ann = await join(chat, "ann");
+    for (const count of [1, 10, 1_000]) {
+      const lines = Array.from({ length: count }, (_, n) => `line ${n}`);
+      const bot = await Deno.connect(chat.address);
+      if (when === "with its welcome unread") await bot.read(new Uint8Array(1));
+      await bot.write(new TextEncoder().encode(`bot\n${lines.join("\n")}\n`));
+      bot.close();
+      for (const line of ["* bot joined", ...lines.map((line) => `<bot> ${line}`), "* bot left"]) {
+        assertEquals(await ann.read(), line);
+      }
+    }
+  });
+}
+
+Deno.test("chat: a name may have combining marks, but no invisible characters", async () => {
+  await using chat = startChat();
+  using _hindi = await join(chat, "हिन्दी");
+  using _thai = await join(chat, "น้ำ");
+  using other = await Client.connect(chat.address);
+  assertEquals(await other.read(), WELCOME);
+  for (const name of ["ann\ufe0f", "a\u034fnn", "\u0301ann"]) {
+    await other.type(name);
+    assertMatch(await other.read() ?? "", /^\* A name is/);
+  }
+});
