@@ -2,16 +2,19 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { MemoryNetwork } from "@cinema/cinema/remote";
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { readCommandLine, USAGE } from "../../examples/distributed_kv/command_line.ts";
 import { HELP, Shell } from "../../examples/distributed_kv/shell.ts";
 import { DurableKeyValues } from "../../examples/distributed_kv/durable/key_values.ts";
 import { Keeper } from "../../examples/distributed_kv/memory/keeper.ts";
 import { MemoryKeyValues } from "../../examples/distributed_kv/memory/key_values.ts";
+import { freePort } from "../../.tools/postgres/server.ts";
+import { until } from "../support/patience.ts";
+import { posixTest } from "../support/posix.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 
-needs("run");
+needs("net", "run");
 
 const MAIN = "examples/distributed_kv/main.ts";
 
@@ -38,6 +41,10 @@ for (const where of ["in memory", "in a database"]) {
         ["Get Tea", "Earl Grey"],
         ["GET tea", "There is no tea"],
         ["DEL Tea", "Deleted Tea"],
+        [`set long ${"x".repeat(800)}`, `long = ${"x".repeat(493)}… (807 characters)`],
+        ["get long", "x".repeat(800)],
+        ["set long a\u2028b", "long = a\\u2028b"],
+        ["del long", "Deleted long"],
         ["Fetch", "Unknown command: Fetch. Type help"],
         ["set greeting", "Type: set <key> <value>"],
         ["get", "Type: get <key>"],
@@ -67,6 +74,48 @@ Deno.test("distributed_kv/main.ts: when the node of the store is killed, the nex
   await second.until("this node has taken over, with an empty one");
   await second.type("get tea");
   await second.until("There is no tea");
+});
+
+posixTest("distributed_kv/main.ts: the third node takes over when the first two go together", "SIGSTOP", async () => {
+  await using first = new Program("--allow-net", MAIN, "node-1", "--port", "0");
+  const [seed] = /[\d.]+:\d+/.exec(await first.until("listening on"))!;
+  await using second = new Program("--allow-net", MAIN, "node-2", seed, "--port", "0");
+  await second.until("ready");
+  await using third = new Program("--allow-net", MAIN, "node-3", seed, "--port", "0");
+  await third.until("ready");
+  second.signal("SIGSTOP");
+  first.signal("SIGINT");
+  await third.until("no longer on node-1");
+  second.signal("SIGKILL");
+  await until(() => third.lines.some((line) => /node-2 .* is down/.test(line)));
+  await third.type("set tea green\nleave");
+  await third.until("tea = green");
+});
+
+Deno.test("distributed_kv/main.ts: nodes that all have the same seeds have a store", async () => {
+  const ports = [`${freePort()}`, `${freePort()}`] as const;
+  const seeds = ports.map((port) => `127.0.0.1:${port}`);
+  await using first = new Program("--allow-net", MAIN, "node-1", ...seeds, "--port", ports[0]);
+  await using _second = new Program("--allow-net", MAIN, "node-2", ...seeds, "--port", ports[1]);
+  await first.type("set tea green\nleave");
+  await first.until("tea = green");
+});
+
+Deno.test("distributed_kv/main.ts: a node whose seed is another name of itself has a store", async () => {
+  const port = `${freePort()}`;
+  await using node = new Program("--allow-net", MAIN, "node-1", `localhost:${port}`, "--port", port);
+  await node.type("set tea green\nleave");
+  await node.until("tea = green");
+});
+
+Deno.test("distributed_kv/main.ts reports a port in use or a malformed seed in one line", async () => {
+  using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const { port } = taken.addr;
+  for (const args of [[`${port}`], ["0", `http://127.0.0.1:${port}`], ["0", "127.0.0.1:0"]]) {
+    const { code, stderr } = await runProgram("--allow-net", MAIN, "node-1", "--port", ...args);
+    assertMatch(stderr, /^Cannot .*\n$/);
+    assertEquals(code, args.length === 1 ? 1 : 2);
+  }
 });
 
 Deno.test("distributed_kv/main.ts shows how to use it, and says what is wrong with its arguments", async () => {

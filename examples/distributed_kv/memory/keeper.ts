@@ -14,6 +14,7 @@ export class Keeper {
   readonly #system: ActorSystem;
   readonly #node: ClusterNode;
   #store: Addr<never> | undefined;
+  #lastOwner: string | undefined;
 
   constructor(system: ActorSystem, node: ClusterNode) {
     this.#system = system;
@@ -30,9 +31,11 @@ export class Keeper {
 
   /** Reacts to an event of the cluster. Returns a line for the user if the store has moved. */
   async follow(event: ClusterEvent): Promise<string | undefined> {
-    if (event.kind === "unregistered" && event.name === STORE && this.#isNext()) {
+    if (event.kind === "unregistered" && event.name === STORE) this.#lastOwner = event.node;
+    // The node that was next may itself go before it has taken over.
+    if (["unregistered", "down", "left"].includes(event.kind) && this.#lastOwner !== undefined && this.#isNext()) {
       this.start();
-      return `${event.node} had the store: this node has taken over, with an empty one`;
+      return `${this.#lastOwner} had the store: this node has taken over, with an empty one`;
     }
     if (event.kind === "name-lost" && event.name === STORE && this.#store !== undefined) {
       // Both sides of a partition had a store, and the directory has chosen the other one.
