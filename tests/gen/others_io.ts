@@ -3,8 +3,10 @@
 await import("../support/quiet.ts");
 await import("../examples/agent_test.ts");
 await import("../examples/bad_days_test.ts");
+await import("../examples/crawler_test.ts");
 await import("../examples/encryption_test.ts");
 await import("../examples/examples_test.ts");
+await import("../examples/job_queue_test.ts");
 await import("../examples/large_batch_test.ts");
 await import("../examples/poller_test.ts");
 await import("../examples/readme_test.ts");
