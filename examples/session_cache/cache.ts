@@ -10,6 +10,10 @@ import { type Session, Shard } from "./shard.ts";
 
 const GROUP = "sessions";
 
+/** Sessions move in batches, because a connection refuses asks beyond a certain number and total size. */
+const BATCH_SESSIONS_MAX = 200;
+const BATCH_CHARS_MAX = 250_000;
+
 export interface CacheOptions {
   /** The key of the cluster. It is optional on loopback. */
   readonly secret: string | undefined;
@@ -102,13 +106,23 @@ export class SessionCache implements AsyncDisposable {
     for await (const event of this.#node.events) if (event.kind === "registered") await this.#moveToOthers();
   }
 
-  /** Moves the sessions that belong to other nodes. They are missing meanwhile, and lost if the move fails. */
+  /**
+   * Moves the sessions that belong to other nodes. They are missing meanwhile, so one that is deleted then comes back.
+   * They are lost if the move fails.
+   */
   #moveToOthers(): Promise<number> {
     return this.#moving = this.#moving.then(async () => {
       const leaves = (key: string) => this.homeOf(key) !== this.#node.id;
       const moving = await ask(this.#shard).release({ leaves });
-      const asks = moving.map((one) => this.#ask(one.key, (shard) => shard.adopt(one)));
-      return (await Promise.allSettled(asks)).filter((reply) => reply.status === "fulfilled" && reply.value).length;
+      const replies: PromiseSettledResult<boolean>[] = [];
+      for (const batch of batchesOf(moving)) {
+        const asks = batch.map((one) => this.#ask(one.key, (shard) => shard.adopt(one)));
+        replies.push(...await Promise.allSettled(asks));
+      }
+      const failed = replies.filter((reply) => reply.status === "rejected");
+      // The last node has nowhere to move its sessions, which is no failure.
+      if (failed[0] && this.#shards > 0) console.warn(`Cannot move ${failed.length} sessions: ${failed[0].reason}`);
+      return replies.filter((reply) => reply.status === "fulfilled" && reply.value).length;
     });
   }
 
@@ -119,4 +133,19 @@ export class SessionCache implements AsyncDisposable {
   get #shards(): number {
     return this.#node.actors.filter(({ name }) => name === GROUP).length;
   }
+}
+
+function* batchesOf<T>(sessions: readonly T[]): Generator<T[]> {
+  const batch: T[] = [];
+  let chars = 0;
+  for (const session of sessions) {
+    const { length } = JSON.stringify(session);
+    if (batch.length === BATCH_SESSIONS_MAX || chars + length > BATCH_CHARS_MAX) {
+      yield batch.splice(0);
+      chars = 0;
+    }
+    batch.push(session);
+    chars += length;
+  }
+  yield batch;
 }
