@@ -2,6 +2,9 @@
  * Imports a price list, and shows its progress. Kill it and run it again: it resumes, and no line is imported twice.
  * The list is a CSV file in UTF-8 with a line `category,product,cents` for each product.
  *
+ * Imports run in order, so a new one stays at 0 % until an interrupted one has ended. To abandon that one, move its
+ * file away.
+ *
  * Run it; a sample is created if the file does not exist:
  *
  *     deno run --allow-read=data --allow-write=data examples/import/main.ts data/products.csv

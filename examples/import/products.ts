@@ -81,5 +81,6 @@ async function importFile(path: string, { step }: StrictContext<string>): Promis
 /** Lets this process run the imports. */
 export function hostImports(entities: Entities): void {
   entities.host(Categories, () => new Category({ prices: {} }));
-  entities.host(Imports);
+  // One at a time, or an import that resumes after a crash would overwrite the prices of a newer one.
+  entities.host(Imports, { queue: { limit: 1 } });
 }

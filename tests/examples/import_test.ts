@@ -2,8 +2,9 @@ import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
 import { readPage } from "../../examples/import/price_list.ts";
-import { Categories, hostImports } from "../../examples/import/products.ts";
+import { Categories, hostImports, Imports } from "../../examples/import/products.ts";
 import { longTest } from "../support/long.ts";
+import { until } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 
@@ -93,3 +94,25 @@ Deno.test("import/: a file that changes during the import, is UTF-16 or has an o
     await assertRejects(() => readPage(list.path, 0, known), Rejection, text);
   }
 });
+
+for (const queue of [{ limit: 1 }, undefined]) {
+  Deno.test(`import/: an interrupted import ${queue ? "ends before a newer one" : "without a queue still ends"}`, async () => {
+    await using older = await listWith(`${`cups,${"x".repeat(190)},1\n`.repeat(2_000)}tea,green,100\n`);
+    await using newer = await listWith("tea,green,200\n");
+    const store = `${older.folder}/import.db`;
+    {
+      // Without the categories, the import cannot get past its first step.
+      await using entities = await Entities.open(store);
+      entities.host(Imports, queue ? { queue } : {});
+      await entities.at(Imports, "older").start(older.path);
+      await until(async () => (await entities.at(Imports, "older").status()).step);
+      await entities.close({ timeout: 0 });
+    }
+    await using entities = await Entities.open(store);
+    hostImports(entities);
+    await entities.at(Imports, "newer").start(newer.path);
+    await entities.at(Imports, "newer").result();
+    assertEquals((await entities.at(Imports, "older").result()).products, 2_001);
+    if (queue) assertEquals(await entities.at(Categories, "tea").send({ type: "list" }), { green: 200 });
+  });
+}
