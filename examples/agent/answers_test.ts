@@ -6,6 +6,7 @@ import { chunksOf, model } from "./model.ts";
 
 const half = chunksOf("Half").slice(0, -1);
 const finish = chunksOf("").at(-1);
+const longCall = { ...chunksOf("", "findOrder").at(-2), input: JSON.stringify({ order: "1".repeat(101) }) };
 const FAULTS = {
   "an error": [[...half, { type: "error", error: new Error("Overloaded") }], 1],
   "a broken stream": [half, 1],
@@ -42,4 +43,15 @@ Deno.test("a request that is still streaming is aborted before the model is aske
   await entities.at(Answers, "1").start([{ role: "user", content: "Why?" }]);
   await entities.at(Answers, "1").result();
   assert.deepEqual(abortedAtRetry, [true]);
+});
+
+Deno.test("a tool does not run with an overlong input", async () => {
+  const replies = [[longCall, finish], chunksOf("Sorry")];
+  Object.assign(model, { doStream: () => ({ stream: simulateReadableStream({ chunks: replies.shift()! }) }) });
+  await using entities = await Entities.open();
+  entities.host(Answers);
+  await entities.at(Answers, "1").start([{ role: "user", content: "Why?" }]);
+  const added = JSON.stringify(await entities.at(Answers, "1").result());
+  assert.match(added, /Invalid input/);
+  assert.doesNotMatch(added, /lost in the mail/);
 });

@@ -31,8 +31,13 @@ function showAnswer(key: string): () => void {
     if (!question) return;
     const { id, call } = question;
     element("call").textContent = `${call.toolName} ${JSON.stringify(call.input)}`;
-    element("approve").onclick = () => answer.send({ type: "decide", id, isApproved: true }).catch(report);
-    element("deny").onclick = () => answer.send({ type: "decide", id, isApproved: false }).catch(report);
+    for (const button of [element("approve"), element("deny")]) {
+      button.onclick = ({ detail: clicks }) => {
+        // Neither a repeated key nor a double click may answer the next question.
+        button.blur();
+        if (clicks <= 1) answer.send({ type: "decide", id, isApproved: button.id === "approve" }).catch(report);
+      };
+    }
   });
   element("stop").onclick = () => answer.cancel().catch(report);
   return () => (stopText(), stopStatus());

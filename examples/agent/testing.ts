@@ -15,16 +15,18 @@ export class Server implements AsyncDisposable {
   /** What all of its runs have printed. */
   output = "";
   readonly #store: string;
+  readonly #flags: string[];
   #kill: (() => Promise<unknown>) | undefined;
 
-  constructor(store: string) {
+  constructor(store: string, flags: string[] = []) {
+    this.#flags = flags;
     this.#store = store;
   }
 
   /** Kills the process, if there is one, and starts the next. */
   async restart(): Promise<void> {
     await this.#kill?.();
-    const args = ["run", "--allow-all", "main.ts", `${this.port}`, this.#store];
+    const args = ["run", "--allow-all", ...this.#flags, "main.ts", `${this.port}`, this.#store];
     const child = spawn(Deno.execPath(), args, { cwd: import.meta.dirname, stdio: ["ignore", "pipe", "inherit"] });
     const closed = once(child, "close");
     this.#kill = () => (child.kill("SIGKILL"), closed);

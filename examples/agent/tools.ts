@@ -8,9 +8,12 @@ import type { StepContext } from "@cinema/cinema/durable";
 import { type ModelMessage, type StaticToolCall, tool } from "ai";
 import { z } from "zod";
 
+/** The model's input is untrusted, and the user must be able to read what they approve. */
+const inputSchema = z.object({ order: z.string().min(1).max(100) });
+
 export const tools = {
-  findOrder: tool({ description: "Looks an order up", inputSchema: z.object({ order: z.string() }) }),
-  refund: tool({ description: "Pays an order back", inputSchema: z.object({ order: z.string() }) }),
+  findOrder: tool({ description: "Looks an order up", inputSchema }),
+  refund: tool({ description: "Pays an order back", inputSchema }),
 };
 
 export type ToolCall = StaticToolCall<typeof tools>;
