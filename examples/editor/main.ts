@@ -17,13 +17,14 @@ entities.host(Documents, () => new Document({ rows: 0 }));
 
 const onListen = () => console.log(`Open http://localhost:${port}/`);
 Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, (request) => {
-  const { pathname, origin } = new URL(request.url);
+  const { pathname, host } = new URL(request.url);
   if (pathname === "/") return new Response(html, { headers: { "content-type": "text/html" } });
   if (pathname === "/page.js") return new Response(script, { headers: { "content-type": "text/javascript" } });
   const key = /^\/documents\/([\w-]{1,100})$/.exec(pathname)?.[1];
   if (key === undefined || !request.headers.has("upgrade")) return new Response("Not found", { status: 404 });
   // A real program also checks here who the user is, and whether they may edit this document.
-  if ((request.headers.get("origin") ?? origin) !== origin) return new Response("Forbidden", { status: 403 });
+  const origin = URL.parse(request.headers.get("origin") ?? request.url); // behind a proxy, its scheme may differ
+  if (origin?.host !== host) return new Response("Forbidden", { status: 403 });
   const { socket, response } = Deno.upgradeWebSocket(request);
   serveSocket(entities, key, socket);
   return response;

@@ -36,7 +36,8 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
 
   function fail(error: unknown): void {
     if (closed.signal.aborted) return;
-    console.warn(`Closing a socket of "${key}": ${error}`);
+    const cause = error instanceof Error && error.cause !== undefined ? ` (${error.cause})` : "";
+    console.warn(`Closing a socket of "${key}": ${error}${cause}`);
     closed.abort();
     socket.close();
   }
@@ -55,6 +56,7 @@ export function serveSocket(entities: Entities, key: string, socket: WebSocket):
 
   async function catchUp(vector: Uint8Array): Promise<void> {
     const stored = await document.sync({ vector });
+    if (stored === null) return catchUp(vector); // the document is still loading
     send(frameOf([SYNC, MISSING], stored.update));
     send(frameOf([SYNC, VECTOR], stored.vector)); // the client answers with the edits that were not stored
     await document.relay({ news: "who is here" });

@@ -26,11 +26,12 @@ export class Server implements AsyncDisposable {
   async restart(): Promise<void> {
     await this.#kill?.();
     const args = ["run", "--allow-all", "main.ts", `${this.port}`, this.#store];
-    const child = spawn(Deno.execPath(), args, { cwd: import.meta.dirname, stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(Deno.execPath(), args, { cwd: import.meta.dirname, stdio: ["ignore", "pipe", "pipe"] });
+    child.stderr.on("data", (chunk) => this.output += chunk);
     const closed = once(child, "close");
     this.#kill = () => (child.kill("SIGKILL"), closed);
     await new Promise<void>((resolve, reject) => {
-      child.on("close", () => reject(new Error("The server has ended")));
+      child.on("close", () => reject(new Error(`The server has ended: ${this.output}`)));
       child.stdout.on("data", (chunk) => {
         this.output += chunk;
         if (chunk.includes("Open http://")) resolve();
