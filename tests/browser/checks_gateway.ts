@@ -53,6 +53,17 @@ export const GATEWAY_CHECKS: readonly Check[] = [
       assertEquals(text.match(/You asked|These words/g)!.length, 2);
       assertEquals(await ada.locator("#lines li").allTextContents(), ["Bob <i>Hello</i>", "Ada Anybody?"]);
       assertEquals(await ada.locator("#problem").textContent(), "");
+
+      // A refused message returns to its input, and the next message clears the error.
+      const tooLong = "x".repeat(2_100);
+      await ada.locator("#say input").fill(tooLong);
+      await ada.locator("#say button").click();
+      await ada.locator("#problem", { hasText: /\w/ }).waitFor();
+      assertEquals(await ada.locator("#say input").inputValue(), tooLong);
+      await ada.locator("#say input").fill("Shorter");
+      await ada.locator("#say button").click();
+      await ada.locator("#lines", { hasText: "Shorter" }).waitFor();
+      assertEquals(await ada.locator("#problem").textContent(), "");
       next.signal("SIGINT");
       assertEquals((await next.ended()).code, 0);
     },

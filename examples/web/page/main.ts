@@ -61,14 +61,21 @@ async function showAnswer(key: string): Promise<void> {
 async function ask(question: string): Promise<void> {
   const key = `${me}/${crypto.randomUUID()}`;
   await client.at("answer", key).start(question);
-  await showAnswer(sessionStorage["answer"] = key);
+  sessionStorage["answer"] = key;
+  showAnswer(key).catch(complain);
 }
 
 function onSubmit(id: string, submit: (text: string) => Promise<void>): void {
   const form = element(id) as HTMLFormElement;
   form.onsubmit = (event) => {
     event.preventDefault();
-    submit(String(new FormData(form).get("text"))).catch(complain);
+    const input = form.querySelector("input")!;
+    const text = input.value;
+    show("problem", "");
+    submit(text).catch((error) => {
+      input.value = `${input.value} ${text}`.trim(); // so that the user can try again
+      complain(error);
+    });
     form.reset();
   };
 }
