@@ -36,6 +36,11 @@ async function serve(request: Request): Promise<Response> {
   }
   if (place !== "confirm" || !/^[\w-]{36}$/.test(secret)) return new Response("Not found\n", { status: 404 });
   const signUp = entities.at(SignUps, secret);
+  // Mail scanners probe links with HEAD, which must not count as a click.
+  if (request.method === "HEAD") {
+    const { kind } = await signUp.status({ timeout: 10_000 });
+    return new Response(null, { status: kind === "none" || kind === "undone" ? 410 : 200 });
+  }
   try {
     await signUp.send({ type: "click" });
   } catch (error) {

@@ -71,9 +71,18 @@ Deno.test("signup/main.ts: whoever opens the link is confirmed, and nobody else"
     assertEquals(await ask("/confirm/ada"), [404, "Not found\n"]);
     assertEquals(await ask(link), [200, "ada@example.com is confirmed\n"]);
     assertEquals(await ask(link), [200, "ada@example.com is confirmed\n"]);
+    await ask("/sign-ups", "bob@example.com");
+    const unopened = (await server.until("A mail to bob@example.com")).split("/").at(-1)!;
+    const probe = (secret: string) => fetch(`http://127.0.0.1:${port}/confirm/${secret}`, { method: "HEAD" });
+    assertEquals((await probe(unopened)).status, 200);
+    assertEquals((await probe(crypto.randomUUID())).status, 410);
     if (isWindows) return; // It has no signal that lets a process end in order.
     server.signal("SIGINT");
     assertEquals((await server.ended()).code, 0);
+    await using entities = await Entities.open(`${folder}/sign_ups.db`);
+    const SignUps = signUpWorkflow(() => Promise.resolve());
+    entities.host(SignUps);
+    assertEquals((await entities.at(SignUps, unopened).status()).kind, "running", "HEAD has confirmed the address");
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
