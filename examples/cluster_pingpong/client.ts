@@ -18,6 +18,7 @@ import process from "node:process";
 import { ask } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { PingPongProtocol } from "./ping_pong.ts";
+import { exitOnJoinFailure } from "../support/join_failure.ts";
 import { oneLine } from "../support/one_line.ts";
 import { readPort } from "../support/read_port.ts";
 
@@ -25,7 +26,7 @@ const port = readPort(process.argv.slice(2), "cluster_pingpong/client.ts", 9_002
 await using node = new ClusterNode("node-1", "127.0.0.1:0"); // any free port
 try {
   // Without a signal it would keep retrying, because the seed may start later.
-  await node.join([`127.0.0.1:${port}`], { signal: AbortSignal.timeout(5_000) });
+  await node.join([`127.0.0.1:${port}`], { signal: AbortSignal.timeout(5_000) }).catch(exitOnJoinFailure);
 
   const { node: where } = await node.waitForActor("pingpong");
   console.log(`pingpong is on ${where}`);

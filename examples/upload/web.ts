@@ -13,6 +13,7 @@
 import { ActorSystem, ask, MessageError } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { interrupted } from "../support/interrupted.ts";
+import { exitOnJoinFailure } from "../support/join_failure.ts";
 import { readPort } from "../support/read_port.ts";
 import { CompressorProtocol, Progress } from "./compressor.ts";
 
@@ -21,7 +22,7 @@ await using system = new ActorSystem();
 // This is a node, because a RemoteClient cannot be called back.
 await using node = new ClusterNode(`web-${Deno.pid}`, "127.0.0.1:0");
 node.expose(Progress, ["advanced", "finished"]);
-await node.join([`127.0.0.1:${workerPort}`]);
+await node.join([`127.0.0.1:${workerPort}`]).catch(exitOnJoinFailure);
 const compressor = new ClusterClient(node).remoteAddr("compressor", CompressorProtocol);
 
 async function respond(request: Request): Promise<Response> {

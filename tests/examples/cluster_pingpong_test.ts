@@ -49,3 +49,9 @@ Deno.test("cluster_pingpong/ shows how to use it, and says what is wrong with it
   assertEquals(wrong.code, 2);
   assertMatch(wrong.stderr, /^Cannot use "eighty" as a port: /);
 });
+
+Deno.test("cluster_pingpong/client.ts reports a malformed seed in one line", async () => {
+  const { code, stderr } = await runProgram("--allow-net", CLIENT, "0");
+  assertMatch(stderr, /^Cannot reach .*\n$/);
+  assertEquals(code, 1);
+});

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { gunzipSync } from "node:zlib";
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { needs } from "../support/permissions.ts";
-import { Program } from "../support/program.ts";
+import { Program, runProgram } from "../support/program.ts";
 
 needs("net", "read", "run");
 
@@ -46,4 +46,13 @@ Deno.test("upload/: a web process passes uploads to a worker", async (t) => {
     await web[Symbol.asyncDispose]();
     assertMatch((await web.ended()).stderr, /^\/: answered 503: \w/m);
   });
+});
+
+Deno.test("upload/ reports a port in use or a malformed seed in one line", async () => {
+  using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  for (const [file, port] of [["worker.ts", taken.addr.port], ["web.ts", 0]]) {
+    const { code, stderr } = await runProgram("--allow-net", `examples/upload/${file}`, `${port}`);
+    assertMatch(stderr, /^Cannot .*\n$/);
+    assertEquals(code, 1);
+  }
 });
