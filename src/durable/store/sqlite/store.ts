@@ -152,7 +152,8 @@ export class SqliteStore implements Store {
   /**
    * Streams a consistent snapshot of the store as JSON lines while the store is in use. The actors' data appears as
    * stored. The consumer sets the pace, and `<file>-wal` grows with every change until the export ends, so save the
-   * export locally before you send it over a slow network.
+   * export locally before you send it over a slow network. Sync a file that you save, or a power cut can leave it
+   * incomplete.
    *
    * @example
    * ```ts
@@ -160,7 +161,9 @@ export class SqliteStore implements Store {
    *
    * await using store = await SqliteStore.open("data/app.db");
    * const gzipped = store.export().pipeThrough(new CompressionStream("gzip"));
-   * await Deno.writeFile("data/app.jsonl.gz", gzipped);
+   * using file = await Deno.create("data/app.jsonl.gz");
+   * await gzipped.pipeTo(file.writable, { preventClose: true });
+   * await file.sync();
    * ```
    */
   export(): ReadableStream<Uint8Array<ArrayBuffer>> {
