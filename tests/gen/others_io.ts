@@ -8,6 +8,7 @@ await import("../examples/encryption_test.ts");
 await import("../examples/examples_test.ts");
 await import("../examples/job_queue_test.ts");
 await import("../examples/large_batch_test.ts");
+await import("../examples/manual_programs_test.ts");
 await import("../examples/poller_test.ts");
 await import("../examples/readme_test.ts");
 await import("../examples/recipes_test.ts");

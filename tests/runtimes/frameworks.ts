@@ -39,6 +39,13 @@ const MIDDLEWARE =
   const app = express().use(morgan("tiny"), timeout("60s"), helmet(), cors(), compression({ threshold: 0 }));
   app.use(session({ secret: "secret", resave: false, saveUninitialized: true }));`;
 
+/** Adds a route to the Hono application, which cancels or reruns a refund as an operator would. */
+const REPAIRS = `import { workflow } from "@cinema/cinema/durable"; import { entities } from "./api.ts";
+  app.post("/repair/:key/:action", async (c) => {
+    await entities.at(workflow("refund"), c.req.param("key"))[c.req.param("action")]();
+    return c.body(null);
+  });`;
+
 /** The blocks that begin with the name of a file, for a server on this port. */
 async function filesOfManual(port: number): Promise<Record<string, string>> {
   const pages = await Promise.all(
@@ -122,9 +129,10 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     await builds("npx vite build");
     await serves(`HOST=127.0.0.1 ORIGIN=http://127.0.0.1:${port} node build`, "httpTransport browser");
   });
+  await project.write({ "repairable.ts": files["hono.ts"] + REPAIRS });
   for (const framework of ["react", "svelte"]) {
     await t.step(framework, async () => {
-      await using _ = project.serve("node hono.ts");
+      await using _ = project.serve("node repairable.ts");
       assertEquals(await project.run(`components.js ${framework}`), "approved");
     });
   }

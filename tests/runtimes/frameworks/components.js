@@ -1,6 +1,6 @@
 // Renders the manual's component for React or Svelte on the server, hydrates it, and clicks through a refund.
 
-import { deepStrictEqual, match } from "node:assert";
+import { deepStrictEqual, match, notStrictEqual } from "node:assert";
 import { readFile } from "node:fs/promises";
 import process from "node:process";
 import { build } from "esbuild";
@@ -86,10 +86,12 @@ target.querySelector("button").click();
 await shows(/^Refund 20 euros\?\s*Approve$/);
 const button = () => target.querySelector("button");
 const click = (detail) => button().dispatchEvent(new window.MouseEvent("click", { bubbles: true, detail }));
+const firstButton = button();
 click(1);
 await Promise.resolve();
 deepStrictEqual(button().disabled, true);
 await shows(/^Pay now\?\s*Approve$/);
+notStrictEqual(button(), firstButton, "A button that keeps the focus lets a held key approve the next question");
 // The next question has appeared in the middle of a double click.
 click(2);
 await Promise.resolve();
@@ -99,6 +101,16 @@ await shows(/^Refunded$/);
 deepStrictEqual([count("live"), count("end")], [1, 0]);
 page.show(second);
 await shows(/^Request a refund$/);
+button().click();
+await shows(/^Refund 20 euros\?\s*Approve$/);
+click(1);
+await shows(/^Pay now\?\s*Approve$/);
+const repair = (action) => online(new URL(`/repair/${second}/${action}`, location), { method: "POST" });
+await repair("cancel");
+await shows(/^The refund was stopped$/);
+await repair("rerun");
+await shows(/^Refund 20 euros\?\s*Approve$/);
+await until(() => !button().disabled);
 page.unmount();
 await until(() => count("end") === 2);
 deepStrictEqual([count("live"), complaints], [2, []]);

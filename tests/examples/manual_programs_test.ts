@@ -1,0 +1,175 @@
+// The programs of the manual keep their promises when they are used as applications.
+
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import * as cluster from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
+import { ask, Rejection } from "../../mod.ts";
+import { MemoryNetwork, protocol, type Transport } from "../../remote/mod.ts";
+import { type DurableContextOf, DurableMethodActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
+import { killEverywhere } from "../support/audited.ts";
+import { needs } from "../support/permissions.ts";
+import { blockOf, recipeTest, type Untyped } from "./recipes.ts";
+
+needs("read");
+
+const MINUTE = 60_000;
+
+recipeTest("the timer of a released seat does not end the next reservation", async ({ run, clock }) => {
+  const seats = await run(await blockOf("actors/actors", "class Seats", "assertEquals(await"), "ask(addr)");
+  const seat = "A1";
+  await seats.reserve({ seat });
+  await seats.release({ seat });
+  await clock.advance(MINUTE - 1_000);
+  assertEquals(await seats.reserve({ seat }), true);
+  await clock.advance(MINUTE - 1_000);
+  assertEquals(await seats.reserve({ seat }), false);
+  await clock.advance(2_000);
+  assertEquals(await seats.reserve({ seat }), true);
+});
+
+recipeTest("the shelf keeps items in order while no taker waits", async ({ run, clock }) => {
+  const shelf = await run(await blockOf("actors/actors", "class Shelf", "const taken"), "shelf");
+  for (const item of ["book", "lamp"]) await shelf.put({ item });
+  const [taken] = await Promise.all([Promise.all([shelf.take(), shelf.take()]), clock.advance(MINUTE)]);
+  assertEquals(taken, ["book", "lamp"]);
+});
+
+recipeTest("the migrations convert the euros of a state and a timer to whole cents", async ({ run, system, clock }) => {
+  class OldAccount extends DurableMethodActor<{ euros: number }> {
+    open(_: object, ctx: DurableContextOf<OldAccount>): void {
+      this.state.euros = 19.99;
+      ctx.runLater(MINUTE, { type: "charge", euros: 1.1 });
+    }
+    charge(_: { euros: number }): void {}
+  }
+  const store = new MemoryStore();
+  {
+    await using entities = await Entities.open(system, { store });
+    const Accounts = entity<OldAccount>("account");
+    entities.host(Accounts, () => new OldAccount({ euros: 0 }));
+    await ask(entities.at(Accounts, "ada")).open();
+  }
+  await using entities = await Entities.open(system, { store });
+  const charges: number[] = [];
+  const code = (await blockOf("durable_actors/migrations", "migrations:", "console.log"))
+    .replace("balance()", "charge({ cents }) { charges.push(cents); } balance()");
+  const account = await run(code, 'ask(entities.at(Accounts, "ada"))', { entities, charges });
+  await clock.advance(2 * MINUTE);
+  assertEquals({ balance: await account.balance(), charges }, { balance: 1_999, charges: [110] });
+});
+
+recipeTest("the account rejects a withdrawal that is not a positive integer", async ({ run }) => {
+  const code = await blockOf("durable_actors/events", "class Account", "console.log");
+  const account = await run(code, 'ask(entities.at(Accounts, "ada"))');
+  for (const cents of [-500, 0, 0.5]) await assertRejects(() => account.withdraw({ cents }), Rejection);
+  assertEquals(await account.withdraw({ cents: 10_000 }), 0);
+});
+
+recipeTest("the show rejects a late payment for a seat that another buyer has reserved", async ({ run, clock }) => {
+  const code = await blockOf("durable_actors/timers_and_tells", "class Show");
+  const hosting = 'const Shows = entity("show"); entities.host(Shows, () => new Show({}));';
+  const show = await run(code + hosting, 'ask(entities.at(Shows, "final"))');
+  const pay = (buyer: string) => show.pay({ buyer, seat: "A1" });
+  await show.reserve({ buyer: "ada", seats: ["A1"] });
+  await clock.advance(16 * MINUTE);
+  await show.reserve({ buyer: "bob", seats: ["A1"] });
+  await assertRejects(() => pay("ada"), Rejection);
+  await pay("bob");
+  await pay("bob"); // A retry is accepted.
+  await assertRejects(() => pay("ada"), Rejection);
+  await clock.advance(16 * MINUTE);
+  assertEquals(await show.taken(), 1);
+});
+
+recipeTest("the route takes a seat only on POST, and only once", async ({ run }) => {
+  const handle = await run(await blockOf("web/live_pages", "class Seat"), "handle", { console: { log() {} } });
+  const statuses: number[] = [];
+  for (const method of ["HEAD", "GET", "POST", "POST"]) {
+    statuses.push((await handle(new Request("http://localhost/seats/B2", { method }))).status);
+  }
+  assertEquals(statuses, [405, 405, 200, 409]);
+});
+
+recipeTest("the group counts the visits of each user, although users share its actors", async ({ run, clock }) => {
+  await using node = new cluster.ClusterNode("a", "a:7000", { clock, transport: new MemoryNetwork() });
+  const code = await blockOf("actors/clusters", "class Visits", "await ask");
+  const visits = await run(code, "ask(visits)", { ...cluster, protocol, node });
+  for (const count of [1, 2]) {
+    for (let n = 0; n < 100; n++) assertEquals(await visits.visit({ user: `user-${n}` }), count);
+  }
+});
+
+recipeTest("the refund pays once after a kill, if the provider obeys its idempotency key", async ({ run }) => {
+  const payments = new Set<string>();
+  const log = (_text: string, key: string = crypto.randomUUID()) => void payments.add(key);
+  const code = await blockOf("web/inside_your_server", "const Refunds", "export const entities");
+  const Refunds = await run(code, "Refunds", { console: { log } });
+  await killEverywhere({
+    before: () => payments.clear(),
+    async run(entities) {
+      entities.host(Refunds);
+      const refund = (idempotencyKey?: string): Untyped => entities.at(Refunds, "17", { idempotencyKey });
+      await refund().start(20);
+      for (const question of ["amount", "payment"]) await refund(question).send({ type: "approve", question });
+      await refund().result();
+    },
+    after: () => assertEquals(payments.size, 1),
+  });
+});
+
+recipeTest("askAgain() outlasts a node that takes 8 s to restart", async ({ run }) => {
+  let waitedMs = 0;
+  const scope = { delay: (ms: number) => waitedMs += ms, MessageError: Error };
+  const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", scope);
+  const error = Object.assign(new Error("No such actor"), { outcome: "not-delivered" });
+  assert(await askAgain(() => waitedMs < 8_000 ? Promise.reject(error) : Promise.resolve(true)));
+});
+
+/** Returns the part of the program for Kubernetes that joins, as the source of a function. */
+async function joinOfPod(): Promise<string> {
+  const code = await blockOf("actors/clusters", "ADVERTISE", "await new Promise");
+  return `async (node, SEEDS) => { let isReady = false; ${code.slice(code.indexOf("// Spawn"))} }`;
+}
+
+const POD_SCOPE = { ...cluster, console: { warn() {} } };
+
+for (const ending of ["left", "was killed"]) {
+  recipeTest(`a pod replaces one that ${ending}, although DNS has the old address for 30 s`, async ({ run }) => {
+    const join = await run("", await joinOfPod(), POD_SCOPE);
+    const greeter = await blockOf("actors/clusters", "class Greeter", "// one process");
+    const [addr, Greetings] = await run(greeter, "[system.spawn(() => new Greeter()), GreeterProtocol]", { protocol });
+    const sim = new Simulation({ seed: 1 });
+    let dnsFollowsAt = Infinity;
+    const resolve = (name: string) => name !== "pod" ? name : sim.now < dnsFollowsAt ? "old" : "new";
+    const start = (host: string, id: string) =>
+      sim.start(host, async ({ addr: listen, clock, random, transport: network }) => {
+        const transport: Transport = {
+          listen: (address, options) => network.listen(address, options),
+          connect: ({ hostname, port }, options) => network.connect({ hostname: resolve(hostname), port }, options),
+        };
+        const node = new cluster.ClusterNode(id, listen, { clock, random, transport, advertise: `${id}:7000` });
+        node.register(`greeter-${host}`, addr, Greetings);
+        await join(node, "seed:7000");
+        return node;
+      });
+
+    const seed = await start("seed", "seed");
+    const old = await start("old", "pod");
+    if (ending === "left") await sim.run(old.leave());
+    sim.crash("old", { isFast: false });
+    dnsFollowsAt = sim.now + 30_000;
+    await start("new", "pod");
+    await sim.advance(dnsFollowsAt + 20_000 - sim.now);
+    const remote: Untyped = new cluster.ClusterClient(seed).remoteAddr("greeter-new", Greetings);
+    assertEquals(await sim.run(remote.send({ type: "greet", name: "Ada" })), "Hello, Ada");
+  });
+}
+
+recipeTest("a pod does not retry a join that another cluster has refused", async ({ run, clock }) => {
+  const join = await run("", await joinOfPod(), POD_SCOPE);
+  const options = { clock, transport: new MemoryNetwork() };
+  await using seed = new cluster.ClusterNode("seed", "seed:7000", { ...options, clusterName: "other" });
+  await seed.join([]);
+  await using pod = new cluster.ClusterNode("pod", "pod:7000", options);
+  await assertRejects(() => join(pod, seed.addr), cluster.JoinError);
+});
