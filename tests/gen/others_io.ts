@@ -14,6 +14,7 @@ await import("../examples/readme_test.ts");
 await import("../examples/recipes_test.ts");
 await import("../examples/remedies/pages_test.ts");
 await import("../examples/remedies/remote_test.ts");
+await import("../examples/saved_export_test.ts");
 await import("../examples/service_template_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../examples/shop_test.ts");

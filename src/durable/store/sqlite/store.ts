@@ -161,8 +161,8 @@ export class SqliteStore implements Store {
    *
    * await using store = await SqliteStore.open("data/app.db");
    * const gzipped = store.export().pipeThrough(new CompressionStream("gzip"));
-   * using file = await Deno.create("data/app.jsonl.gz");
-   * await gzipped.pipeTo(file.writable, { preventClose: true });
+   * await Deno.writeFile("data/app.jsonl.gz", gzipped);
+   * using file = await Deno.open("data/app.jsonl.gz", { write: true });
    * await file.sync();
    * ```
    */
