@@ -18,7 +18,7 @@ class Station extends MethodActor {
     super();
     this.#take = take;
   }
-  async take(): Promise<void> {
+  async take(_: { text?: string }): Promise<void> {
     await this.#take();
   }
   async run({ work }: { work: () => unknown }): Promise<void> {
@@ -34,7 +34,7 @@ function register(host: Host, name: string, take: () => unknown) {
 }
 
 async function send(from: Host, name: string, count = 1) {
-  for (let n = 0; n < count; n++) await tell(from.client.remoteAddr(name, Taking)).take();
+  for (let n = 0; n < count; n++) await tell(from.client.remoteAddr(name, Taking)).take({});
 }
 
 async function twoNodes() {
@@ -109,4 +109,31 @@ test("a tell that an earlier handler has left behind is not logged", async () =>
   send(b, "feeder", 100);
   await sim.advance(50_000);
   assertEquals(log.records, []);
+});
+
+test("a deadlock is logged although an earlier burst to the same actor has passed", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  let isAnswering = false;
+  const chief = register(a, "chief", () => {});
+  register(b, "clerk", () => isAnswering && send(b, "chief"));
+  await sim.advance(2_000);
+  await tell(chief).run({ work: () => send(a, "clerk", 500) });
+  await sim.advance(10_000);
+  isAnswering = true;
+  await tell(chief).run({ work: () => send(a, "clerk", JOBS) });
+  await sim.advance(45_000);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+});
+
+test("a deadlock is logged if the waiting tell is a large one behind small ones", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const author = register(a, "author", () => {});
+  register(b, "printer", () => send(b, "author", JOBS));
+  await sim.advance(2_000);
+  const sendLarge = () => tell(a.client.remoteAddr("printer", Taking)).take({ text: "x".repeat(1_000_000) });
+  await tell(author).run({ work: () => send(a, "printer", 20).then(() => a.sleep(1_000)).then(sendLarge) });
+  await sim.advance(45_000);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
 });

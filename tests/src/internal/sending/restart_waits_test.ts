@@ -1,6 +1,6 @@
 // Restarts with full mailboxes: a tell that holds up a restart is released, and all others keep their back-pressure.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { type Addr, type Context, type SendOptions, type SpawnOptions, SupervisorStrategy } from "../../../../mod.ts";
 import { RELEASED_MAX } from "../../../../src/limits.ts";
 import { test } from "../../../support/pure.ts";
@@ -236,6 +236,82 @@ test("released tells leave the overflow to a parent that tells itself", async ()
   for (const n of upTo(4)) await family.run(`child${n}`, () => family.tell("parent"));
   await family.clock.advance(10);
   assertEquals(family.handled, upTo(7));
+});
+
+test("released tells count against maxWaiting only until they are handled", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(4), { maxWaiting: 4 });
+  for (const round of [1, 2]) {
+    await family.run("parent", (ctx) => ctx.sleep(10).then(boom));
+    await family.run("parent", () => family.tell("parent"));
+    for (const n of upTo(4)) await family.run(`child${n}`, () => family.tell("parent"));
+    await family.clock.advance(10);
+    assertEquals(family.handled, upTo(5 * round));
+  }
+});
+
+test("released tells that have entered the overflow still count against maxWaiting in the next restart", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(4, { stopped: () => family.tell("parent") }), { maxWaiting: 4 });
+  await family.run("parent", (ctx) => ctx.sleep(10).then(boom));
+  await family.run("parent", (ctx) => ctx.address.doSend(nothing).then(boom));
+  await family.clock.advance(1_000);
+  assertLess(family.results.length, 8);
+});
+
+test("a group restarts although stopped tells a failed member that is still ending its children", async () => {
+  await using family = new Family();
+  const script = parentOf([], new Map(), childrenOf(1, { stopped: () => family.pause(100) }));
+  const first = { script: { stopped: () => family.tell("second") }, strategy };
+  await family.start({ first, second: { script, capacity: 1, strategy } }, { children: "one-for-all" });
+  await family.crash("first");
+  await family.crash("second");
+  await family.clock.advance(110);
+  assertEquals(family.handled, [0]);
+});
+
+test("a parent that fails during a group restart releases a child's tell to a suspended sibling", async () => {
+  await using family = new Family();
+  const first = { script: { stopped: () => family.pause(100) }, capacity: 1, strategy };
+  const second = { script: { stopped: () => family.tell("first") } };
+  await family.start({ first, second }, { children: "one-for-all" });
+  await family.crash("first");
+  await family.clock.advance(10);
+  await family.crash();
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
+});
+
+test("the feed of an idle child keeps waiting while a grandchild ends", async () => {
+  await using family = new Family();
+  const stopped = () => Promise.all([family.addrs.get("parent")!.doSend(nothing), family.pause(1_000)]);
+  await family.start({ middle: { script: parentOf([], new Map(), childrenOf(1, { stopped })) } });
+  await family.crash();
+  await family.run("middle", () => void family.tell("parent", 100));
+  await family.clock.advance(500);
+  assertEquals(family.results, []);
+});
+
+test("a stopped hook keeps waiting for a receiver whose own tell to the parent no longer holds it up", async () => {
+  for (const kind of ["timed out", "left behind"]) {
+    await using family = new Family();
+    const tellParent = (options?: SendOptions) => family.addrs.get("parent")!.doSend(nothing, options);
+    const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 1_000 });
+    family.addrs.set("writer", await family.spawn("writer", {}, { capacity: 1, strategy: slowly }));
+    await family.start(
+      childrenOf(1, {
+        stopped: () => Promise.all([family.tell("writer", 5), family.pause(1).then(() => tellParent())]),
+      }),
+    );
+    await family.crash();
+    await family.run("writer", () => {
+      if (kind === "timed out") return tellParent({ timeout: 1 }).then(() => family.pause(1_000));
+      tellParent();
+      boom();
+    });
+    await family.clock.advance(500);
+    assertEquals(family.results, ["sent"], kind);
+  }
 });
 
 // The remedies of the manual's known limits.

@@ -61,6 +61,50 @@ test("after a rescued backlog is gone, the next rescue waits 5 s again", async (
   }
 });
 
+test("a rescue does not wait 5 s again while rescued tells are still queued", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("backlog", {}, { capacity: 4 });
+  let isFinished = false;
+  const again = act(() => tellMany(addr, WAITING_MAX + 5).then(() => isFinished = true));
+  addr.doSend(act(async () => {
+    await tellMany(addr, WAITING_MAX + 2);
+    await addr.doSend(again);
+    await tellMany(addr, 6);
+  }));
+  await stage.clock.advance(5_000);
+  assertEquals(isFinished, true);
+});
+
+test("a rescue releases neither a tell with a timeout nor one that leaves the cycle", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("mixed", {}, { capacity: 1 });
+  const outside = await stage.spawn("outside", {}, { capacity: 1 });
+  tellMany(outside, 2, act(hang));
+  const sent: string[] = [];
+  addr.doSend(act(async () => {
+    await tellMany(addr, WAITING_MAX);
+    const own = Promise.all(Array.from({ length: 3 }, () => addr.doSend(nothing)));
+    await Promise.all([
+      own.then(() => sent.push("own")),
+      addr.doSend(nothing, { timeout: 60_000 }).then(() => sent.push("timed")),
+      outside.doSend(nothing).then(() => sent.push("outside")),
+    ]);
+  }));
+  await stage.clock.advance(10_000);
+  assertEquals(sent, ["own"]);
+});
+
+test("a cycle is not rescued if one of its tells has a timeout", async () => {
+  await using stage = new Stage();
+  const plain = await stage.spawn("plain", {}, TINY);
+  const hasty = await stage.spawn("hasty", {}, { capacity: 1 });
+  let isFinished = false;
+  hasty.doSend(act(() => tellMany(plain, 6, nothing, { timeout: 60_000 })));
+  plain.doSend(act(() => tellMany(hasty, WAITING_MAX + 5).then(() => isFinished = true)));
+  await stage.clock.advance(20_000);
+  assertEquals(isFinished, false);
+});
+
 test("rescues end at their limit if each message causes thousands of others", async () => {
   using log = recordLog();
   await using stage = new Stage();
@@ -101,6 +145,16 @@ test("a cycle is logged only when its youngest tell has waited 30 s", async () =
   assertEquals(log.records, []);
   await stage.clock.advance(6_000);
   assertEquals(log.records.length, 1);
+});
+
+test("a cycle of a tell and an ask without a timeout is logged", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const asker = await stage.spawn("asker", {}, TINY);
+  const teller = await stage.spawn("teller");
+  asker.doSend(act(() => teller.send(act(() => tellMany(asker, 6)), { timeout: Infinity })));
+  await stage.clock.advance(60_000);
+  assertEquals(log.records.map(({ subject }) => subject), ["/asker"]);
 });
 
 test("neither a stalled pipeline nor a cycle of tells with timeouts is logged", async () => {
@@ -145,6 +199,48 @@ test("a group restart that waits for a slow receiver with many senders is not lo
   for (let n = 0; n < 10; n++) slow.doSend(act((ctx) => ctx.sleep(10_000)));
   await restartGroup(stage, "patient", () => slow.doSend(nothing));
   await stage.clock.advance(200_000);
+  assertEquals(log.records, []);
+});
+
+test("a member that waits for a stalled receiver after its group has restarted is not logged", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const stalled = await stage.spawn("stalled", {}, TINY);
+  stalled.doSend(act(hang));
+  await restartGroup(stage, "restarted", (younger) => younger.doSend(act(() => tellMany(stalled, 6))));
+  await stage.clock.advance(60_000);
+  assertEquals(log.records, []);
+});
+
+test("a member that waits for a stalled receiver is not logged while its group waits for another", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const stalled = await stage.spawn("stalled", {}, TINY);
+  stalled.doSend(act(hang));
+  const addrs = new Map<string, Addr<Do>>();
+  const started = (ctx: Context<Do>) => ctx.restarts > 0 && ctx.sleep(100_000);
+  const slow = { script: { started }, strategy: SupervisorStrategy.restart(3, 10_000) };
+  await stage.spawn("rest", parentOf([], addrs, { bystander: {}, slow }), { children: "rest-for-one" });
+  addrs.get("slow")!.doSend(act(boom));
+  addrs.get("bystander")!.doSend(act(() => tellMany(stalled, 6)));
+  await stage.clock.advance(60_000);
+  assertEquals(log.records, []);
+});
+
+test("a feed that was waiting before a slow started hook is not logged", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const stalled = await stage.spawn("stalled", {}, TINY);
+  stalled.doSend(act(hang));
+  const addrs = new Map<string, Addr<Do>>();
+  const started = (ctx: Context<Do>) => ctx.restarts > 0 && ctx.sleep(100_000);
+  const slow = { script: { started }, strategy: SupervisorStrategy.restart(3, 10_000) };
+  await stage.spawn("fed", parentOf([], addrs, { slow }), { children: "one-for-all" });
+  addrs.get("slow")!.doSend(act((ctx) => {
+    tellMany(stalled, 6);
+    return ctx.sleep(10_000).then(boom);
+  }));
+  await stage.clock.advance(60_000);
   assertEquals(log.records, []);
 });
 
