@@ -50,8 +50,7 @@ export interface MailboxOptions<in M extends AnyMessage> {
   /**
    * The maximum number of senders that may wait for space; further senders get `"full"`. It must be >= 0; with `0` no
    * sender waits. It also limits how many messages are accepted above the bound to break a deadlock. If it is not set,
-   * an actor whose handler waits for nothing else may always wait, even beyond the limit, and a deadlock that has
-   * lasted 5 s may add up to 100,000 further tells.
+   * an actor whose handler waits for nothing else may always wait, even beyond the limit.
    *
    * @default {10_000}
    */

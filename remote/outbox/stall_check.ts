@@ -13,7 +13,7 @@ import type { RemoteTarget } from "./target.ts";
 
 /**
  * Follows a remote actor while tells of local actors wait for it. The check ends when no message waits, or when it has
- * looked for a cycle once. A later tell starts a new one.
+ * warned. A later tell starts a new one.
  */
 export class StallCheck extends Deadline {
   readonly #target: RemoteTarget;
@@ -42,9 +42,9 @@ export class StallCheck extends Deadline {
     this.#quietMs = window?.accepted === this.#accepted ? this.#quietMs + STUCK_CHECK_MS : 0;
     this.#accepted = window?.accepted ?? -1;
     if (this.#quietMs < STUCK_AFTER_MS || peer === undefined) return this.#deadlines.add(this);
-    this.#isDone = true;
     const sender = waitingActorsOf(this.#target).find((cell) => holdsBack(cell, peer.node, window!.serial));
-    if (sender === undefined) return;
+    if (sender === undefined) return this.#deadlines.add(this);
+    this.#isDone = true;
     const text = `${sender.id} waits for room at ${id}, which has accepted nothing for ${STUCK_AFTER_MS / 1_000} s, ` +
       "while its own full mailbox holds back tells from that node. If the two actors await tells to each other, they " +
       "are deadlocked: send the results to a second actor.";

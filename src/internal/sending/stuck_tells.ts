@@ -21,7 +21,10 @@ interface Progress {
 /** The tells whose receiver has made no progress for a long time. A cycle can span several systems. */
 const stuck: WeakSet<Wait> = new WeakSet();
 
-/** Follows the overdue tells of a system's actors, with one timer that keeps neither a process nor a test alive. */
+/** The actors of the cycles that were logged. One deadlock can have many cycles, as between a boss and its workers. */
+const logged: WeakSet<Cell> = new WeakSet();
+
+/** Follows the blocked tells of a system's actors, with one timer that keeps neither a process nor a test alive. */
 export class StuckTells {
   readonly #clock: Clock;
   readonly #followed: Map<Waiter, Progress> = new Map();
@@ -31,9 +34,8 @@ export class StuckTells {
     this.#clock = clock.tickMs === 0 ? clock : backgroundClock;
   }
 
-  /** Follows an overdue tell until it ends or is stuck. */
+  /** Follows a tell from its `blocked` event until it ends or is stuck. */
   follow(tell: Waiter): void {
-    if (!tell.from!.isBusy) return;
     // A check that is already scheduled may come immediately, so it must not count as a whole interval.
     const quietMs = BLOCKED_AFTER_MS - (this.#timer === undefined ? 0 : STUCK_CHECK_MS);
     this.#followed.set(tell, { taken: tell.to.mailbox.taken, quietMs });
@@ -93,10 +95,10 @@ function warnIfStuck(cycle: readonly Cell[]): void {
     const next = cycle[(index + 1) % cycle.length];
     return waitsOf(cell).some((wait) => wait.to === next && (wait.isForRoom ? isStuck(wait) : !wait.isDone));
   };
-  if (!cycle.every(waitsForNext)) return;
+  if (cycle.some((cell) => logged.has(cell)) || !cycle.every(waitsForNext)) return;
+  for (const cell of cycle) logged.add(cell);
   const text = `Tells have waited ${STUCK_AFTER_MS / 1_000} s for room in a cycle that Cinema cannot break: ` +
     `${describeCycle(cycle)}. If the handlers await them, that is a deadlock. Let an actor call its own method ` +
     "instead of telling itself, or send the results to a second actor.";
-  // The subject must not depend on the actor at which the search has entered the cycle.
-  warnOnce("tells-stuck", cycle.map(({ id }) => id).sort()[0]!, text);
+  warnOnce("tells-stuck", cycle[0]!.id, text);
 }

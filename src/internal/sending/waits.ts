@@ -40,7 +40,7 @@ export class Waits {
   cycle: readonly Cell[] | undefined;
   /** Whether the actor has had side work. The asks of other actors save a second lookup of the async context. */
   hasSideWork = false;
-  /** How many tells of the current handler or hook were released. Tells that are rescued together count as one. */
+  /** How many tells of the current handler or hook were released. See `restart_waits.ts`. */
   released = 0;
   /** The turn that the waits belong to. Sends that an earlier turn did not await block nothing. */
   #turn = -1;

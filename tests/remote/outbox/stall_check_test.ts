@@ -137,3 +137,14 @@ test("a deadlock is logged if the waiting tell is a large one behind small ones"
   await sim.advance(45_000);
   assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
 });
+
+test("a deadlock that forms after a slow first job is logged", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const owner = register(a, "owner", () => {});
+  register(b, "sleeper", () => b.sleep(45_000).then(() => send(b, "owner", JOBS)));
+  await sim.advance(2_000);
+  await tell(owner).run({ work: () => send(a, "sleeper", JOBS) });
+  await sim.advance(90_000);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+});

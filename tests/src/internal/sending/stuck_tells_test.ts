@@ -3,7 +3,7 @@
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { ActorSystem, type Addr, type Context, type SendOptions, SupervisorStrategy } from "../../../../mod.ts";
 import { backgroundClock, type Clock } from "../../../../src/clock.ts";
-import { RESCUED_MAX, WAITING_MAX } from "../../../../src/limits.ts";
+import { WAITING_MAX } from "../../../../src/limits.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -17,10 +17,12 @@ async function tellMany(to: Addr<Do>, count: number, message = nothing, options:
 }
 
 for (const size of [1, 2]) {
-  test(`a cycle of ${size} whose overflow producers have used up continues after 5 s, and logs nothing`, async () => {
+  test(`a cycle of ${size} whose overflow producers have used up is logged`, async () => {
     using log = recordLog();
     await using stage = new Stage();
-    const ring = await Promise.all(["a", "b"].slice(0, size).map((name) => stage.spawn(name, {}, { capacity: 4 })));
+    const ring = await Promise.all(
+      ["a", "b"].slice(0, size).map((name) => stage.spawn(name + size, {}, { capacity: 4 })),
+    );
     let indexed = 0;
     const index = act(() => indexed++);
     for (const [n, addr] of ring.entries()) {
@@ -28,12 +30,9 @@ for (const size of [1, 2]) {
       for (let i = 0; i < 100; i++) addr.doSend(save);
       for (let producer = 0; producer < 500; producer++) tellMany(addr, 25);
     }
-    await stage.clock.advance(4_999);
+    await stage.clock.advance(40_000);
     assertLess(indexed, 100 * size);
-    await stage.clock.advance(1);
-    assertEquals(indexed, 100 * size);
-    await stage.clock.advance(60_000);
-    assertEquals(log.records, []);
+    assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
   });
 }
 
@@ -48,73 +47,30 @@ test("a feed in the background is held back at the end of the overflow, also bes
   assertLess(-addr.desiredSize!, WAITING_MAX + 20);
 });
 
-test("after a rescued backlog is gone, the next rescue waits 5 s again", async () => {
+test("batches keep their back-pressure while a receiver that does not await its own tells pauses", async () => {
   await using stage = new Stage();
-  const addr = await stage.spawn("twice", {}, { capacity: 1 });
-  let finished = 0;
-  for (const round of [0, 1]) {
-    addr.doSend(act(() => tellMany(addr, WAITING_MAX + 5).then(() => finished++)));
-    await stage.clock.advance(4_999);
-    assertEquals(finished, round);
-    await stage.clock.advance(1);
-    assertEquals(finished, round + 1);
-  }
-});
-
-test("a rescue does not wait 5 s again while rescued tells are still queued", async () => {
-  await using stage = new Stage();
-  const addr = await stage.spawn("backlog", {}, { capacity: 4 });
-  let isFinished = false;
-  const again = act(() => tellMany(addr, WAITING_MAX + 5).then(() => isFinished = true));
-  addr.doSend(act(async () => {
-    await tellMany(addr, WAITING_MAX + 2);
-    await addr.doSend(again);
-    await tellMany(addr, 6);
+  const splitter = await stage.spawn("splitter", {}, TINY);
+  const writer = await stage.spawn("writer", {}, { capacity: 4 });
+  splitter.doSend(act(async () => {
+    for (let n = 0; n < 20; n++) await Promise.all(Array.from({ length: 1_000 }, () => writer.doSend(nothing)));
   }));
-  await stage.clock.advance(5_000);
-  assertEquals(isFinished, true);
-});
-
-test("a rescue releases neither a tell with a timeout nor one that leaves the cycle", async () => {
-  await using stage = new Stage();
-  const addr = await stage.spawn("mixed", {}, { capacity: 1 });
-  const outside = await stage.spawn("outside", {}, { capacity: 1 });
-  tellMany(outside, 2, act(hang));
-  const sent: string[] = [];
-  addr.doSend(act(async () => {
-    await tellMany(addr, WAITING_MAX);
-    const own = Promise.all(Array.from({ length: 3 }, () => addr.doSend(nothing)));
-    await Promise.all([
-      own.then(() => sent.push("own")),
-      addr.doSend(nothing, { timeout: 60_000 }).then(() => sent.push("timed")),
-      outside.doSend(nothing).then(() => sent.push("outside")),
-    ]);
+  writer.doSend(act((ctx) => {
+    tellMany(splitter, 6);
+    return ctx.sleep(20_000);
   }));
-  await stage.clock.advance(10_000);
-  assertEquals(sent, ["own"]);
+  await stage.clock.advance(19_000);
+  assertLess(-writer.desiredSize!, WAITING_MAX + 1_001);
 });
 
-test("a cycle is not rescued if one of its tells has a timeout", async () => {
-  await using stage = new Stage();
-  const plain = await stage.spawn("plain", {}, TINY);
-  const hasty = await stage.spawn("hasty", {}, { capacity: 1 });
-  let isFinished = false;
-  hasty.doSend(act(() => tellMany(plain, 6, nothing, { timeout: 60_000 })));
-  plain.doSend(act(() => tellMany(hasty, WAITING_MAX + 5).then(() => isFinished = true)));
-  await stage.clock.advance(20_000);
-  assertEquals(isFinished, false);
-});
-
-test("rescues end at their limit if each message causes thousands of others", async () => {
+test("the deadlock of a boss with many workers is logged once", async () => {
   using log = recordLog();
   await using stage = new Stage();
-  const addr = await stage.spawn("growing");
-  let rounds = 0;
-  const grow: Do = act(() => rounds++ < 20 && Promise.all(Array.from({ length: 9_000 }, () => addr.doSend(grow))));
-  addr.doSend(grow);
-  await stage.clock.advance(60_000);
-  assertLess(-addr.desiredSize!, RESCUED_MAX + 2 * WAITING_MAX);
-  assertEquals(log.records.map(({ subject }) => subject), ["/growing"]);
+  const options = { capacity: 1, maxWaiting: 20 };
+  const boss = await stage.spawn("manager", {}, options);
+  const workers = await Promise.all([..."abcde"].map((name) => stage.spawn(`crawler-${name}`, {}, options)));
+  boss.doSend(act(() => Promise.all(workers.map((worker) => tellMany(worker, 100, act(() => tellMany(boss, 50)))))));
+  await stage.clock.advance(120_000);
+  assertEquals(log.records.length, 1);
 });
 
 test("a cycle that maxWaiting keeps from being broken is logged once after 30 s, with its actors", async () => {
@@ -154,7 +110,7 @@ test("a cycle of a tell and an ask without a timeout is logged", async () => {
   const teller = await stage.spawn("teller");
   asker.doSend(act(() => teller.send(act(() => tellMany(asker, 6)), { timeout: Infinity })));
   await stage.clock.advance(60_000);
-  assertEquals(log.records.map(({ subject }) => subject), ["/asker"]);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
 });
 
 test("neither a stalled pipeline nor a cycle of tells with timeouts is logged", async () => {
