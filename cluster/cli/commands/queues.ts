@@ -47,8 +47,8 @@ function statusOf({ isPaused, pausedUntil }: QueueRow): string {
 /** Pauses a queue. */
 export const PAUSE_QUEUE: Command = queueCommand("pause", {
   summary: "Let no further workflows of a kind begin",
-  details: "Running workflows continue, and new ones wait. Under a concurrency, retries wait too. " +
-    "The pause outlasts restarts.",
+  details: "Running workflows continue, and new ones wait. Under a concurrency, retries, undos and the steps after a " +
+    "wait are paused too. The pause outlasts restarts.",
 });
 
 /** Resumes a queue. */

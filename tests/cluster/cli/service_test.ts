@@ -3,6 +3,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Interruption } from "../../../cluster/cli/errors.ts";
 import { widthOf } from "../../../cluster/cli/output/text.ts";
+import { workflow } from "../../../src/durable/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { Accounts, assertReads, cinema, fails, fillShop, json, ok, openShop, Orders, serve, TOKEN } from "./support.ts";
 
@@ -101,4 +102,27 @@ Deno.test("the CLI explains a wrong token, URL or observer option without printi
   await fails(list(), /redirects are not followed/);
   await other.shutdown();
   await fails(list(), /request to http:\/\/127.0.0.1:\d+\/observer\/ failed: .*refused/i);
+});
+
+Deno.test("`cinema cancel --wait` reports a failing undo, and says if the workflow is terminated meanwhile", async () => {
+  await using shop = await openShop();
+  const charged = Promise.withResolvers<void>();
+  const Payments = workflow("payment", async (_: void, { step, sleep }) => {
+    await step("charge", () => 900, { undo: () => Promise.reject(new Error("503")) });
+    charged.resolve();
+    await sleep(1e9);
+  });
+  shop.entities.host(Payments);
+  const payment = shop.entities.at(Payments, "1");
+  await payment.start();
+  await charged.promise;
+  const failing = Promise.withResolvers<void>();
+  const waiting = shop.cinema("cancel payment 1 --wait", {
+    onError: (text) => text.includes("503") && failing.resolve(),
+  });
+  await failing.promise;
+  await payment.terminate();
+  const { code, err } = await waiting;
+  assertMatch(err, /"charge" or its undo has failed.*was terminated, so no further step was undone/s);
+  assertEquals(code, 0);
 });
