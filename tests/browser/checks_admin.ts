@@ -3,7 +3,8 @@
  * @module
  */
 
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
 import { gateway } from "@cinema/cinema/web";
 import type { Page } from "playwright-core";
@@ -133,7 +134,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
       const page = await enter(world, "workflow?kind=payment&key=a");
       const dialog = page.getByRole("dialog");
       await page.getByRole("button", { name: "Rerun" }).click();
-      await dialog.getByText("COMPLETED STEPS ARE REPEATED").waitFor();
+      await dialog.locator(".warn", { hasText: "Completed steps are repeated" }).waitFor();
       assertEquals(await contrastProblems(page), []);
       await dialog.getByRole("button", { name: "Rerun" }).click();
       await page.getByText("Done: rerun payment/a").waitFor();
@@ -151,6 +152,64 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await dialog.getByText('its fork "b-fork" has taken over').waitFor();
       for (const key of ["a", "b-fork", "c", "d"]) await entities.at(Payments, key).result();
       assertEquals(charged.sort().join(""), "aabccdd");
+    },
+  },
+  {
+    name: '"Fork instead" suggests only a failed last step and needs a step, but "Fork" can start over',
+    observer: { token: TOKEN, admin: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      const effects: string[] = [];
+      let isUp = false;
+      const Parcels = workflow("parcel", (_: void, { step }) => step("send", () => assert(isUp), { tries: 1 }));
+      const Orders = workflow("order", async (how: string, { key, step, call, start, tag }) => {
+        tag({ how });
+        await step("charge", () => effects.push(`charge ${key}`));
+        if (how === "refused") throw new Rejection("Out of stock");
+        if (how === "child") await call(Parcels, key, undefined);
+        try {
+          await step("ship", () => isUp ? effects.push(`ship ${key}`) : Promise.reject(new Error("503")), { tries: 1 });
+        } catch (error) {
+          if (how === "refunded") await step("refund", () => effects.push(`refund ${key}`));
+          if (how === "reported") await start(Reports, key, undefined);
+          throw error;
+        }
+      });
+      entities.host(Parcels);
+      entities.host(Orders);
+      const { page } = world;
+      const dialog = page.getByRole("dialog");
+      const from = dialog.getByLabel("From the step");
+      const forkInstead = async (view: string) => {
+        await enter(world, view);
+        await page.getByRole("button", { name: /^Rerun/ }).click();
+        await dialog.getByRole("button", { name: "Fork instead" }).click();
+        return { step: await from.inputValue(), isBlocked: await dialog.locator("form:invalid").count() === 1 };
+      };
+      for (const [key, step] of Object.entries({ plain: "ship", refused: "", child: "", refunded: "", reported: "" })) {
+        await entities.at(Orders, key).start(key);
+        await assertRejects(() => entities.at(Orders, key).result(), Rejection);
+        assertEquals(await forkInstead(`workflow?kind=order&key=${key}`), { step, isBlocked: step === "" }, key);
+      }
+      isUp = true;
+      effects.length = 0;
+
+      assertEquals(await forkInstead("workflows?kind=order&status=undone&tag=how=plain"), {
+        step: "",
+        isBlocked: true,
+      });
+      await dialog.getByRole("button", { name: "Fork 1 workflow" }).click();
+      await from.fill("ship");
+      await dialog.getByRole("button", { name: "Fork 1 workflow" }).click();
+      await dialog.getByText("Finished: 1 changed").waitFor();
+      await entities.at(Orders, "plain-fork").result();
+
+      await enter(world, "workflow?kind=order&key=refunded");
+      await page.getByRole("button", { name: "Fork", exact: true }).click();
+      await dialog.getByRole("button", { name: "Fork", exact: true }).click();
+      await page.getByText("Done: fork order/refunded").waitFor();
+      await entities.at(Orders, "refunded-fork").result();
+      assertEquals(effects, ["ship plain-fork", "charge refunded-fork", "ship refunded-fork"]);
     },
   },
   {

@@ -67,8 +67,10 @@ export function backfillButton(kind, schedule) {
     confirmRepair({
       verb: "Backfill",
       subject: `the schedule ${schedule}`,
-      effect: "Starts a run for each scheduled time in this range that has not run yet, up to 1,000. Both ends are " +
-        "included. Dates are in UTC unless they have an offset, such as +01:00.",
+      effect: "Starts a run for each scheduled time in this range that has no stored workflow, up to 1,000. Both " +
+        "ends are included. Dates are in UTC unless they have an offset, such as +01:00.",
+      warning:
+        "Runs that were deleted, by hand or by the option keep, are repeated. Choose only times that were missed.",
       body: { action: "backfill", kind, schedule },
       fields: [
         field("From", { name: "from", placeholder, required: "" }),
@@ -99,19 +101,20 @@ export function deleteScheduleButton(kind, schedule) {
 const QUEUE_CHANGES = {
   pause: {
     verb: "Pause",
-    effect: "No further workflows begin, even after a restart. Running ones continue, and new ones wait. " +
-      "Under a concurrency, retries wait too.",
+    effect: "No further workflows begin, even after a restart. Running ones continue, and new ones wait.",
   },
   resume: { verb: "Resume", effect: "The waiting workflows begin, as fast as the limits of the queue allow." },
 };
 
 /**
  * @param {keyof typeof QUEUE_CHANGES} change
- * @param {string} kind
+ * @param {{ kind: string, concurrency?: number | undefined }} queue
  */
-export function queueButton(change, kind) {
+export function queueButton(change, { kind, concurrency }) {
+  const warning = "This queue has a concurrency, so retries, undos and the steps after a wait are paused too.";
   const repair = {
     ...QUEUE_CHANGES[change],
+    ...change === "pause" && concurrency !== undefined && { warning },
     subject: `the queue of ${kind}`,
     body: { action: `${change}-queue`, kind },
   };

@@ -50,10 +50,13 @@ function queueCard(queue, known) {
   const slots = concurrency ?? limit;
   const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
   // An operator's pause outlasts one that ends by itself.
-  const pause = (!isPaused || pausedUntil !== undefined) && queueButton("pause", kind);
+  const pause = (!isPaused || pausedUntil !== undefined) && queueButton("pause", queue);
   return card(
     kind,
-    [isPaused && badge("paused"), known.admin && box("div", "actions", pause, isPaused && queueButton("resume", kind))],
+    [
+      isPaused && badge("paused"),
+      known.admin && box("div", "actions", pause, isPaused && queueButton("resume", queue)),
+    ],
     facts({
       "Pause ends": pausedUntil !== undefined && when(pausedUntil, known.at),
       "Running": slots === null ? count(running) : `${count(running)} of ${count(slots)}`,

@@ -18,6 +18,7 @@ import { problemOf, readRoute, sendRepair } from "./requests.js";
  * @property {string} [confirm] What it says for one, where the verb alone could mean "go back".
  * @property {string} subject What is changed, as in "order/17".
  * @property {string} effect What will happen.
+ * @property {string} [warning] Its main danger, which gets a line of its own.
  * @property {Record<string, unknown>} body The request, apart from the fields.
  * @property {Part[]} [fields] Inputs that are named like the fields of the request.
  * @property {(typed: Record<string, string>) => Record<string, unknown>} [request] Turns the inputs that are not empty
@@ -57,9 +58,9 @@ class RepairDialog {
   /** @param {Repair} repair */
   constructor(repair) {
     this.#repair = repair;
-    const { verb, subject, effect, fields = [], isFinal } = repair;
+    const { verb, subject, effect, warning, fields = [], isFinal } = repair;
     this.#confirm = box("button", isFinal ? "danger" : "primary", repair.confirm ?? verb);
-    this.#fields.append(...present(fields));
+    this.#fields.append(...present([warning !== undefined && box("p", "reason warn", warning), ...fields]));
     const title = html("h2", { id: "repair-title" }, `${verb} `, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
     this.#form.append(

@@ -11,7 +11,7 @@ import { sendButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, dateAndTime, dayAndTime, duration, plural, span, timeOrDay } from "./format.js";
 import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
-import { workflowButton } from "./repairs.js";
+import { skipButton, workflowButton } from "./repairs.js";
 import { TimeAxis } from "./time_axis.js";
 import { valueLine, valueTree } from "./value_view.js";
 
@@ -147,9 +147,9 @@ function drawEntry(entry, workflow, known) {
     /^(pending|failing|held|undoing)$/.test(entry.status);
   const isFirstOfMany = entries.some((other) => other.name === `${name}#2`);
   const buttons = [
-    isSkippable && workflowButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, { step: name }),
+    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, workflow, entry),
     isSkippable && entry.status === "held" && entry.hasUndo !== false &&
-    workflowButton("skipUndo", { kind, key }, { step: name }),
+    skipButton("skipUndo", { kind, key }, workflow, entry),
     hasEnded(status) && entry.kind === "step" &&
     workflowButton("fork", { kind, key }, { step: isFirstOfMany ? `${name}#1` : name, label: "Fork from here" }),
   ];
