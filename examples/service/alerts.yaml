@@ -50,7 +50,7 @@ groups:
         for: 5m
         annotations:
           summary: The handler of a timer or a tell of {{ $labels.kind }} keeps throwing.
-          description: Open the observer's troubles, and fix the handler or drop the message.
+          description: Open the observer's troubles, and fix the handler. A dropped message is lost for good.
       - alert: ProjectionBehind
         expr: max by (job, projection) (max_over_time(cinema_projection_lag_seconds[3m])) > 600
         for: 5m
@@ -62,12 +62,14 @@ groups:
         for: 10m
         annotations:
           summary: Work waits for {{ $labels.kind }}, which no process hosts.
-          description: Start a worker that hosts the kind.
+          description: Start a worker that hosts the kind. If its name is mistyped, correct the sender.
       - alert: JobsFailed
         expr: sum by (job, kind) (increase(cinema_ended_workflows_total{cause=~"failed|timeout"}[15m])) > 0
         annotations:
           summary: Workflows of {{ $labels.kind }} have failed or timed out for good.
-          description: List the undone workflows of the kind in the observer, and rerun them once the cause is fixed.
+          description: >-
+            Read their errors in the observer; refusals count too. A rerun repeats every step, so rerun only work that
+            is still wanted, and that no client has repeated under another id.
       - alert: StepsAborted
         expr: increase(cinema_aborted_steps_total[15m]) > 0
         annotations:
@@ -89,18 +91,22 @@ groups:
         for: 15m
         annotations:
           summary: Over 1,000 workflows of {{ $labels.kind }} wait to run a step.
-          description: Check the services that its steps call. If they are well, raise maxSteps or add workers.
+          description: >-
+            Check the services that its steps call, and that its queue is not paused or full. If all is well, raise
+            maxSteps or add workers.
       - alert: QueueBehind
         expr: cinema_queue_oldest_age_seconds > 900
         annotations:
           summary: The oldest job of {{ $labels.kind }} has waited over 15 minutes in its queue.
-          description: Check that the queue is not paused, and then raise its concurrency or its rate.
+          description: Check that the queue is not paused, and that no stuck jobs fill it. Then raise its limits.
       - alert: WorkflowsHeld
         expr: sum by (job, kind) (cinema_held_workflows) > 0
         for: 5m
         annotations:
           summary: Workflows of {{ $labels.kind }} are held, often by a bad deployment.
-          description: Read the reason in the observer's troubles, and roll back or fix the code.
+          description: >-
+            Read the reason in the observer, and roll back or fix the code. If an undo was rejected, pause the
+            workflow, do the undo by hand, skip it, and resume.
       - alert: EventLoopBusy
         expr: cinema_event_loop_lag_max_seconds > 0.1
         for: 5m
@@ -111,13 +117,13 @@ groups:
         expr: cinema_event_loop_lag_max_seconds > 5
         annotations:
           summary: The event loop stood still for over 5 s. At 10 s, a replica loses its shards.
-          description: Find the step in event-loop-blocked in the log, and move it into a thread.
+          description: If event-loop-blocked in the log names a step that computes, move that into a thread.
       - alert: ShardStuck
         expr: cinema_durable_stuck_shards > 0
         for: 1h
         annotations:
           summary: A shard has been unable to move for an hour.
-          description: Find its steps in shard-stuck in the log, and give them a timeout.
+          description: Find its steps in shard-stuck in the log. If they hang, set a timeout that no healthy run reaches.
       - alert: ReplicaMissing
         expr: cinema_cluster_members{status="up"} < 2
         for: 1m

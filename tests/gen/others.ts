@@ -6,6 +6,7 @@ await import("../examples/quota_test.ts");
 await import("../examples/remedies/entities_test.ts");
 await import("../examples/remedies/exceptions_test.ts");
 await import("../examples/remedies/load_test.ts");
+await import("../examples/remedies/repairs_test.ts");
 await import("../examples/remedies/transfers_test.ts");
 await import("../examples/service_money_test.ts");
 await import("../examples/service_test.ts");
