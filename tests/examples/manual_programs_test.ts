@@ -1,6 +1,8 @@
 // The programs of the manual keep their promises when they are used as applications.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { snippetsOf } from "../../.tools/gate/snippets.ts";
+import { readText } from "../../.tools/lint/source_tree.ts";
 import * as cluster from "../../cluster/mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { ask, Rejection } from "../../mod.ts";
@@ -32,6 +34,16 @@ recipeTest("the shelf keeps items in order while no taker waits", async ({ run, 
   for (const item of ["book", "lamp"]) await shelf.put({ item });
   const [taken] = await Promise.all([Promise.all([shelf.take(), shelf.take()]), clock.advance(MINUTE)]);
   assertEquals(taken, ["book", "lamp"]);
+});
+
+recipeTest("the lock of LateReply's example becomes free only if no caller waits", async ({ run, clock }) => {
+  const path = "src/late_reply.ts";
+  const { code } = snippetsOf({ path, text: await readText(path) })[0]!;
+  const lock = await run(code, "ask(lock)", { assertEquals });
+  const tryAcquire = async () => (await Promise.allSettled([lock.acquire(), clock.advance(MINUTE)]))[0].status;
+  assertEquals(await tryAcquire(), "rejected"); // The example has handed the lock to its second caller.
+  await lock.release();
+  assertEquals([await tryAcquire(), await tryAcquire()], ["fulfilled", "rejected"]);
 });
 
 recipeTest("the migrations convert the euros of a state and a timer to whole cents", async ({ run, system, clock }) => {
