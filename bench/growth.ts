@@ -9,6 +9,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { expectHandled, isSmoke, times } from "./compare.ts";
 import { Counter } from "./counter.ts";
 import { Floor } from "./floor.ts";
+import { medianPair, type Pair, ratioOf } from "./median_pair.ts";
 
 const RUNS = isSmoke ? 1 : 5;
 /** From so many messages on a run is long enough to do with fewer of them. */
@@ -106,14 +107,11 @@ async function table(title: string, rows: readonly Row[]): Promise<void> {
   console.log(`\n${title}, ns a message\n\n|                  | floor | Cinema | ratio |`);
   console.log("| ---------------- | ----- | ------ | ----- |");
   for (const { row: { name }, floors, cinemas } of results) {
-    const ratio = median(cinemas.map((ns, i) => ns / floors[i]!)).toFixed(2);
-    const [floor, cinema] = [floors, cinemas].map((values) => median(values).toFixed(0));
+    const pair = medianPair(cinemas.map((ns, i): Pair => [floors[i]!, ns]));
+    const ratio = ratioOf(pair).toFixed(2);
+    const [floor, cinema] = pair.map((ns) => ns.toFixed(0));
     console.log(`| ${name.padEnd(16)} | ${floor!.padStart(5)} | ${cinema!.padStart(6)} | ${ratio.padStart(5)} |`);
   }
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
 // Or the first figures would be those of code that is not compiled yet.
