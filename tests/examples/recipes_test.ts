@@ -79,7 +79,8 @@ recipeTest("a cancelled review sends its mail, and then unlocks", async ({ run, 
   await clock.advance(1_000);
   await review.cancel("Withdrawn");
   await assertRejects(() => review.result(), Rejection, "Withdrawn");
-  assertEquals(log, ["locked by 17", "The review is over", "unlocked by 17"]);
+  const id = (await review.history()).entries[0].result;
+  assertEquals(log, [`locked by ${id}`, "The review is over", `unlocked by ${id}`]);
 });
 
 recipeTest("the manual's encrypted payout returns a receipt under the current key", async ({ run }) => {

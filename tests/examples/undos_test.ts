@@ -3,6 +3,7 @@
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals, assertRejects } from "@std/assert";
 import { ask, Rejection } from "../../mod.ts";
+import { workflow } from "../../src/durable/mod.ts";
 import { needs } from "../support/permissions.ts";
 import { blockOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
 
@@ -83,19 +84,20 @@ recipeTest("a parcel's label is deleted although its step has no result", async 
   assertEquals(labels.size, 0);
 });
 
-recipeTest("a charge whose replies are all lost is refunded by its order", async ({ run, clock }) => {
+recipeTest("a charge whose replies are all lost is refunded by its id", async ({ run, clock }) => {
   const calls = new Set<string>();
   const code = `${await blockOf("workflows/workflows", "const Payments")} entities.host(Payments);`;
   const payment = await run(code, 'entities.at(Payments, "17")', {
-    charge(order: string) {
-      calls.add(`charge ${order}`);
+    charge(id: string) {
+      calls.add(`charge ${id}`);
       throw new Error("Gateway timeout");
     },
-    refund: (order: string) => calls.add(`refund ${order}`),
+    refund: (id: string) => calls.add(`refund ${id}`),
   });
   await payment.start(900);
   await clock.advance(MINUTE);
-  assertEquals([...calls], ["charge 17", "refund 17"]);
+  const id = (await payment.history()).entries[0].result;
+  assertEquals([...calls], [`charge ${id}`, `refund ${id}`]);
 });
 
 recipeTest("the undo of a skipped transaction books nothing", async ({ run, clock }) => {
@@ -108,3 +110,38 @@ recipeTest("the undo of a skipped transaction books nothing", async ({ run, cloc
   await assertRejects(() => payment.result(), Rejection, "Out of stock");
   assertEquals(ledger, []);
 });
+
+const FORKS = [
+  { page: "workflows", kind: "Payments", input: 900, effects: "taken" },
+  { page: "races_and_clean_up", kind: "Bookings", input: ["A1"], effects: "reserved" },
+  { page: "races_and_clean_up", kind: "Reviews", input: undefined, effects: "taken" },
+  { page: "child_workflows", kind: "Orders", input: ["pen"], effects: "labels", setup: "entities.host(Parcels);" },
+];
+
+for (const { page, kind, input, effects, setup = "" } of FORKS) {
+  recipeTest(`${page}.md: a fork of ${kind} undoes the steps that it has copied`, async ({ run, entities, clock }) => {
+    const taken = new Set<string>();
+    const take = (id: string) => void taken.add(id);
+    const free = (id: string) => taken.delete(id);
+    const scope = { taken, charge: take, refund: free, lock: take, unlock: free, mail() {} };
+    const block = await blockOf(`workflows/${page}`, `const ${kind}`, "await using");
+    const [{ code }, left] = await run(block + setup, `[${kind}, ${effects}]`, scope);
+    // A later step gives the fork a place to start from.
+    const Longer = workflow("longer", async (_: void, ctx) => {
+      await Promise.all([code(input, ctx), ctx.sleep(10).then(() => ctx.step("later", () => {})), ctx.sleep(MINUTE)]);
+    });
+    entities.host(Longer);
+    const original = entities.at(Longer, "17");
+    await original.start();
+    await clock.advance(20);
+    await original.terminate();
+    await original.fork("17b", { from: "later" });
+    await clock.advance(20);
+    assertEquals(left.size, 1);
+
+    const fork = entities.at(Longer, "17b");
+    await fork.cancel();
+    await clock.advance(MINUTE);
+    assertEquals({ status: (await fork.status()).kind, left: left.size }, { status: "undone", left: 0 });
+  });
+}
