@@ -94,6 +94,9 @@ for (const { step, ms, bob } of [{ step: "withdraw", ms: 1_500, bob: 0 }, { step
         await reverse(entities, "ada", "withdraw");
         assertEquals(await outcomeOfRent(entities), { status: "terminated", ada: 1_000, bob: 0 });
       }
+      await entities.at(Transfers, "rent").rerun();
+      await releases.advance(MINUTE);
+      assertEquals(await outcomeOfRent(entities), { status: "done", ada: 700, bob: 300 });
     });
   });
 }
