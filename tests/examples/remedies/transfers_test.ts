@@ -1,7 +1,7 @@
 // Repairs and upgrades of the two examples that move money, as their READMEs describe them, in virtual time.
 
 import { ActorSystem, ask, Rejection } from "@cinema/cinema";
-import { Entities, type StepContext, workflow } from "@cinema/cinema/durable";
+import { DurableMethodActor, Entities, entity, type StepContext, workflow } from "@cinema/cinema/durable";
 import { ManualClock } from "@cinema/cinema/testing";
 import { assertEquals, assertRejects } from "@std/assert";
 import { api } from "../../../examples/service/api.ts";
@@ -129,6 +129,28 @@ for (const [repair, outcome] of Object.entries(OLD_ENDINGS)) {
     });
   });
 }
+
+test("service/: a new transfer waits until its wallets are upgraded", async () => {
+  class OldWallet extends DurableMethodActor<{ isOpen: boolean; cents: number }> {
+    balance(): number {
+      return this.state.cents;
+    }
+  }
+  const releases = new Releases();
+  await releases.deploy(openWallets);
+  await releases.deploy(async (entities) => {
+    entities.host(entity<OldWallet>("wallet"), () => new OldWallet({ isOpen: false, cents: 0 }));
+    hostWallets(entities, "worker");
+    await entities.at(Transfers, "rent").start(RENT);
+    await releases.advance(MINUTE);
+    assertEquals(await outcomeOfRent(entities), { status: "running", ada: 1_000, bob: 0 });
+  });
+  await releases.deploy(async (entities) => {
+    hostWallets(entities);
+    await releases.advance(2 * MINUTE);
+    assertEquals(await outcomeOfRent(entities), { status: "done", ada: 700, bob: 300 });
+  });
+});
 
 test("tenants/: a payment from before the entries moves its money once", async () => {
   const releases = new Releases();
