@@ -7,44 +7,50 @@
  * @module
  */
 
-import { type Cell, Deadline, type Deadlines, STUCK_AFTER_MS, STUCK_CHECK_MS, warnOnce } from "../../src/spi.ts";
+import {
+  type Cell,
+  type Clock,
+  type ClockTimer,
+  scheduleInBackground,
+  STUCK_AFTER_MS,
+  STUCK_CHECK_MS,
+  warnOnce,
+} from "../../src/spi.ts";
 import { PendingTell } from "./pending.ts";
 import type { RemoteTarget } from "./target.ts";
 
-/**
- * Follows a remote actor while tells of local actors wait for it. The check ends when no message waits, or when it has
- * warned. A later tell starts a new one.
- */
-export class StallCheck extends Deadline {
+/** Follows a remote actor for which a local actor's tell waits, until no message waits or the check has warned. */
+export class StallCheck {
   readonly #target: RemoteTarget;
-  readonly #deadlines: Deadlines;
+  readonly #clock: Clock;
+  #timer: ClockTimer | undefined;
   #accepted = -1;
   #quietMs = 0;
-  #isDone = false;
 
   /** Creates the check, and schedules it. */
-  constructor(target: RemoteTarget, deadlines: Deadlines) {
-    super(STUCK_CHECK_MS);
+  constructor(target: RemoteTarget, clock: Clock) {
     this.#target = target;
-    this.#deadlines = deadlines;
-    deadlines.add(this);
+    this.#clock = clock;
+    this.#schedule();
   }
 
-  /** Stays true once it was true, because the queue of deadlines may have dropped the check then. */
-  override get isDone(): boolean {
-    this.#isDone ||= this.#target.waiting === 0;
-    return this.#isDone;
+  /** Ends the check. */
+  cancel(): void {
+    this.#timer?.cancel();
   }
 
-  override expire(): void {
+  #schedule(): void {
+    this.#timer = scheduleInBackground(this.#clock, STUCK_CHECK_MS, () => this.#check());
+  }
+
+  #check(): void {
     const { id, awaitedWindow: window, outbox: { peer } } = this.#target;
     // While a window shrinks, a tell waits for hundreds of others. So the length of its wait says nothing.
     this.#quietMs = window?.accepted === this.#accepted ? this.#quietMs + STUCK_CHECK_MS : 0;
     this.#accepted = window?.accepted ?? -1;
-    if (this.#quietMs < STUCK_AFTER_MS || peer === undefined) return this.#deadlines.add(this);
+    if (this.#quietMs < STUCK_AFTER_MS || peer === undefined) return this.#schedule();
     const sender = waitingActorsOf(this.#target).find((cell) => holdsBack(cell, peer.node, window!.serial));
-    if (sender === undefined) return this.#deadlines.add(this);
-    this.#isDone = true;
+    if (sender === undefined) return this.#schedule();
     const text = `${sender.id} waits for room at ${id}, which has accepted nothing for ${STUCK_AFTER_MS / 1_000} s, ` +
       "while its own full mailbox holds back tells from that node. If the two actors await tells to each other, they " +
       "are deadlocked: send the results to a second actor.";

@@ -4,11 +4,11 @@
  * @module
  */
 
-import { backgroundClock, type Clock, type ClockTimer } from "../../clock.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
 import { BLOCKED_AFTER_MS, STUCK_AFTER_MS, STUCK_CHECK_MS } from "../../limits.ts";
 import { warnOnce } from "../../log.ts";
 import type { Cell } from "../life/cell.ts";
-import { virtualTimes } from "../waiting/virtual_time.ts";
+import { scheduleInBackground } from "../waiting/background_timer.ts";
 import type { Waiter } from "./waiter.ts";
 import { cycleOf, describeCycle, isReleasable, type Wait, waitsOf } from "./waits.ts";
 
@@ -31,7 +31,7 @@ export class StuckTells {
   #timer: ClockTimer | undefined;
 
   constructor(clock: Clock) {
-    this.#clock = clock.tickMs === 0 ? clock : backgroundClock;
+    this.#clock = clock;
   }
 
   /** Follows a tell from its `blocked` event until it ends or is stuck. */
@@ -49,9 +49,7 @@ export class StuckTells {
   }
 
   #schedule(): ClockTimer {
-    const check = (): void => this.#check();
-    return virtualTimes.get(this.#clock)?.scheduleOptional(STUCK_CHECK_MS, check, () => Promise.resolve(false)) ??
-      this.#clock.schedule(STUCK_CHECK_MS, check);
+    return scheduleInBackground(this.#clock, STUCK_CHECK_MS, () => this.#check());
   }
 
   #check(): void {

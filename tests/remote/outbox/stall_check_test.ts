@@ -2,11 +2,12 @@
 
 import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { MethodActor, tell } from "../../../mod.ts";
+import { type ActorSystem, ask, MethodActor, tell } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
-import { protocol } from "../../../remote/mod.ts";
+import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
+import { VirtualSystem } from "../../support/virtual.ts";
 import { type Host, startNode } from "../stage.ts";
 
 const JOBS = 3_000;
@@ -147,4 +148,39 @@ test("a deadlock that forms after a slow first job is logged", async () => {
   await tell(owner).run({ work: () => send(a, "sleeper", JOBS) });
   await sim.advance(90_000);
   assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+});
+
+/** Lets an actor's tells wait for a blocked remote actor, on a connection without heartbeats, while `run` runs. */
+async function whileBlocked(system: ActorSystem, run: () => Promise<void>) {
+  const options = { transport: new MemoryNetwork(), clock: system.clock, silenceTimeout: 0 };
+  const gate = Promise.withResolvers<void>();
+  await using server = await RemoteServer.bind("server:1", options);
+  server.register("gated", system.spawn(() => new Station(() => gate.promise), { capacity: 1 }), Taking);
+  await using client = await RemoteClient.connect("server:1", options);
+  const gated = tell(client.remoteAddr("gated", Taking));
+  const work = () => Promise.all(Array.from({ length: 500 }, () => gated.take({})));
+  const sent = ask(system.spawn(() => new Station(() => {}))).run({ work }, { timeout: Infinity });
+  await run().finally(gate.resolve);
+  await sent;
+}
+
+test("runUntilIdle does not wait for the check of a remote tell", async () => {
+  await using system = new VirtualSystem();
+  await whileBlocked(system, () => system.clock.runUntilIdle({ maxMs: 60_000 }));
+  assertLess(system.clock.now(), 30_000);
+});
+
+test("the check of a remote tell ends when no message waits", async () => {
+  await using system = new VirtualSystem();
+  const { clock } = system;
+  await whileBlocked(system, () => clock.settle());
+  await clock.advance(60_000);
+  const schedule = clock.schedule.bind(clock);
+  let timers = 0;
+  clock.schedule = (ms, callback) => {
+    timers++;
+    return schedule(ms, callback);
+  };
+  await clock.advance(60_000);
+  assertEquals(timers, 0);
 });

@@ -68,7 +68,8 @@ test("the deadlock of a boss with many workers is logged once", async () => {
   const options = { capacity: 1, maxWaiting: 20 };
   const boss = await stage.spawn("manager", {}, options);
   const workers = await Promise.all([..."abcde"].map((name) => stage.spawn(`crawler-${name}`, {}, options)));
-  boss.doSend(act(() => Promise.all(workers.map((worker) => tellMany(worker, 100, act(() => tellMany(boss, 50)))))));
+  const job = (n: number): Do => act((ctx) => ctx.sleep(100 * n).then(() => tellMany(boss, 50)));
+  boss.doSend(act(() => Promise.allSettled(workers.map((worker, n) => worker.send(job(n), { timeout: Infinity })))));
   await stage.clock.advance(120_000);
   assertEquals(log.records.length, 1);
 });
