@@ -2,7 +2,7 @@
 
 import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { type ActorSystem, ask, MethodActor, tell } from "../../../mod.ts";
+import { MethodActor, tell } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
@@ -151,17 +151,18 @@ test("a deadlock that forms after a slow first job is logged", async () => {
 });
 
 /** Lets an actor's tells wait for a blocked remote actor, on a connection without heartbeats, while `run` runs. */
-async function whileBlocked(system: ActorSystem, run: () => Promise<void>) {
+async function whileBlocked(system: VirtualSystem, run: () => Promise<void>) {
   const options = { transport: new MemoryNetwork(), clock: system.clock, silenceTimeout: 0 };
   const gate = Promise.withResolvers<void>();
-  await using server = await RemoteServer.bind("server:1", options);
+  const server = await RemoteServer.bind("server:1", options);
   server.register("gated", system.spawn(() => new Station(() => gate.promise), { capacity: 1 }), Taking);
-  await using client = await RemoteClient.connect("server:1", options);
+  const client = await RemoteClient.connect("server:1", options);
   const gated = tell(client.remoteAddr("gated", Taking));
   const work = () => Promise.all(Array.from({ length: 500 }, () => gated.take({})));
-  const sent = ask(system.spawn(() => new Station(() => {}))).run({ work }, { timeout: Infinity });
+  await tell(system.spawn(() => new Station(() => {}))).run({ work });
   await run().finally(gate.resolve);
-  await sent;
+  await system.clock.advance(1_000);
+  await Promise.all([client.close(), server.shutdown(), system.clock.advance(10_000)]);
 }
 
 test("runUntilIdle does not wait for the check of a remote tell", async () => {
