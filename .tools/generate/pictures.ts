@@ -28,7 +28,7 @@ const PICTURES = [
   {
     name: "workflow",
     hash: "#/workflow?kind=order&key=104711",
-    height: 640,
+    height: 688,
     sign: "body:has(#navigation:not([hidden])) .entry",
     label: "A stuck order: the error of its failing step, a timeline, and its input",
   },
