@@ -185,3 +185,14 @@ test("the check of a remote tell ends when no message waits", async () => {
   await clock.advance(60_000);
   assertEquals(timers, 0);
 });
+
+test("a deadlock is logged if a burst of tells was partly sent", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const planner = register(a, "planner", () => {});
+  register(b, "builder", () => send(b, "planner"));
+  await sim.advance(2_000);
+  await tell(planner).run({ work: () => Promise.all(Array.from({ length: JOBS }, () => send(a, "builder"))) });
+  await sim.advance(45_000);
+  assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+});
