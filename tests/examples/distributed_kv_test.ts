@@ -92,14 +92,16 @@ posixTest("distributed_kv/main.ts: the third node takes over when the first two 
   await third.until("tea = green");
 });
 
-Deno.test("distributed_kv/main.ts: nodes that all have the same seeds have a store", async () => {
-  const ports = [`${freePort()}`, `${freePort()}`] as const;
-  const seeds = ports.map((port) => `127.0.0.1:${port}`);
-  await using first = new Program("--allow-net", MAIN, "node-1", ...seeds, "--port", ports[0]);
-  await using _second = new Program("--allow-net", MAIN, "node-2", ...seeds, "--port", ports[1]);
-  await first.type("set tea green\nleave");
-  await first.until("tea = green");
-});
+for (const host of ["127.0.0.1", "localhost"]) {
+  Deno.test(`distributed_kv/main.ts: nodes that all have the same seeds on ${host} have a store`, async () => {
+    const ports = [`${freePort()}`, `${freePort()}`] as const;
+    const seeds = ports.map((port) => `${host}:${port}`);
+    await using first = new Program("--allow-net", MAIN, "node-1", ...seeds, "--port", ports[0]);
+    await using _second = new Program("--allow-net", MAIN, "node-2", ...seeds, "--port", ports[1]);
+    await first.type("set tea green\nleave");
+    await first.until("tea = green");
+  });
+}
 
 Deno.test("distributed_kv/main.ts: a node whose seed is another name of itself has a store", async () => {
   const port = `${freePort()}`;
