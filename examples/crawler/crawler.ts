@@ -59,6 +59,8 @@ export class Crawler extends MethodActor {
   readonly #known = new Set<string>();
   readonly #frontier: URL[] = [];
   readonly #visits = new Map<ActorRef<never>, URL>();
+  /** The origins of the first page and of its target, because a whole site may redirect, for example to HTTPS. */
+  #origins: readonly string[] | undefined;
   #throttle!: AddrOf<Throttle>;
 
   constructor(options: CrawlOptions, report: Report) {
@@ -74,11 +76,13 @@ export class Crawler extends MethodActor {
     this.#visitMore(ctx);
   }
 
-  visited({ url, status, links, retries }: Visited): void {
+  visited({ url, target, status, links, retries }: Visited): void {
+    this.#origins ??= [url.origin, target.origin];
     this.#report.retries += retries;
     if (status === 200) this.#report.pages.push(url.pathname);
     else this.#report.broken.set(url.pathname, `answered ${status}`);
     for (const link of links) {
+      if (!this.#origins.includes(link.origin)) continue;
       const from = this.#report.linkedFrom.get(link.pathname);
       if (from === undefined) this.#report.linkedFrom.set(link.pathname, [url.pathname]);
       else from.push(url.pathname);

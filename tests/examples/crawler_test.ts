@@ -6,8 +6,10 @@ import { needs } from "../support/permissions.ts";
 
 needs("net");
 
+const options = { hostname: "127.0.0.1", port: 0, onListen: () => {} };
+const limits = { disallowed: [], requestsPerSecond: 500, concurrency: 4, timeoutMs: HANG_MS, retries: 1, pagesMax: 50 };
+
 Deno.test("crawler/: links follow a redirect, stay on the first origin, and are skipped if malformed", async () => {
-  const options = { hostname: "127.0.0.1", port: 0, onListen: () => {} };
   await using other = Deno.serve(options, () => new Response('<a href="/foreign">'));
   const redirects: Record<string, string> = { "/docs": "/docs/", "/away": `http://127.0.0.1:${other.addr.port}/` };
   const links: Record<string, string[]> = {
@@ -23,13 +25,18 @@ Deno.test("crawler/: links follow a redirect, stay on the first origin, and are 
   await using system = new ActorSystem();
   const { pages, broken } = await crawl(system, {
     start: `http://127.0.0.1:${site.addr.port}/`,
-    disallowed: [],
-    requestsPerSecond: 500,
-    concurrency: 4,
-    timeoutMs: HANG_MS,
-    retries: 1,
-    pagesMax: 50,
+    ...limits,
   });
   assertEquals(pages.sort(), ["/", "/away", "/docs", "/docs/intro"]);
   assertEquals(broken, new Map());
+});
+
+Deno.test("crawler/: a site that redirects to another origin, as to HTTPS, is crawled whole", async () => {
+  const next: Record<string, string> = { "/": "/a", "/a": "b", "/b": "/" };
+  await using site = Deno.serve(options, ({ url }) => new Response(`<a href="${next[new URL(url).pathname]}">`));
+  const target = `http://127.0.0.1:${site.addr.port}`;
+  await using front = Deno.serve(options, ({ url }) => Response.redirect(target + new URL(url).pathname));
+  await using system = new ActorSystem();
+  const { pages } = await crawl(system, { start: `http://127.0.0.1:${front.addr.port}/`, ...limits });
+  assertEquals(pages.sort(), ["/", "/a", "/b"]);
 });
