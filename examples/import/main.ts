@@ -3,7 +3,7 @@
  * The list is a CSV file in UTF-8 with a line `category,product,cents` for each product.
  *
  * Imports run in order, so a new one stays at 0 % until an interrupted one has ended. To abandon that one, move its
- * file away.
+ * file away. In both cases, `--allow-read` must still cover that file's path.
  *
  * Run it; a sample is created if the file does not exist:
  *
