@@ -53,8 +53,8 @@ export async function waitForEnd(
 function obstacleOf({ status, isFailing, isPaused, step, error }: WorkflowDocument): string | undefined {
   if (status === "held") return `it is held until it is repaired: ${error}`;
   if (isPaused) return "it is paused";
-  const what = `the step ${JSON.stringify(step)}${status === "undoing" ? " or its undo" : ""}`;
-  return isFailing ? `${what} has failed, and is being retried: ${error}` : undefined;
+  const hint = status === "undoing" ? " (this may be an error of its undo)" : "";
+  return isFailing ? `the step ${JSON.stringify(step)} has failed, and is being retried: ${error}${hint}` : undefined;
 }
 
 function isOutage(error: unknown): error is Error {

@@ -123,6 +123,6 @@ Deno.test("`cinema cancel --wait` reports a failing undo, and says if the workfl
   await failing.promise;
   await payment.terminate();
   const { code, err } = await waiting;
-  assertMatch(err, /"charge" or its undo has failed.*was terminated, so no further step was undone/s);
+  assertMatch(err, /"charge" has failed.*503.*its undo.*was terminated, so no further step was undone/s);
   assertEquals(code, 0);
 });
