@@ -91,9 +91,7 @@ groups:
         for: 15m
         annotations:
           summary: Over 1,000 workflows of {{ $labels.kind }} wait to run a step.
-          description: >-
-            Check the services that its steps call, and that its queue is not paused or full. If all is well, raise
-            maxSteps or add workers.
+          description: Check the services that its steps call. If they are well, raise maxSteps or add workers.
       - alert: QueueBehind
         expr: cinema_queue_oldest_age_seconds > 900
         annotations:
