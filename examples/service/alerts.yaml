@@ -104,7 +104,7 @@ groups:
           summary: Workflows of {{ $labels.kind }} are held, often by a bad deployment.
           description: >-
             Read the reason in the observer, and roll back or fix the code. If an undo was rejected, pause the
-            workflow, do the undo by hand, skip it, and resume.
+            workflow, do the undo by hand unless an attempt has got through, skip it, and resume.
       - alert: EventLoopBusy
         expr: cinema_event_loop_lag_max_seconds > 0.1
         for: 5m
