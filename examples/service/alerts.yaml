@@ -62,7 +62,7 @@ groups:
         for: 10m
         annotations:
           summary: Work waits for {{ $labels.kind }}, which no process hosts.
-          description: Start a worker that hosts the kind. If its name is mistyped, correct the sender.
+          description: Start a worker that hosts the kind. Work that was sent to a mistyped name waits for that name.
       - alert: JobsFailed
         expr: sum by (job, kind) (increase(cinema_ended_workflows_total{cause=~"failed|timeout"}[15m])) > 0
         annotations:
