@@ -37,7 +37,7 @@ groups:
         for: 15m
         annotations:
           summary: Some changes have failed to be stored for 15 minutes, even if smaller ones succeed.
-          description: Read the error of entities.not-stored in the log, which names the actor.
+          description: Read the error under "Past errors" in the observer of that process.
       - alert: JobsKeepFailing
         expr: > # the long window bridges a restart, and the short one ends the alert soon after the repair
           max by (job, kind) (max_over_time(cinema_failing_workflow_seconds[20m])) > 900
