@@ -17,7 +17,7 @@ const anyActor = fc.oneof(fc.constant(0), fc.nat(8));
 /** Awaited tells to one actor. A longer loop may hold up a restart, as the known limits say. */
 const anyBurst = fc.record({
   to: anyActor,
-  count: fc.constantFrom(0, 1, 2, RELEASED_MAX),
+  count: fc.constantFrom<number>(0, 1, 2, RELEASED_MAX),
   afterMs: fc.constantFrom(0, 3),
   isParallel: fc.boolean(),
 });
