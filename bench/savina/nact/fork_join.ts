@@ -19,7 +19,8 @@ export async function run({ workers }: Sizes<"fork_join">): Promise<number> {
       if (--left === 0) done(sum + result);
       return sum + result;
     }, "joiner");
-    for (let i = 0; i < workers; i++) dispatch(spawn(system, work), { sender: joiner });
+    // nact names an anonymous actor with 32 random bits, and among so many siblings two such names often collide.
+    for (let i = 0; i < workers; i++) dispatch(spawn(system, work, `worker-${i}`), { sender: joiner });
   });
   stop(system);
   return sum;
