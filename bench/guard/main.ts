@@ -61,6 +61,7 @@ const programs = filesIn(today, "savina/cinema/", ".ts");
 const shared = [
   "compare.ts",
   "cost_bench.ts",
+  "median_pair.ts",
   "permissions.ts",
   "summary.ts",
   "start/program.ts",
