@@ -30,6 +30,11 @@ const DEFAULT_ROUNDS = isQuick ? 3 : 5;
 const ROUNDS = Number(roundsFlag?.split("=")[1] ?? DEFAULT_ROUNDS);
 /** A peer takes part in no further round of a program when its runs add up to this many ms. */
 const PEER_MS_MAX = 1_000;
+/**
+ * How often a process of nact is tried. nact identifies an open query by 32 random bits, and one of two queries with the
+ * same bits times out. With the thousands of queries in `fibonacci`, that ends about one process in four.
+ */
+const NACT_ATTEMPTS = 6;
 const WARMUPS = isSmoke ? 0 : 2;
 
 const known = [...NAMES, ...OWN, ...PEERS, "--quick", "--smoke"];
@@ -94,13 +99,25 @@ async function compare(contenders: readonly string[], names: readonly Name[]): P
 async function measure(contender: string, names: readonly Name[]): Promise<number[]> {
   const sizesOf = (name: Name) => ({ ...SIZES[name], ...(isSmoke ? SMOKE_SIZES[name] : {}) });
   const jobs = names.map((name) => [name, ...Object.values(sizesOf(name))].join());
-  const lines = (await outputOf([...commandOf(contender), `${WARMUPS}`, ...jobs])).split("\n");
+  const lines = (await runContender(contender, jobs)).split("\n");
   return names.map((name, n) => {
     const { ms, result }: { ms: number; result: number } = JSON.parse(lines[n]!);
     const expected = EXPECTED[name](sizesOf(name) as never);
     if (Math.abs(result - expected) <= 1e-9 * Math.abs(expected)) return ms;
     throw new Error(`Cannot trust ${name} of ${contender}: it gave ${result} instead of ${expected}`);
   });
+}
+
+/** Runs the process of a contender, and returns its output. */
+async function runContender(contender: string, jobs: readonly string[]): Promise<string> {
+  for (let attempt = 1;; attempt++) {
+    try {
+      return await outputOf([...commandOf(contender), `${WARMUPS}`, ...jobs]);
+    } catch (error) {
+      if (contender !== "nact" || attempt === NACT_ATTEMPTS) throw error;
+      console.error("The process of nact has failed, perhaps because two of its random ids collided. It runs again.");
+    }
+  }
 }
 
 function commandOf(contender: string): string[] {
