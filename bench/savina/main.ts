@@ -31,8 +31,8 @@ const ROUNDS = Number(roundsFlag?.split("=")[1] ?? DEFAULT_ROUNDS);
 /** A peer takes part in no further round of a program when its runs add up to this many ms. */
 const PEER_MS_MAX = 1_000;
 /**
- * How often a process of nact is tried. nact identifies an open query by 32 random bits, and one of two queries with the
- * same bits times out. With the thousands of queries in `fibonacci`, that ends about one process in four.
+ * How many times a process of nact is tried. nact identifies an open query by 32 random bits, and one of two queries
+ * with the same bits times out. With the thousands of queries in `fibonacci`, that ends about one process in four.
  */
 const NACT_ATTEMPTS = 6;
 const WARMUPS = isSmoke ? 0 : 2;
