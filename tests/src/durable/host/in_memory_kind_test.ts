@@ -1,10 +1,18 @@
 // Ordinary actors by key, in one process.
 
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { Actor, type Context, MailboxClosedError, type Message } from "../../../../mod.ts";
-import { DurableActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import {
+  Actor,
+  type Context,
+  MailboxClosedError,
+  type Message,
+  Rejection,
+  SupervisorStrategy,
+} from "../../../../mod.ts";
+import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
+import { Nodes } from "../sharding/nodes.ts";
 
 interface Add extends Message<string> {
   readonly type: "add";
@@ -93,4 +101,79 @@ Deno.test("an ordinary actor gets the fields of a message that has an idempotenc
   sum.trySend(add(1));
   await sum.doSend(add(2));
   assertEquals(await sum.send(add(4)), "a: 7");
+});
+
+const Senders = entity<Add>("sender");
+const RESUMES = { strategy: SupervisorStrategy.resume };
+
+/** Stores the tells 1 to `n` for a sum. */
+class Sender extends DurableActor<Add, object> {
+  add({ n }: Add, ctx: DurableContext<Add>): string {
+    for (let next = 1; next <= n; next++) ctx.tell(Sums, "a", add(next), { tries: 2 });
+    return "";
+  }
+}
+
+/** Takes 100 ms for a message. It rejects the 2, and fails at the 3. */
+class Listener extends Actor<Add> {
+  readonly #heard: number[];
+  constructor(heard: number[]) {
+    super();
+    this.#heard = heard;
+  }
+  async add({ n }: Add, ctx: Context<Add>): Promise<string> {
+    await ctx.sleep(100);
+    this.#heard.push(n);
+    if (n === 2) throw new Rejection("No");
+    if (n === 3) throw new Error("It breaks");
+    return "";
+  }
+}
+
+Deno.test("in one process, a stored tell reaches an in-memory actor, and is deleted unless it is retried", async () => {
+  await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
+  const store = new AuditedStore();
+  const heard: number[] = [];
+  for (const n of [3, 0]) {
+    await using entities = await Entities.open(system, { store });
+    entities.host(Senders, () => new Sender({}));
+    await entities.at(Senders, "a").send(add(n));
+    entities.hostInMemory(Sums, () => new Listener(heard), RESUMES);
+    await system.clock.advance(60_000);
+  }
+  assertEquals(heard, [1, 2, 3, 3]);
+});
+
+Deno.test("a stored tell that an in-memory actor of another node has handled does not come again", async () => {
+  await using nodes = new Nodes();
+  const heard: number[] = [];
+  await nodes.start("receiver", (entities) => entities.hostInMemory(Sums, () => new Listener(heard), RESUMES));
+  for (const n of [3, 0]) {
+    const sender = await nodes.start(`sender ${n}`, (entities) => entities.host(Senders, () => new Sender({})));
+    await nodes.run(sender.at(Senders, "a").send(add(n)));
+    await nodes.clock.advance(20_000);
+    await nodes.run(sender.close());
+  }
+  assertEquals(heard, [1, 2, 3, 3]);
+});
+
+Deno.test("close() leaves the stored tells in the store that wait in the mailbox of an in-memory actor", async () => {
+  await using system = new VirtualSystem();
+  const store = new AuditedStore();
+  let handled = 0;
+  class Slow extends Actor<Add> {
+    async add(_: Add, ctx: Context<Add>): Promise<string> {
+      await ctx.sleep(1_000);
+      return `${handled++}`;
+    }
+  }
+  for (const [n, ms] of [[20, 1_500], [0, 60_000]] as const) {
+    const entities = await Entities.open(system, { store });
+    entities.host(Senders, () => new Sender({}));
+    entities.hostInMemory(Sums, () => new Slow());
+    await entities.at(Senders, "a").send(add(n));
+    await system.clock.advance(ms);
+    await Promise.all([entities.close(), system.clock.advance(60_000)]);
+  }
+  assertEquals(handled, 21, "only the tell whose handler has outlasted the shard comes again");
 });
