@@ -244,3 +244,23 @@ test("a tell stays ahead of a later timer behind postponed tells that carry only
   await sim.advance(60_000);
   assertEquals(await sim.run(ask(entities.at(Orders, "17")).seen()), ["paid", "expired"]);
 });
+
+test("a busy key whose capacity holds its backlog delays no other key of its node", async () => {
+  const sim = new Simulation();
+  const start = replicaStarter(sim);
+  const [a, b] = [await start("a"), await start("b")];
+  class Mailer extends MethodActor {
+    mail(): Promise<void> {
+      return work(b, 100);
+    }
+    status(): void {}
+  }
+  const Mailers = entity<Mailer>("mailer");
+  b.hostInMemory(Mailers, () => new Mailer(), { capacity: 1_000 });
+  await sim.advance(2_000);
+  for (let n = 0; n < 400; n++) a.at(Mailers, "large tenant").doSend({ type: "mail" });
+  await sim.advance(500);
+  const before = sim.now;
+  await sim.run(Promise.all(Array.from({ length: 200 }, (_, n) => ask(a.at(Mailers, `tenant ${n}`)).status())));
+  assertLess(sim.now - before, 100);
+});
