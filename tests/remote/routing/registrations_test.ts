@@ -1,7 +1,17 @@
 // The short way to a remote actor: a list of methods, `register`, and addresses as text.
 
 import { assertEquals, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
-import { ActorSystem, ask, CinemaError, MessageRefusedError, MethodActor, tell } from "../../../mod.ts";
+import {
+  ActorSystem,
+  ask,
+  CinemaError,
+  type ContextOf,
+  MessageRefusedError,
+  MethodActor,
+  pool,
+  SupervisorStrategy,
+  tell,
+} from "../../../mod.ts";
 import {
   BindError,
   ConnectError,
@@ -118,4 +128,42 @@ Deno.test("bind() and connect() accept a host:port string with options, and expl
   await assertRejects(() => RemoteServer.bind("127.0.0.1"), TypeError, "it has no port");
   await assertRejects(() => RemoteClient.connect(`tcp://${address}`), TypeError, "omit the scheme");
   await assertRejects(() => pool.connect(""), TypeError, "it is empty");
+});
+
+Deno.test("a successor gets the name of a pool on a server once its last worker stops", async () => {
+  await using scene = await stage();
+  const { system, server, client } = scene;
+  const spawn = () => system.spawn(() => new Counter());
+  const remote = ask(client.remoteAddr("pool", Counting));
+  const workers = [spawn(), spawn()];
+  server.register("pool", pool(workers), Counting);
+  await system.stop(workers[0]!);
+  const successor = spawn();
+  assertThrows(() => server.register("pool", pool([successor]), Counting), TypeError, "already has an actor");
+  const stopped = system.stop(workers[1]!);
+  server.register("pool", pool([successor]), Counting);
+  await stopped;
+  assertEquals(await remote.add({ n: 1n }), 1n);
+});
+
+Deno.test("an actor's protocol is replaced by that of its next instance, but not by a second one of its own", async () => {
+  await using scene = await stage();
+  const { system, server, client } = scene;
+  class Growing extends Counter {
+    override started(ctx: ContextOf<Counter>): void {
+      server.register("growing", ctx.address, protocol(Counter, ctx.restarts === 0 ? ["sweep"] : ["sweep", "add"]));
+      assertThrows(() => server.register("growing", ctx.address, Counting), TypeError, "already has an actor");
+    }
+    override sweep(): void {
+      throw new Error("Planned");
+    }
+  }
+  const local = system.spawn(() => new Growing(), { strategy: SupervisorStrategy.restart(1, 1_000) });
+  const remote = ask(client.remoteAddr("growing", Counting));
+  await assertRejects(() => remote.add({ n: 1n }), NoRouteError);
+  await assertRejects(() => ask(local).sweep());
+  await ask(local).clear();
+  assertEquals(await remote.add({ n: 1n }), 1n);
+  await system.stop(local);
+  await assertRejects(() => remote.add({ n: 1n }), NoRouteError);
 });
