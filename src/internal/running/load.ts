@@ -20,5 +20,5 @@ export interface Loaded {
 export function loadOf(ref: object): number {
   const cell = cellOf(ref);
   if (cell === undefined) return (ref as Partial<Loaded>)["~load"] ?? 0;
-  return cell.queued + (cell.mailboxIfAny?.waiting ?? 0) + (cell.isBusy ? 1 : 0) + openAsksOf(cell);
+  return cell.queued + (cell.mailboxIfAny?.waitingMessages ?? 0) + (cell.isBusy ? 1 : 0) + openAsksOf(cell);
 }

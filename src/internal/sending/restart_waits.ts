@@ -7,10 +7,13 @@
  *
  * Such a tell is _released_: its sender gets "sent" and continues, while the message keeps its place among the waiting
  * senders. So the order of messages stays, and the mailbox keeps its bound for all other senders.
+ *
+ * A receiver only seems to wait if it does not await its own send. It then keeps taking messages, and a batch of tells
+ * to it must keep its back-pressure. So a batch is released only when the receiver's handler has run for a while.
  * @module
  */
 
-import { RELEASED_MAX } from "../../limits.ts";
+import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../limits.ts";
 import type { Cell } from "../life/cell.ts";
 import type { Waiter } from "./waiter.ts";
 import { isReleasable, waitsOf } from "./waits.ts";
@@ -40,12 +43,29 @@ export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
   return tells;
 }
 
-/** Releases the tells of `blockers` whose receiver waits for these blockers. */
-export function releaseTellsOf(blockers: readonly Cell[]): void {
+/**
+ * Releases the tells of `blockers` whose receiver waits for these blockers. Returns the receivers whose batches are
+ * released only if their handler keeps running.
+ */
+export function releaseTellsOf(blockers: readonly Cell[]): Set<Cell> {
+  const doubted = new Set<Cell>();
   for (const [to, tells] of Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)) {
     if (!waitsFor(to, blockers)) continue;
-    for (const tell of tells) if (to.mailbox.senderQueue.release(tell)) tell.from!.mailbox.waits!.released++;
+    const isInDoubt = mayOnlySeemToWait(to);
+    for (const [from, batch] of Map.groupBy(tells, ({ from }) => from!)) {
+      // The doubt must not cost a sender its stop timeout. The factor leaves room for a late timer.
+      const hasTime = from.handlerWait.leftMs > 2 * BATCH_RELEASED_AFTER_MS;
+      if (isInDoubt && hasTime && batch.length > RELEASED_MAX) doubted.add(to);
+      else for (const tell of batch) if (to.mailbox.senderQueue.release(tell)) from.mailbox.waits!.released++;
+    }
   }
+  return doubted;
+}
+
+/** Whether an actor may yet turn out not to await its sends. After a short timeout, it would continue either way. */
+function mayOnlySeemToWait(cell: Cell): boolean {
+  return blockersOf(cell) === undefined && cell.busyMs! < BATCH_RELEASED_AFTER_MS &&
+    waitsOf(cell).every(({ timeoutMs }) => timeoutMs > BATCH_RELEASED_AFTER_MS);
 }
 
 /** Whether an actor waits for `blockers`, directly or through other handlers and restarts. */

@@ -18,6 +18,8 @@ export interface Wait {
   readonly isDone: boolean;
   /** Whether the sender waits only for mailbox capacity. An asker also waits for the reply. */
   readonly isForRoom: boolean;
+  /** Milliseconds in which the wait does not time out. */
+  readonly timeoutMs: number;
   /** See {@linkcode Waiter.mayBeReleased}. */
   mayBeReleased?: boolean;
 }

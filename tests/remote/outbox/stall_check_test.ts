@@ -4,7 +4,14 @@ import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { MethodActor, tell } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
-import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import {
+  type Connection,
+  MemoryNetwork,
+  protocol,
+  RemoteClient,
+  RemoteServer,
+  type Transport,
+} from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { VirtualSystem } from "../../support/virtual.ts";
@@ -195,4 +202,32 @@ test("a deadlock is logged if a burst of tells was partly sent", async () => {
   await tell(planner).run({ work: () => Promise.all(Array.from({ length: JOBS }, () => send(a, "builder"))) });
   await sim.advance(45_000);
   assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
+});
+
+test("the check of a remote tell survives a lost connection", async () => {
+  using log = recordLog();
+  await using system = new VirtualSystem();
+  const { clock } = system;
+  const options = { transport: new MemoryNetwork(), clock, silenceTimeout: 0 };
+  const gate = Promise.withResolvers<void>();
+  const server = await RemoteServer.bind("server:1", options);
+  server.register("cut", system.spawn(() => new Station(() => gate.promise), { capacity: 1 }), Taking);
+  const opened: Connection[] = [];
+  const transport: Transport = {
+    listen: (address) => options.transport.listen(address),
+    async connect(address) {
+      if (opened.length > 0) throw new Error("The network is down");
+      opened.push(await options.transport.connect(address));
+      return opened[0]!;
+    },
+  };
+  const client = await RemoteClient.connect("server:1", { ...options, transport, outageTimeout: 60_000 });
+  const cut = tell(client.remoteAddr("cut", Taking));
+  const work = () => Promise.all(Array.from({ length: 500 }, () => cut.take({})));
+  await tell(system.spawn(() => new Station(() => {}))).run({ work });
+  await clock.advance(1_000);
+  opened[0]!.close();
+  await clock.advance(50_000).finally(gate.resolve);
+  await Promise.all([client.close(), server.shutdown(), clock.advance(70_000)]);
+  assertEquals(log.records.filter(({ code }) => code === "tells-stuck"), []);
 });

@@ -2,7 +2,9 @@
 
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { type Addr, type Context, type SendOptions, type SpawnOptions, SupervisorStrategy } from "../../../../mod.ts";
-import { RELEASED_MAX } from "../../../../src/limits.ts";
+import { Inspection } from "../../../../src/internal/reporting/inspection.ts";
+import { loadOf } from "../../../../src/internal/running/load.ts";
+import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../../../src/limits.ts";
 import { test } from "../../../support/pure.ts";
 import { act, boom, type Child, type Do, hang, parentOf, type Script, Stage } from "../../../support/scripted.ts";
 
@@ -312,6 +314,107 @@ test("a stopped hook keeps waiting for a receiver whose own tell to the parent n
     await family.clock.advance(500);
     assertEquals(family.results, ["sent"], kind);
   }
+});
+
+test("released tells count in the figures of a mailbox, and in the load of its actor", async () => {
+  await using family = new Family();
+  const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 1_000 });
+  await family.start(childrenOf(1, { stopped: () => family.tell("parent", 3) }), { strategy: slowly });
+  await family.crash();
+  await family.clock.advance(500);
+  const inspection = new Inspection(family.system);
+  assertEquals(family.results.length, 3);
+  assertEquals(inspection.mailboxes(), { queued: 1, full: 1, waiting: 3 });
+  assertEquals([inspection.topLevel(1)[0]!.waiting, loadOf(family.addrs.get("parent")!)], [3, 4]);
+});
+
+test("a restart with more released tells than a ManualClock allows busy macrotasks comes to rest", async () => {
+  await using family = new Family();
+  await family.start(childrenOf(150, { stopped: () => family.tell("parent", RELEASED_MAX) }));
+  await family.crash();
+  await family.clock.advance(10);
+  assertEquals(family.handled.length, 150 * RELEASED_MAX);
+});
+
+// Batches of tells to a relay, which sends to the restarting parent.
+
+/** Restarts the parent. Its child's `stopped` has `count` tells waiting at once for a relay that does `pass`. */
+async function flush(family: Family, count: number, pass: Do["run"], child: Child = {}) {
+  const relay = await family.spawn("relay", {}, { capacity: 1 });
+  const send = () => relay.doSend(act(pass)).then((result) => family.results.push(result));
+  // One tell enters the mailbox, and another as soon as the relay has taken that.
+  await family.start({ child: { ...child, script: { stopped: () => Promise.all(upTo(count + 2).map(send)) } } });
+  await family.crash();
+  await family.clock.advance(10);
+  return () => family.log.includes("+parent");
+}
+
+const toParent = (family: Family, options?: SendOptions) => family.addrs.get("parent")!.doSend(nothing, options);
+
+test("a batch keeps its back-pressure if its receiver does not await its tell to the parent", async () => {
+  await using family = new Family();
+  await flush(family, 100, (ctx) => (toParent(family), ctx.sleep(10)));
+  await family.clock.advance(500);
+  assertEquals(family.results.length, 52);
+});
+
+test("a batch is released once its receiver has been stuck for a while, also at a fractional time", async () => {
+  for (const startMs of upTo(10).map((n) => 1_000 + n / 10)) {
+    await using family = new Family();
+    await family.clock.advance(startMs);
+    const isBack = await flush(family, RELEASED_MAX + 1, () => toParent(family));
+    await family.clock.advance(BATCH_RELEASED_AFTER_MS - 1);
+    assertEquals(isBack(), false);
+    await family.clock.advance(3);
+    assertEquals(isBack(), true);
+  }
+});
+
+test("a batch is released if its receiver gets stuck in a later handler", async () => {
+  await using family = new Family();
+  const isBack = await flush(family, 100, (ctx, relay) => {
+    const sent = toParent(family);
+    return ++relay.count < 5 ? ctx.sleep(10) : sent;
+  });
+  await family.clock.advance(40 + BATCH_RELEASED_AFTER_MS);
+  assertEquals(isBack(), true);
+});
+
+test("eight tells at once to a stuck receiver are released immediately", async () => {
+  await using family = new Family();
+  const isBack = await flush(family, RELEASED_MAX, () => toParent(family));
+  assertEquals(isBack(), true);
+});
+
+test("a batch is released immediately if its sender has a short stop timeout", async () => {
+  await using family = new Family();
+  const isBack = await flush(family, 100, () => toParent(family), { stopTimeout: 50 });
+  assertEquals(isBack(), true);
+});
+
+test("a batch is released immediately if its receiver's tell has a short timeout", async () => {
+  await using family = new Family();
+  const isBack = await flush(family, 100, () => toParent(family, { timeout: 50 }));
+  assertEquals(isBack(), true);
+});
+
+test("a batch to a failed member is released although that member's stopped hook is running", async () => {
+  await using family = new Family();
+  const stopped = () => family.pause(20).then(() => Promise.all(upTo(20).map(() => family.tell("second"))));
+  const second = { script: { stopped: () => family.pause(50) }, capacity: 1, strategy };
+  await family.start({ first: { script: { stopped }, strategy }, second }, { children: "one-for-all" });
+  await family.crash("first");
+  await family.crash("second");
+  await family.clock.advance(60);
+  assertEquals(family.handled, upTo(20));
+});
+
+test("no timer of a waiting batch outlives a shutdown", async () => {
+  await using family = new Family();
+  await flush(family, 100, () => toParent(family));
+  await family.system.shutdown();
+  await family.clock.runUntilIdle();
+  assertEquals(family.clock.now(), 10);
 });
 
 // The remedies of the manual's known limits.
