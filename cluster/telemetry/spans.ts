@@ -16,6 +16,7 @@ import {
   SpanStatusCode,
   trace,
   type Tracer,
+  type TracerProvider,
 } from "@opentelemetry/api";
 import { keepEnd, keepStart } from "../../src/spi.ts";
 import type { Guard } from "./guard.ts";
@@ -88,15 +89,23 @@ export class OpenSpan {
 
 /** Starts spans. */
 export class Spans {
-  readonly #tracer: Tracer;
+  #known: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
   readonly #guard: Guard;
   readonly #names: Labels<string> = new Labels(MESSAGE_TYPES_MAX, (type) => type);
   readonly #steps: Labels<string> = new Labels(STEP_NAMES_MAX, (name) => name);
 
-  /** Uses the tracer that is registered now or later. */
   constructor(guard: Guard) {
     this.#guard = guard;
-    this.#tracer = trace.getTracer("@cinema/cinema");
+  }
+
+  /**
+   * The tracer that is registered now. An SDK may have its own copy of the API, which would not update a kept tracer.
+   * A copy ignores what an older one has registered, so this package depends on the oldest version that it can use.
+   */
+  get #tracer(): Tracer {
+    const provider = trace.getTracerProvider();
+    if (this.#known?.provider !== provider) this.#known = { provider, tracer: provider.getTracer("@cinema/cinema") };
+    return this.#known.tracer;
   }
 
   /** The context that is active. */
