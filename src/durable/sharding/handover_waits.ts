@@ -10,10 +10,13 @@ import type { Cell } from "../../internal/life/cell.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
 
-/** The actors of this node that wait for its handovers. */
+/** The graph of which actors of this node wait for which of its handovers. */
 export class HandoverWaits {
   readonly #leaving: (stream: string) => LocalShard | undefined;
-  /** For each shard, its senders with the turn of their first tell. One that is in a later turn does not await them. */
+  /**
+   * For each shard, the actors that have sent it a tell during its handover, with the turn of their first tell. An
+   * actor that has reached a later turn does not await its tells, and so is not waiting.
+   */
   readonly #senders: WeakMap<LocalShard, Map<Cell, number>> = new WeakMap();
 
   /** `leaving` returns the shard of a stream, if this node is handing it over. */
@@ -21,25 +24,33 @@ export class HandoverWaits {
     this.#leaving = leaving;
   }
 
-  /** Whether the shard of `stream` cannot move before `sender` goes on. If it can, notes that the sender waits. */
-  closesCycle(sender: Cell, stream: string): boolean {
+  /** Records that `sender` waits for the shard of `stream`, unless that shard cannot move before `sender` goes on. */
+  addWait(sender: Cell, stream: string): "waits" | "deadlock" {
     const shard = this.#leaving(stream);
-    if (!(shard instanceof InMemoryShard)) return false;
-    const heldUp = new Set([this.#heldUpBy(sender)]);
+    if (!(shard instanceof InMemoryShard)) return "waits";
+    if (this.#holdsUp(sender, shard)) return "deadlock";
+    const senders = this.#senders.get(shard) ?? new Map<Cell, number>();
+    this.#senders.set(shard, senders);
+    if (!senders.has(sender)) senders.set(sender, sender.mailbox.taken);
+    return "waits";
+  }
+
+  /** Whether the handover of `shard` waits for `actor`, directly or through the handovers of other shards. */
+  #holdsUp(actor: Cell, shard: LocalShard): boolean {
+    // The loop also visits the shards that it adds.
+    const heldUp = new Set([this.#leavingShardOf(actor)]);
     for (const held of heldUp) {
       if (held === shard) return true;
-      for (const [cell, turn] of (held && this.#senders.get(held)) ?? []) {
-        if (cell.mailbox.taken === turn) heldUp.add(this.#heldUpBy(cell));
+      if (held === undefined) continue;
+      for (const [sender, turn] of this.#senders.get(held) ?? []) {
+        if (sender.mailbox.taken === turn) heldUp.add(this.#leavingShardOf(sender));
       }
     }
-    let senders = this.#senders.get(shard);
-    if (senders === undefined) this.#senders.set(shard, senders = new Map());
-    if (!senders.has(sender)) senders.set(sender, sender.mailbox.taken);
     return false;
   }
 
-  /** The shard whose handover waits for an actor, or for its top-level ancestor. */
-  #heldUpBy(cell: Cell): LocalShard | undefined {
+  /** The shard of an actor, or of its top-level ancestor, if that shard is being handed over. */
+  #leavingShardOf(cell: Cell): LocalShard | undefined {
     while (cell.parent !== undefined) cell = cell.parent;
     const shard = this.#leaving(cell.label);
     return shard instanceof InMemoryShard && shard.actors.has(cell.label, cell.addr) ? shard : undefined;

@@ -1,0 +1,94 @@
+/**
+ * Deletes the stored tells that in-memory actors have handled.
+ *
+ * A durable actor deletes a tell in the commit that handles it. An in-memory actor has no commit, so the sender's shard
+ * deletes the tell after the reply. If that fails, this process repeats only the deletion, even under a later claim of
+ * the shard. Any other process delivers the tell again.
+ *
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { onAbort } from "../../internal/waiting/abort_listeners.ts";
+import { backoffMs } from "../../internal/waiting/backoff.ts";
+import { Delay } from "../../internal/waiting/delay.ts";
+import type { Gate, TurnOutcome } from "../actor/gate.ts";
+import type { TellOrigin } from "../actor/messages/delivery.ts";
+import { RETRY } from "../common/limits.ts";
+import { idOf, Turn } from "../store/turn.ts";
+import type { AfterOutage } from "./delivery_retries.ts";
+
+/** A placeholder actor name for the commits that delete a tell. No real kind can have this name. */
+const OUTBOX_STREAM = "~outbox/";
+
+/** The most tells that a process remembers. It cannot know which of them another node has deleted meanwhile. */
+const UNDELETED_TELLS_MAX = 100_000;
+
+/** The tells that were handled, but whose shard ended before it had deleted them. All shards of a process share it. */
+export class UndeletedTells {
+  readonly #names: Set<string> = new Set();
+
+  add(origin: TellOrigin): void {
+    this.#names.add(nameOf(origin));
+    if (this.#names.size > UNDELETED_TELLS_MAX) this.#names.delete(this.#names.keys().next().value!);
+  }
+
+  /** Forgets a tell, and returns whether it was remembered. */
+  take(origin: TellOrigin): boolean {
+    return this.#names.size > 0 && this.#names.delete(nameOf(origin));
+  }
+}
+
+/** The name includes the send time, because a store that has lost commits gives their ids to new tells. */
+function nameOf({ id, at }: TellOrigin): string {
+  return `${idOf(id)} ${at}`;
+}
+
+export interface TellDeleterOptions {
+  readonly gate: Gate;
+  readonly clock: Clock;
+  /** Aborts when the shard can no longer commit. */
+  readonly ended: AbortSignal;
+  readonly afterOutage: AfterOutage | undefined;
+  /** Undefined if the store is not shared, because its only shard is never claimed again. */
+  readonly undeleted: UndeletedTells | undefined;
+}
+
+/** Deletes one shard's tells after in-memory actors have handled them, and retries until the shard ends. */
+export class TellDeleter {
+  readonly #options: TellDeleterOptions;
+  /** The backoff, which all failed deletions share, so that they are retried in one commit. */
+  #pause: Promise<void> | undefined;
+
+  constructor(options: TellDeleterOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when the tell is no longer stored, or the shard has ended. */
+  async delete(origin: TellOrigin): Promise<void> {
+    const { gate, ended, undeleted } = this.#options;
+    let failures = 0;
+    while (!ended.aborted) {
+      const turn = new Turn(OUTBOX_STREAM);
+      turn.handled = origin.id;
+      const { kind } = await new Promise<TurnOutcome>((resolve) => gate.push(OUTBOX_STREAM, turn, resolve));
+      // A duplicate is a tell that an operator has dropped meanwhile.
+      if (kind === "stored" || kind === "duplicate") return;
+      if (kind === "undone" || ended.aborted) continue;
+      failures++;
+      await (this.#pause ??= this.#backOff(failures));
+    }
+    undeleted?.add(origin);
+  }
+
+  async #backOff(failures: number): Promise<void> {
+    const { clock, ended, afterOutage } = this.#options;
+    const delay = new Delay(clock, backoffMs(failures, RETRY));
+    const removeEndListener = onAbort(ended, delay.end);
+    const removeOutageListener = afterOutage?.(delay.end);
+    await delay.over;
+    removeEndListener();
+    removeOutageListener?.();
+    this.#pause = undefined;
+  }
+}
