@@ -3,6 +3,8 @@
 await import("../support/quiet.ts");
 await import("../sim/chaos_test.ts");
 await import("../sim/durable_test.ts");
+await import("../sim/keyed_deployments_test.ts");
+await import("../sim/keyed_order_test.ts");
 await import("../sim/process_faults_test.ts");
 await import("../sim/scenarios_test.ts");
 await import("../sim/sharding_test.ts");

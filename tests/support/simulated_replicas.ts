@@ -9,8 +9,8 @@ import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import type { Simulation } from "@cinema/cinema/testing";
 
 /** Returns a function that starts a replica. The first must be named `"a"`. */
-export function replicaStarter(sim: Simulation): (name: string) => Promise<Entities> {
-  const store = new MemoryStore({ shards: 8 });
+export function replicaStarter(sim: Simulation, shards = 8): (name: string) => Promise<Entities> {
+  const store = new MemoryStore({ shards });
   return (name) =>
     sim.start(name, async (process) => {
       const system = new ActorSystem({ ...process, onUnobservedFailure() {} });

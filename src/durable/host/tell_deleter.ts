@@ -45,7 +45,7 @@ function nameOf({ id, at }: TellOrigin): string {
 }
 
 export interface TellDeleterOptions {
-  readonly gate: Gate;
+  readonly gate: Pick<Gate, "push">;
   readonly clock: Clock;
   /** Aborts when the shard can no longer commit. */
   readonly ended: AbortSignal;
