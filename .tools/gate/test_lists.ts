@@ -95,6 +95,7 @@ export const HEAVY: readonly string[] = [
   "tests/restarts/",
   "tests/sim/chaos_",
   "tests/sim/durable_",
+  "tests/sim/keyed_order_",
   "tests/sim/process_faults_",
   "tests/sim/scenarios_",
   "tests/sim/sharding_",

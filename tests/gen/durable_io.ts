@@ -9,6 +9,7 @@ await import("../src/durable/guarantees_test.ts");
 await import("../src/durable/host/crash_note_test.ts");
 await import("../src/durable/host/heap_test.ts");
 await import("../src/durable/host/projection_test.ts");
+await import("../src/durable/host/room_tells_test.ts");
 await import("../src/durable/index/property_test.ts");
 await import("../src/durable/index/sqlite_test.ts");
 await import("../src/durable/opening/opening_test.ts");

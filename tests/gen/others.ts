@@ -5,6 +5,7 @@ await import("../examples/one_line_test.ts");
 await import("../examples/quota_test.ts");
 await import("../examples/remedies/entities_test.ts");
 await import("../examples/remedies/exceptions_test.ts");
+await import("../examples/remedies/keyed_test.ts");
 await import("../examples/remedies/load_test.ts");
 await import("../examples/remedies/repairs_test.ts");
 await import("../examples/remedies/transfers_test.ts");

@@ -16,6 +16,7 @@ import { Trial, verdict } from "../postgres/chaos/trial.ts";
 
 /** The released commits, and whether their tables need the script. */
 const RELEASED: Readonly<Record<string, boolean>> = {
+  "5c11644e": false,
   "37166f08": false,
   "05f0fc3d": false,
   "9cbbe2f5": false,

@@ -1,0 +1,215 @@
+// The manual's remedies for the known limits of actors by key that close or move, in virtual time. Each test also runs
+// the program without its remedy, to show that the limit still exists.
+
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import { Simulation } from "../../../cluster/testing/mod.ts";
+import { ask, type ContextOf, MethodActor, tell } from "../../../mod.ts";
+import { type DurableContextOf, DurableMethodActor, type Entities, entity } from "../../../src/durable/mod.ts";
+import { test } from "../../support/pure.ts";
+import { replicaStarter } from "../../support/simulated_replicas.ts";
+
+/** An in-memory actor that can reach other keys. */
+class Keyed extends MethodActor {
+  readonly entities: Entities;
+  constructor(entities: Entities) {
+    super();
+    this.entities = entities;
+  }
+}
+
+/** A boss on one replica gives 1,000 jobs to a worker on another. Returns how many results the boss gets. */
+async function finishedJobs(options: { capacity?: number }): Promise<number> {
+  let finished = 0;
+  class Boss extends Keyed {
+    async order(): Promise<void> {
+      await tell(this.entities.at(Workers, "one")).work();
+    }
+    done(): void {
+      finished++;
+    }
+  }
+  const Bosses = entity<Boss>("boss");
+  class Worker extends Keyed {
+    async work(_: object, ctx: ContextOf<Worker>): Promise<void> {
+      await ctx.sleep(5);
+      await tell(this.entities.at(Bosses, "one")).done();
+    }
+  }
+  const Workers = entity<Worker>("worker");
+  const sim = new Simulation();
+  const start = replicaStarter(sim, 1);
+  const a = await start("a");
+  const b = await start("b");
+  a.hostInMemory(Bosses, () => new Boss(a), options);
+  b.hostInMemory(Workers, () => new Worker(b));
+  await sim.advance(2_000);
+  (async () => {
+    for (let job = 0; job < 1_000; job++) await tell(a.at(Bosses, "one")).order();
+  })();
+  await sim.advance(20_000);
+  return finished;
+}
+
+test("keys on two nodes that await tells to each other finish if one mailbox can hold the backlog", async () => {
+  assertLess(await finishedJobs({}), 1_000);
+  assertEquals(await finishedJobs({ capacity: 2_000 }), 1_000);
+});
+
+/** A buyer and a seller reply to 50 offers each, while both of their replicas close. Returns the replies. */
+async function repliesThroughTwoMoves(how: "tell" | "trySend"): Promise<number> {
+  let replies = 0;
+  class Trader extends Keyed {
+    async offer({ from }: { from: string }, ctx: ContextOf<Trader>): Promise<void> {
+      await ctx.sleep(20);
+      const other = this.entities.at(entity<Trader>(from), "main");
+      if (how === "tell") await tell(other).reply();
+      else assertEquals(other.trySend({ type: "reply" }), "sent");
+    }
+    reply(): void {
+      replies++;
+    }
+  }
+  const Buyers = entity<Trader>("buyer");
+  const Sellers = entity<Trader>("seller");
+  const sim = new Simulation();
+  const start = replicaStarter(sim, 1);
+  const a = await start("a");
+  const b = await start("b");
+  a.hostInMemory(Buyers, () => new Trader(a));
+  b.hostInMemory(Sellers, () => new Trader(b));
+  await sim.advance(2_000);
+  for (let n = 0; n < 50; n++) {
+    tell(a.at(Buyers, "main")).offer({ from: "seller" });
+    tell(a.at(Sellers, "main")).offer({ from: "buyer" });
+  }
+  await sim.advance(100);
+  const c = await start("c");
+  for (const kind of [Buyers, Sellers]) c.hostInMemory(kind, () => new Trader(c));
+  await sim.advance(200);
+  await sim.run(Promise.all([a.close(), b.close()]));
+  await sim.advance(5_000);
+  return replies;
+}
+
+test("keys on two moving nodes keep their mailboxes if they use trySend", async () => {
+  assertLess(await repliesThroughTwoMoves("tell"), 100);
+  assertEquals(await repliesThroughTwoMoves("trySend"), 100);
+});
+
+class Total extends DurableMethodActor<{ views: number }> {
+  add({ views }: { views: number }): number {
+    return this.state.views += views;
+  }
+}
+const Totals = entity<Total>("total");
+
+/** Adds its views to the total, directly or through the counter `via`. */
+class Counter extends Keyed {
+  #views = 0;
+  #via: string | undefined;
+  view({ views, via }: { views: number; via?: string }): void {
+    this.#views += views;
+    this.#via = via;
+  }
+  async save(): Promise<void> {
+    const views = this.#views;
+    if (views === 0) return;
+    this.#views = 0;
+    if (this.#via === undefined) await ask(this.entities.at(Totals, "site")).add({ views });
+    else await ask(this.entities.at(Sums, this.#via)).view({ views });
+  }
+  override stopped(): Promise<void> {
+    return this.save();
+  }
+}
+const Counters = entity<Counter>("counter");
+const Sums = entity<Counter>("sum");
+
+/** Counts 20 views on some replicas, lets `stop` close them, and returns how many views a later replica finds. */
+async function savedViews(
+  { replicas, via }: { replicas: string[]; via?: string },
+  stop: (replicas: Entities[], sim: Simulation) => Promise<unknown>,
+): Promise<number> {
+  const sim = new Simulation();
+  const open = replicaStarter(sim);
+  const start = async (name: string) => {
+    const entities = await open(name);
+    entities.host(Totals, () => new Total({ views: 0 }));
+    for (const kind of [Counters, Sums]) entities.hostInMemory(kind, () => new Counter(entities));
+    return entities;
+  };
+  const running: Entities[] = [];
+  for (const name of replicas) running.push(await start(name));
+  await sim.advance(2_000);
+  for (let page = 0; page < 20; page++) {
+    await sim.run(ask(running[0]!.at(Counters, `${page}`)).view({ views: 1, ...via && { via } }));
+  }
+  await stop(running, sim);
+  return await sim.run(ask((await start("later")).at(Totals, "site")).add({ views: 0 }));
+}
+
+test("in-memory actors that save through each other lose nothing if they save before the last close", async () => {
+  const setup = { replicas: ["a"], via: "all" };
+  assertLess(await savedViews(setup, ([last], sim) => sim.run(last!.close())), 20);
+  async function saveAndClose(entities: Entities): Promise<void> {
+    for await (const key of entities.keys(Counters)) await ask(entities.at(Counters, key)).save();
+    await entities.close();
+  }
+  assertEquals(await savedViews(setup, ([last], sim) => sim.run(saveAndClose(last!))), 20);
+});
+
+test("all saves are stored if the last replica closes a second after the others", async () => {
+  const setup = { replicas: ["a", "b", "c"] };
+  const closeAll = (replicas: Entities[], sim: Simulation) => sim.run(Promise.all(replicas.map((one) => one.close())));
+  assertLess(await savedViews(setup, closeAll), 20);
+  const closeInTurn = async ([last, ...others]: Entities[], sim: Simulation) => {
+    await closeAll(others, sim);
+    await sim.advance(1_000);
+    await sim.run(last!.close());
+  };
+  assertEquals(await savedViews(setup, closeInTurn), 20);
+});
+
+/** A durable importer tells itself of each of 600 rows, while its replica closes. */
+async function importThroughMove(how: "tell" | "ctx.tell"): Promise<{ indexed: number; closeMs: number }> {
+  class Importer extends DurableMethodActor<{ indexed: number }> {
+    readonly #entities: Entities;
+    constructor(entities: Entities) {
+      super({ indexed: 0 });
+      this.#entities = entities;
+    }
+    async load(_: object, ctx: DurableContextOf<Importer>): Promise<void> {
+      await new Promise<void>((resolve) => this.#entities.system.clock.schedule(5, resolve));
+      if (how === "tell") await tell(this.#entities.at(Importers, ctx.key)).index();
+      else ctx.tell(Importers, ctx.key, { type: "index" });
+    }
+    index(): void {
+      this.state.indexed++;
+    }
+    count(): number {
+      return this.state.indexed;
+    }
+  }
+  const Importers = entity<Importer>("importer");
+  const sim = new Simulation();
+  const start = replicaStarter(sim, 1);
+  const a = await start("a");
+  a.host(Importers, () => new Importer(a));
+  await sim.run(ask(a.at(Importers, "shop")).count());
+  const b = await start("b");
+  b.host(Importers, () => new Importer(b));
+  for (let row = 0; row < 600; row++) tell(b.at(Importers, "shop")).load();
+  await sim.advance(400);
+  const closedAt = sim.now;
+  await sim.run(a.close());
+  const closeMs = sim.now - closedAt;
+  await sim.advance(60_000);
+  return { indexed: await sim.run(ask(b.at(Importers, "shop")).count()), closeMs };
+}
+
+test("a durable async handler that tells its own key with ctx.tell neither stalls a move nor loses a tell", async () => {
+  assertGreater((await importThroughMove("tell")).closeMs, 5_000);
+  const { indexed, closeMs } = await importThroughMove("ctx.tell");
+  assertEquals(indexed, 600);
+  assertLess(closeMs, 1_000);
+});
