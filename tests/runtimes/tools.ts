@@ -34,6 +34,24 @@ function fakeTimersTest(api: string, isFakeFirst: boolean): string {
   }, ${isFakeFirst}), 60_000);`;
 }
 
+/** A test of the spies and of `toEqual` of Jest or vitest. `fields` is the argument that a spied method needs. */
+function spiesTest(api: string, fields: string): string {
+  return `import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+    class Catalog extends MethodActor {
+      list({ limit = 10 }) { return limit; }
+    }
+    test("a spied method gets its fields, and only the ids of addresses differ for toEqual", async () => {
+      const list = ${api}.spyOn(Catalog.prototype, "list");
+      const system = new ActorSystem();
+      const [one, other] = [system.spawn(() => new Catalog()), system.spawn(() => new Catalog())];
+      expect(await ask(one).list(${fields})).toBe(10);
+      expect(list).toHaveBeenCalledTimes(1);
+      expect(one).toEqual(other);
+      expect(one.id).not.toBe(other.id);
+      await system.shutdown();
+    }, 60_000);`;
+}
+
 /** A program that opens entities, and prints 0. */
 function opens(where: string): string {
   return `import { Entities } from "@cinema/cinema/durable";
@@ -62,6 +80,8 @@ const FILES = {
   "after.jest.test.js": `${FAKES} import { jest } from "@jest/globals"; ${fakeTimersTest("jest", false)}`,
   "before.vitest.test.js": `${FAKES} import { test, vi } from "vitest"; ${fakeTimersTest("vi", true)}`,
   "after.vitest.test.js": `${FAKES} import { test, vi } from "vitest"; ${fakeTimersTest("vi", false)}`,
+  "spies.jest.test.js": `import { jest } from "@jest/globals"; ${spiesTest("jest", "{ limit: undefined }")}`,
+  "spies.vitest.test.js": `import { expect, test, vi } from "vitest"; ${spiesTest("vi", "")}`,
   "jsdom.jest.test.js": `/** @jest-environment jsdom */
     import { jest } from "@jest/globals";
     import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
@@ -145,7 +165,7 @@ export async function testTools(t: Deno.TestContext, project: Project, database?
     "Sinon's fake timers work",
     async () => void await project.sh("node sinon.js before && node sinon.js after"),
   );
-  // The name of a test file is a pattern, which also matches the tests of fake timers and of jsdom.
+  // The name of a test file is a pattern, which also matches the tests of fake timers, spies and jsdom.
   await t.step("the package works under Jest", async () => {
     await project.sh("NODE_OPTIONS=--experimental-vm-modules npx jest --transform={} jest.test.js");
   });
