@@ -89,7 +89,8 @@ export class OpenSpan {
 
 /** Starts spans. */
 export class Spans {
-  #known: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
+  /** The provider that was registered at the latest span, and its tracer. */
+  #latest: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
   readonly #guard: Guard;
   readonly #names: Labels<string> = new Labels(MESSAGE_TYPES_MAX, (type) => type);
   readonly #steps: Labels<string> = new Labels(STEP_NAMES_MAX, (name) => name);
@@ -99,13 +100,13 @@ export class Spans {
   }
 
   /**
-   * The tracer that is registered now. An SDK may have its own copy of the API, which would not update a kept tracer.
-   * A copy ignores what an older one has registered, so this package depends on the oldest version that it can use.
+   * The tracer of the provider that is registered now. An SDK that registers late may do so through its own copy of the
+   * API, and a tracer that was taken from this package's copy would never learn of that.
    */
   get #tracer(): Tracer {
     const provider = trace.getTracerProvider();
-    if (this.#known?.provider !== provider) this.#known = { provider, tracer: provider.getTracer("@cinema/cinema") };
-    return this.#known.tracer;
+    if (this.#latest?.provider !== provider) this.#latest = { provider, tracer: provider.getTracer("@cinema/cinema") };
+    return this.#latest.tracer;
   }
 
   /** The context that is active. */

@@ -519,3 +519,16 @@ Deno.test({
     assert(looks > 0);
   },
 });
+
+Deno.test("spans go to the provider that is registered now, also if another was when telemetry started", async () => {
+  const earlier = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  await addr.send(act(() => {}));
+  earlier[Symbol.dispose]();
+  using later = new MemoryTelemetry();
+  await addr.send(act(() => {}));
+  const oneAsk = ["ask do", "  handle do"];
+  assertEquals({ earlier: earlier.tree, later: later.tree }, { earlier: oneAsk, later: oneAsk });
+});
