@@ -76,7 +76,9 @@ export async function modulesOf(folder: string, count: number, options: ModuleOp
 
 /** Writes modules with the benchmarks of plain `deno bench` to `directory`, and returns their paths. */
 export async function benchModules(directory: string): Promise<string[]> {
-  const files = (await readSources("_bench.ts")).filter(({ path }) => /^bench\/[^/]+$/.test(path));
+  // The benchmarks on PostgreSQL need a server, and have a configuration of their own.
+  const files = (await readSources("_bench.ts"))
+    .filter(({ path }) => isIn(path, ["bench/"]) && !isIn(path, ["bench/postgres/"]));
   return await byPermissions(directory, "bench/", files);
 }
 

@@ -13,7 +13,7 @@ export const BENCHMARKS: Choices = {
   "calls": {
     description:
       "The function calls of a workflow, a durable change and a queued job; a number lists the busiest functions",
-    commands: ["run --allow-read --allow-write --allow-sys bench/calls.ts"],
+    commands: ["run --allow-read --allow-write --allow-sys bench/durable/calls.ts"],
   },
   "start": {
     description:
@@ -22,24 +22,24 @@ export const BENCHMARKS: Choices = {
   },
   "busy": {
     description: "How long HTTP requests and signals wait beside busy actors, in a minute",
-    commands: ["run --allow-run bench/busy.ts"],
+    commands: ["run --allow-run bench/actors/busy.ts"],
   },
   "growth": {
     description: "How the cost of each thing grows with its size, as tables, in a few minutes",
-    commands: ["run bench/growth.ts"],
+    commands: ["run bench/actors/growth.ts"],
   },
   "durable-growth": {
     description: "How the cost of durable actors grows up to 1,000,000 events, as a table, in a few minutes",
-    commands: ["run --allow-read --allow-write bench/durable_growth.ts"],
+    commands: ["run --allow-read --allow-write bench/durable/durable_growth.ts"],
   },
   "children": {
     description: "The memory of 10,000 workflows that wait for children, and the cost of a child, in two minutes",
-    commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/children.ts"],
+    commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/durable/children.ts"],
   },
   "backlog": {
     description:
       "The heap of 100,000 waiting workflows and how fast they drain, in two minutes; takes their number, and another checkout to compare",
-    commands: ["run --allow-run --allow-read --allow-write bench/backlog.ts"],
+    commands: ["run --allow-run --allow-read --allow-write bench/durable/backlog.ts"],
   },
   "capacity": {
     description:
@@ -59,21 +59,21 @@ export const BENCHMARKS: Choices = {
   "long-jobs": {
     description:
       "How long jobs of minutes wait on 8 and 32 simulated workers with 64 and 1,024 shards, beside an ideal queue; in a quarter of an hour; takes one number of each",
-    commands: ["run bench/long_jobs.ts"],
+    commands: ["run bench/durable/long_jobs.ts"],
   },
   "schedules": {
     description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
-    commands: ["run --allow-read --allow-write bench/schedules.ts"],
+    commands: ["run --allow-read --allow-write bench/durable/schedules.ts"],
   },
   "queues": {
     description:
       "Workflows through a queue beside those without one, and an admission with 1,000 and 100,000 waiting; in two minutes",
-    commands: ["run --allow-read --allow-write bench/queues.ts"],
+    commands: ["run --allow-read --allow-write bench/durable/queues.ts"],
   },
   "concurrency": {
     description:
       "Jobs under a concurrency beside a limit, with dead receivers, and the heap of 100,000 in a back-off; in five minutes; takes that number",
-    commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/concurrency.ts"],
+    commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/durable/concurrency.ts"],
   },
   "collections": {
     description:
@@ -85,7 +85,7 @@ export const BENCHMARKS: Choices = {
   "indexes": {
     description:
       "A page of an index among 10,000 and 100,000 actors, its build under a heap of 256 MB, and what it costs a change; on SQLite, or at a PostgreSQL URL that is given",
-    commands: ["run --v8-flags=--max-old-space-size=256 --allow-all bench/indexes.ts"],
+    commands: ["run --v8-flags=--max-old-space-size=256 --allow-all bench/durable/indexes.ts"],
   },
   "workflow-lists": {
     description:
@@ -95,7 +95,7 @@ export const BENCHMARKS: Choices = {
   "overload": {
     description:
       "What is answered at 1.2, 2 and 5 times the capacity, on PostgreSQL, in 30 minutes; loads and factors can be named",
-    commands: [`${POSTGRES} bench/overload.ts`],
+    commands: [`${POSTGRES} bench/durable/overload.ts`],
   },
   "hand-over": {
     description:

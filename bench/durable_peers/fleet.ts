@@ -7,9 +7,10 @@
 import { deepStrictEqual } from "node:assert";
 import { delay } from "@std/async";
 import { SeededRandom } from "../../src/testing/seeded_random.ts";
+import { median } from "../support/median.ts";
 import type { Role } from "./fleet_worker.ts";
 import { Running } from "./running.ts";
-import { IS_SMOKE, median } from "./workloads.ts";
+import { IS_SMOKE } from "./workloads.ts";
 
 /** Cinema moves shards to new nodes only when none has come for 5 s. */
 const SETTLE_MS = IS_SMOKE ? 1_000 : 7_000;

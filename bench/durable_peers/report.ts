@@ -5,8 +5,8 @@
  */
 
 import { table } from "../peers/table.ts";
+import { median } from "../support/median.ts";
 import type { System } from "./systems.ts";
-import { median } from "./workloads.ts";
 
 const ROWS = {
   "change": "a change of one key: ms",

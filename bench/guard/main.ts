@@ -17,6 +17,7 @@
 
 import { checkOut } from "../../tests/support/check_out.ts";
 import { table } from "../peers/table.ts";
+import { benchFilesIn, filesIn, forwardToSupport } from "./layout.ts";
 import { PACKAGE_FILES, Packages, runtimesTable } from "./packages.ts";
 import { SideProcess } from "./side_process.ts";
 import { isSuspect, judge, ROUNDS_MIN, type Verdict } from "./verdict.ts";
@@ -59,11 +60,8 @@ await using packages = new Packages();
 
 const programs = filesIn(today, "savina/cinema/", ".ts");
 const shared = [
-  "compare.ts",
-  "cost_bench.ts",
-  "median_pair.ts",
-  "permissions.ts",
-  "summary.ts",
+  ...filesIn(today, "support/", ".ts"),
+  "durable/cost_bench.ts",
   "start/program.ts",
   "../tests/support/permissions.ts",
   "guard/side.ts",
@@ -73,10 +71,16 @@ const shared = [
   ...programs,
 ];
 await checkOut(commit, earlier, shared.map((file) => `bench/${file}`)).catch(({ message }) => refuse(message));
+await forwardToSupport(earlier);
 
-const own = chosen([...filesIn(today, "", "_bench.ts"), ...programs, ...PACKAGE_FILES]);
+const todaysPaths = benchFilesIn(today);
+/** The path of each of the commit's files, by the path that the file has today. */
+const earlierPaths = new Map(
+  benchFilesIn(earlier).entries().map(([name, path]) => [todaysPaths.get(name) ?? path, path]),
+);
+const own = chosen([...todaysPaths.values(), ...programs, ...PACKAGE_FILES]);
 if (own.length === 0) refuse(`Cannot find a file of benchmarks with ${words.join(" or ")} in its path`);
-let files = inBoth(own, chosen([...filesIn(earlier, "", "_bench.ts"), ...programs, ...PACKAGE_FILES]));
+let files = inBoth(own, chosen([...earlierPaths.keys(), ...programs, ...PACKAGE_FILES]));
 for (let round = 1; round <= roundsMax && files.length > 0; round++) {
   console.error(`${seconds().padStart(4)} s  round ${round}, files: ${files.length}`);
   for (const file of files) await runRound(file, round);
@@ -86,10 +90,10 @@ report();
 
 /** Starts a process on each side, and adds a ratio to each benchmark of the file that is still open. */
 async function runRound(file: string, round: number): Promise<void> {
-  const start = (checkout: string) =>
-    PACKAGE_FILES.includes(file) ? packages.start(checkout, file) : SideProcess.ofSources(checkout, file);
-  await using here = await start(today);
-  await using there = await start(earlier);
+  const start = (checkout: string, path: string) =>
+    PACKAGE_FILES.includes(path) ? packages.start(checkout, path) : SideProcess.ofSources(checkout, path);
+  await using here = await start(today, file);
+  await using there = await start(earlier, earlierPaths.get(file) ?? file);
   try {
     const [own, theirs] = await Promise.all([here.names, there.names]);
     if (round === 1) { for (const name of inBoth(own, theirs)) benchmarks.push({ file, name, ratios: [] }); }
@@ -150,12 +154,6 @@ function inBoth(own: readonly string[], theirs: readonly string[]): string[] {
   for (const name of own) if (!theirs.includes(name)) notes.push(`Only here: ${name}`);
   for (const name of theirs) if (!own.includes(name)) notes.push(`Only at ${commit}: ${name}`);
   return own.filter((name) => theirs.includes(name));
-}
-
-/** The files of a folder of `bench/`, by their paths from there. */
-function filesIn(checkout: string, folder: string, ending: string): string[] {
-  const paths = Array.from(Deno.readDirSync(`${checkout}/bench/${folder}`), ({ name }) => folder + name);
-  return paths.filter((path) => path.endsWith(ending)).sort();
 }
 
 function chosen(files: readonly string[]): string[] {

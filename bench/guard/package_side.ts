@@ -8,7 +8,7 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { Entities } from "@cinema/cinema/durable";
-import { hostWorkloads, type Workload } from "../workloads.ts";
+import { hostWorkloads, type Workload } from "../durable/workloads.ts";
 
 /** How often one run does each workload. */
 const OPERATIONS: Record<Workload, number> = {

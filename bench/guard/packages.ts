@@ -18,7 +18,7 @@ const RUNTIMES: Readonly<Record<string, Runtime>> = {
   bun: BUN,
 };
 
-const PROGRAM = ["guard/package_side.ts", "workloads.ts"];
+const PROGRAM = ["guard/package_side.ts", "durable/workloads.ts"];
 
 /** What stands for a file of benchmarks, such as `package/node/sqlite`. PostgreSQL needs an installed server. */
 export const PACKAGE_FILES: readonly string[] = ["sqlite", ...whyNoServer() === undefined ? ["postgres"] : []]

@@ -6,7 +6,7 @@
  */
 
 import { cpuUsage } from "node:process";
-import { type Comparison, comparisons, nsPerOperation } from "../compare.ts";
+import { type Comparison, comparisons, nsPerOperation } from "../support/compare.ts";
 import { linesOf } from "../peers/lines.ts";
 import { EXPECTED, type Name, type Program, SIZES } from "../savina/suite.ts";
 

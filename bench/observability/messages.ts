@@ -6,7 +6,7 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { startTelemetry } from "@cinema/cinema/telemetry";
-import { Counter } from "../counter.ts";
+import { Counter } from "../actors/counter.ts";
 import { medianMs } from "./timing.ts";
 
 const MESSAGES = 5_000;

@@ -7,7 +7,7 @@
 import { Actor, ActorSystem, type Context } from "@cinema/cinema";
 import { observer } from "@cinema/cinema/observer";
 import { ManualClock } from "@cinema/cinema/testing";
-import { Counter } from "../counter.ts";
+import { Counter } from "../actors/counter.ts";
 import { medianMs } from "./timing.ts";
 
 const PARENTS = 1_000;

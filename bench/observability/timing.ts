@@ -4,6 +4,8 @@
  * @module
  */
 
+import { median } from "../support/median.ts";
+
 const WARM_UPS = 4;
 const RUNS = 21;
 
@@ -15,5 +17,5 @@ export async function medianMs(run: () => Promise<void>): Promise<number> {
     await run();
     times.push(performance.now() - start);
   }
-  return times.slice(WARM_UPS).sort((a, b) => a - b)[Math.floor(RUNS / 2)]!;
+  return median(times.slice(WARM_UPS));
 }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Floor } from "../floor.ts";
+import { Floor } from "../actors/floor.ts";
 import { type Cast, type Peer, type Stage, sum } from "./peer.ts";
 
 /** A bounded array queue with one promise for each send. It cannot stop and does not restart. */

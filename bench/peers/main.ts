@@ -10,11 +10,12 @@
  */
 
 import config from "./deno.json" with { type: "json" };
+import { median } from "../support/median.ts";
 import type { Answer, Order } from "./contender.ts";
 import { ContenderProcess } from "./contender_process.ts";
 import type { Reading } from "./gauge.ts";
 import { type Cell, type Row, table } from "./table.ts";
-import { FULL, middle, SMOKE, WORKLOADS } from "./workloads.ts";
+import { FULL, SMOKE, WORKLOADS } from "./workloads.ts";
 
 /** Who takes part; the first two are what all others stand beside. */
 const FILES = ["floor", "cinema", "nact", "xstate", "effect"];
@@ -51,7 +52,7 @@ async function compare(workload: number): Promise<Row> {
   }
   const medians = contenders.map((_, contender): number | undefined => {
     const own = rounds.map((values) => values[contender]).filter((value) => value !== undefined);
-    return own.length === 0 ? undefined : middle(own);
+    return own.length === 0 ? undefined : median(own);
   });
   const cells = medians.map((value): Cell =>
     value === undefined ? "none" : { value, ratio: value / medians[CINEMA]!, unit }

@@ -6,7 +6,8 @@
  * @module
  */
 
-import { expectHandled } from "../compare.ts";
+import { expectHandled } from "../support/compare.ts";
+import { median } from "../support/median.ts";
 import type { Peer, Stage } from "./peer.ts";
 
 /** How much is done. */
@@ -129,7 +130,7 @@ async function restart({ stage }: Running, { restarts }: Sizes): Promise<number 
     last = now;
   });
   expectHandled(answers, restarts);
-  return middle(laps) * 1e6;
+  return median(laps) * 1e6;
 }
 
 async function weigh(running: Running, { actors }: Sizes): Promise<number | undefined> {
@@ -147,9 +148,4 @@ async function heapUsed(): Promise<number> {
   for (let turns = 0; turns < 5; turns++) await new Promise((resolve) => setTimeout(resolve, 0));
   gc?.();
   return Deno.memoryUsage().heapUsed;
-}
-
-/** The median. */
-export function middle(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }

@@ -15,9 +15,10 @@ import {
   SqliteStore,
   type Store,
 } from "@cinema/cinema/durable";
-import { expectHandled, times } from "../compare.ts";
+import { expectHandled, times } from "../support/compare.ts";
 import { inStore } from "../../tests/postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { median } from "../support/median.ts";
 
 const SIZES = [1_000, times(1_000_000, 2_000)];
 const TEXT_LENGTH = 1_000;
@@ -84,7 +85,7 @@ async function compareSizes(name: string, pauseMs: number, act: (size: number) =
       samples[at]!.push(performance.now() - startedAt);
     }
   }
-  const [small, large] = samples.map((ms) => ms.sort((a, b) => a - b)[ms.length >> 1]!) as [number, number];
+  const [small, large] = samples.map(median) as [number, number];
   console.log(`| ${name} | ${small.toFixed(2)} | ${large.toFixed(2)} | ${(large / small).toFixed(2)} |`);
 }
 

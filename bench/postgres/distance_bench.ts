@@ -7,7 +7,7 @@
 
 import { ActorSystem, type Message, systemClock } from "@cinema/cinema";
 import { DurableActor, type DurableContext, Entities, entity } from "@cinema/cinema/durable";
-import { expectHandled, times } from "../compare.ts";
+import { expectHandled, times } from "../support/compare.ts";
 import { CLIENTS, inStore, type Trial } from "../../tests/postgres/clients.ts";
 import { Relay } from "../../.tools/postgres/relay.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";

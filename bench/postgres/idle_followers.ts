@@ -14,6 +14,7 @@ import { Entities, PostgresStore, SqliteStore } from "@cinema/cinema/durable";
 import { Log, Room, Rooms, say } from "../../tests/src/durable/feed/rooms.ts";
 import { toLines } from "../../tests/support/to_lines.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { median } from "../support/median.ts";
 
 const KEYS = Array.from({ length: 10_000 }, (_, n) => `room-${n}`);
 
@@ -82,7 +83,7 @@ async function main(): Promise<void> {
     await all("collect");
     const loads: string[][] = [];
     for (let round = 0; round < ROUNDS; round++) loads.push(await all("measure"));
-    return loads[0]!.map((_, at) => loads.map((row) => +row[at]!).sort((a, b) => a - b)[ROUNDS >> 1]!.toFixed(2));
+    return loads[0]!.map((_, at) => median(loads.map((row) => +row[at]!)).toFixed(2));
   };
   const without = await measure();
   await all("follow");

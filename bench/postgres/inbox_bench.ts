@@ -7,7 +7,7 @@
 
 import { ActorSystem, systemClock } from "@cinema/cinema";
 import { Caller, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
-import { expectHandled, times } from "../compare.ts";
+import { expectHandled, times } from "../support/compare.ts";
 import { inStore, postgresJs, type Trial } from "../../tests/postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 

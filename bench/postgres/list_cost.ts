@@ -16,6 +16,7 @@ import { inFolder } from "../../tests/src/durable/engines.ts";
 import { runInFile } from "../../tests/src/durable/sqlite_file.ts";
 import { postgresJs } from "../../tests/postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { median } from "../support/median.ts";
 
 const MANY = Number(Deno.args[0] ?? 1_000_000);
 const Orders = workflow<number, void>("order");
@@ -54,7 +55,7 @@ async function medians(rounds: number, sides: readonly (() => Promise<unknown>)[
       samples[at]!.push(performance.now() - startedAt);
     }
   }
-  return samples.map((times) => times.sort((a, b) => a - b)[rounds >> 1]!);
+  return samples.map(median);
 }
 
 function report(what: string, floor: number, ms: number): void {

@@ -11,6 +11,7 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { Counter, Counters } from "../../tests/postgres/counters.ts";
 import { behindPgBouncer, hasPgBouncer } from "../../tests/postgres/pgbouncer.ts";
 import { ReleasedProcess } from "../../tests/rolling/released_process.ts";
+import { median } from "../support/median.ts";
 
 const ROUNDS = 5;
 const ROUND_MS = 1_000;
@@ -40,10 +41,6 @@ const LOADS: Readonly<Record<string, (entities: Entities) => Promise<number>>> =
 
 function open(url: string, route: string): Promise<Entities> {
   return Entities.open(url, { listen: route === "tunnel" ? false : undefined });
-}
-
-function median(values: readonly number[]): number {
-  return Number(values.toSorted((a, b) => a - b)[values.length >> 1]!.toFixed(1));
 }
 
 async function rateOf(act: Act, entities: Entities): Promise<number> {
@@ -86,7 +83,7 @@ async function measure(server: PostgresServer, urls: Readonly<Record<string, str
     for (let round = 0; round < ROUNDS; round++) {
       for (const [at, { entities }] of setups.entries()) results[at]!.push(await run(entities));
     }
-    for (const [at, { figures }] of setups.entries()) figures[load] = median(results[at]!);
+    for (const [at, { figures }] of setups.entries()) figures[load] = Number(median(results[at]!).toFixed(1));
   }
   await server.value("create extension pg_stat_statements; select pg_stat_statements_reset()");
   await delay(IDLE_MS);

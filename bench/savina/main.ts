@@ -14,6 +14,7 @@
  */
 
 import { table } from "../peers/table.ts";
+import { median } from "../support/median.ts";
 import { sum } from "./kernels.ts";
 import { EXPECTED, type Name, SIZES, SMOKE_SIZES } from "./suite.ts";
 
@@ -144,9 +145,4 @@ async function outputOf([command, ...args]: readonly string[]): Promise<string> 
   const text = new TextDecoder().decode(stdout);
   if (!success) throw new Error(`Cannot run ${command} ${args.join(" ")}\n${text}`);
   return text;
-}
-
-/** Of two middle values this takes the lower, in favour of a peer that stops after two rounds. */
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1]!;
 }

@@ -14,6 +14,7 @@ import { fileURLToPath } from "node:url";
 import { BUN, DENO, HOME, NODE, Project, type Runtime } from "../../tests/runtimes/project.ts";
 import { checkOut } from "../../tests/support/check_out.ts";
 import { type Row, table } from "../peers/table.ts";
+import { median } from "../support/median.ts";
 
 /** A checkout, and the archive that was made of it. */
 interface Side {
@@ -61,10 +62,6 @@ async function prepare({ runtime, install, env }: Setup, side: Side): Promise<Pr
   await project.sh(install(side));
   await project.run("program.ts");
   return project;
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!;
 }
 
 function rowOf(name: string, here: number, there: number): Row {

@@ -8,7 +8,8 @@ import { Worker } from "node:worker_threads";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { Threads } from "@cinema/cinema/threads";
 import { solutionsIn, Solvers } from "../../examples/queens/solver.ts";
-import { expectHandled } from "../compare.ts";
+import { expectHandled } from "../support/compare.ts";
+import { median } from "../support/median.ts";
 import type { BareRing } from "./bare_worker.ts";
 import { Counters, PROTOCOLS } from "./counters.ts";
 
@@ -29,10 +30,6 @@ const figures = new Map<string, number[]>();
 
 function note(name: string, value: number): void {
   figures.set(name, [...figures.get(name) ?? [], value]);
-}
-
-function median(values: number[]): number {
-  return values.sort((a, b) => a - b)[values.length >> 1]!;
 }
 
 async function msOf(work: () => Promise<unknown>): Promise<number> {

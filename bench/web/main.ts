@@ -8,6 +8,7 @@
  */
 
 import { delay } from "@std/async";
+import { median } from "../support/median.ts";
 import { type Peer, Side } from "./side.ts";
 
 const READERS = 1_000;
@@ -77,7 +78,7 @@ async function compare(audiences: readonly Audience[], count: number, rounds: nu
     }
   }
   const used = (await cpuMs()).map((ms, index) => (ms - before[index]!) / rounds);
-  return [times.map((all) => all.sort((a, b) => a - b)[rounds >> 1]!), used];
+  return [times.map(median), used];
 }
 
 async function fanOut(): Promise<void> {

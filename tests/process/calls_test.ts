@@ -10,7 +10,12 @@ needs("run");
 const CEILINGS = { "a workflow of three steps": 5_850, "a durable change": 290, "a queued job": 6_100 };
 
 Deno.test("a workflow, a durable change and a queued job stay below their budgets of function calls", async () => {
-  const { code, stdout, stderr } = await runProgram("--allow-read", "--allow-write", "--allow-sys", "bench/calls.ts");
+  const { code, stdout, stderr } = await runProgram(
+    "--allow-read",
+    "--allow-write",
+    "--allow-sys",
+    "bench/durable/calls.ts",
+  );
   assertEquals(code, 0, stderr);
   const counts = JSON.parse(stdout);
   for (const [workload, ceiling] of Object.entries(CEILINGS)) {
