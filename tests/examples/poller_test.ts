@@ -24,8 +24,10 @@ Deno.test("the poller of the manual goes on after a Rejection and a target that 
       return new Promise((_, reject) => clock.schedule(signal.ms, () => reject(new Error("Timed out"))));
     },
   };
-  const text = await Deno.readTextFile(new URL("../../examples/guide/recipes.md", import.meta.url));
-  const { code } = snippetsOf({ path: "recipes.md", text }).find(({ code }) => code.includes("class Monitor"))!;
+  const text = await Deno.readTextFile(new URL("../../examples/guide/recipes/durable_actors.md", import.meta.url));
+  const { code } = snippetsOf({ path: "recipes/durable_actors.md", text }).find(({ code }) =>
+    code.includes("class Monitor")
+  )!;
   const body = code.replaceAll(/^(import|await using) .*$/gm, "");
   const module = `export default async ({ ${Object.keys(given)} }) => {${body}; return entities.at(Monitors, "shop")}`;
   const monitor = await (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default(given);

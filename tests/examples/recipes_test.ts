@@ -13,7 +13,7 @@ import { blockOf, recipeTest } from "./recipes.ts";
 needs("read");
 
 recipeTest("the state machine rejects the messages that do not fit its state", async ({ run }) => {
-  const order = await run(await blockOf("recipes", "class Order"), "ask(system.spawn(() => new Order()))");
+  const order = await run(await blockOf("recipes/actors", "class Order"), "ask(system.spawn(() => new Order()))");
   await assertRejects(() => order.ship(), Rejection, "The order is open");
   await order.pay({ cents: 900 });
   assertEquals(await order.ship(), 900);
@@ -21,7 +21,7 @@ recipeTest("the state machine rejects the messages that do not fit its state", a
 });
 
 recipeTest("scatter-gather returns the quotes that arrive in time", async ({ run, clock, system }) => {
-  const quotes = await run(await blockOf("recipes", "function quotes"), "quotes");
+  const quotes = await run(await blockOf("recipes/actors", "function quotes"), "quotes");
   const suppliers = [20, 900, 400].map((ms) => {
     class Supplier extends MethodActor {
       async quote(_: object, ctx: ContextOf<Supplier>): Promise<number> {
@@ -37,7 +37,7 @@ recipeTest("scatter-gather returns the quotes that arrive in time", async ({ run
 });
 
 recipeTest("a second sign-up with the same e-mail address is rejected", async ({ run, entities }) => {
-  const code = await blockOf("recipes", "class Address");
+  const code = await blockOf("recipes/durable_actors", "class Address");
   const hosting = "entities.host(Addresses, () => new Address({ user: null })); entities.host(SignUps);";
   await run(code + hosting, "undefined", { console: { log() {} } });
   async function signUp(user: string, email: string): Promise<void> {
@@ -51,14 +51,20 @@ recipeTest("a second sign-up with the same e-mail address is rejected", async ({
 
 recipeTest("the field that caches rows includes a word that is banned later", async ({ run }) => {
   const hosting = 'const Filters = entity("filter"); entities.host(Filters, () => new Filter({}));';
-  const filter = await run(await blockOf("recipes", "class Filter") + hosting, 'ask(entities.at(Filters, "lobby"))');
+  const filter = await run(
+    await blockOf("recipes/durable_actors", "class Filter") + hosting,
+    'ask(entities.at(Filters, "lobby"))',
+  );
   assertEquals(await filter.allows({ text: "buy spam" }), true);
   await filter.ban({ word: "spam" });
   assertEquals(await filter.allows({ text: "buy spam" }), false);
 });
 
 recipeTest("the approval accepts each action only at its stage", async ({ run }) => {
-  const [act, order] = await run(await blockOf("recipes", "function arrives"), '[act, entities.at(Orders, "17")]');
+  const [act, order] = await run(
+    await blockOf("recipes/workflows", "function arrives"),
+    '[act, entities.at(Orders, "17")]',
+  );
   await order.start();
   assertEquals((await act("18", { type: "approve" })).status, 404);
   for (const [type, status] of [["refund", 409], ["approve", 200], ["approve", 409], ["refund", 200]]) {
@@ -86,13 +92,13 @@ recipeTest("a cancelled review sends its mail, and then unlocks", async ({ run, 
 recipeTest("the manual's encrypted payout returns a receipt under the current key", async ({ run }) => {
   const [FIRST_KEY, SECOND_KEY] = [1, 2].map(() => randomBytes(32).toString("hex"));
   const scope = { Keyring, FIRST_KEY, SECOND_KEY, pay: (account: string) => `Paid to ${account}` };
-  const code = await blockOf("durable_actors/values", "Keyring");
+  const code = await blockOf("recipes/workflows", "Keyring");
   const receipt = await run(code, 'entities.at(Payouts, "17").result()', scope);
   assertEquals(new Keyring({ second: SECOND_KEY! }, "second").decrypt(receipt), "Paid to 1234-5678");
 });
 
 recipeTest("the manual's step waits a day for a daily quota without using a try", async ({ run, clock, entities }) => {
-  const [hosting, body] = (await blockOf("workflows/queues", "takeQuota")).split("\n\n");
+  const [hosting, body] = (await blockOf("recipes/workflows", "takeQuota")).split("\n\n");
   const code = `${hosting}
     entities.host(workflow("summary", async (tokens, { step }) => { ${body} }), { steps: { tries: 1 } });`;
   const hours: number[] = [];

@@ -63,7 +63,7 @@ Deno.test("the doc examples that need PostgreSQL but no Caller run", async (t) =
 Deno.test("the mirror table recipe writes the latest state and overwrites no newer row", async () => {
   await using database = await newDatabase();
   const [, recipe] = /## A mirror[^]*?```ts ignore\n([^]*?)```/.exec(
-    await readText("examples/guide/recipes.md"),
+    await readText("examples/guide/recipes/durable_actors.md"),
   )!;
   const program = `${recipe!.replace(/import \{ sql \}.*/, "")}
     import postgres from "postgres";
@@ -100,7 +100,7 @@ Deno.test("the SQL of the manual runs, and its trigger starts a workflow for eac
 
 Deno.test("the recipe for many workers makes 1,024 shards, in which restored workflows go on", async () => {
   await using database = await newDatabase();
-  const page = await readText("examples/guide/workflows/fleet_of_workers.md");
+  const page = await readText("examples/guide/reference/workflows.md");
   const [, recipe] = /## Many workers[^]*?```ts ignore\n([^]*?)```/.exec(page)!;
   const program = `import postgres from "postgres";
     import { PostgresStore } from "@cinema/cinema/durable";

@@ -48,7 +48,7 @@ Deno.test("the programs observe what they should over TLS", async () => {
 
 Deno.test("the manual has a row for each difference that the law allows", async () => {
   const page = await Deno.readTextFile(
-    new URL("../../examples/guide/actors/addresses_and_streams.md", import.meta.url),
+    new URL("../../examples/guide/reference/remote_actors_and_clusters.md", import.meta.url),
   );
   assertEquals(DIFFERENCES.map(({ name }) => name).filter((name) => !page.includes(`\n| ${name} `)), []);
 });

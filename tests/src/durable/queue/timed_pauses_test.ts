@@ -89,9 +89,9 @@ test("pauseQueue() rejects an `until` that is invalid or is a duration", () =>
 /** The recipe as a function of what it takes from outside. */
 async function loadRecipe(): Promise<(outside: object) => void> {
   const text = await Deno.readTextFile(
-    new URL("../../../../examples/guide/workflows/queues.md", import.meta.url),
+    new URL("../../../../examples/guide/recipes/workflows.md", import.meta.url),
   );
-  const { code } = snippetsOf({ path: "queues.md", text }).find(({ code }) => code.includes("retry-after"))!;
+  const { code } = snippetsOf({ path: "workflows.md", text }).find(({ code }) => code.includes("retry-after"))!;
   const body = code.replaceAll(/^(import|await using) .*$/gm, "");
   const module = `export default ({ entities, workflow, fetch, Date }) => {${body}}`;
   return (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default;
