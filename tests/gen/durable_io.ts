@@ -17,6 +17,7 @@ await import("../src/durable/opening/rejections_test.ts");
 await import("../src/durable/opening/store_identity_test.ts");
 await import("../src/durable/presence/shard_presence_test.ts");
 await import("../src/durable/releases/stored_test.ts");
+await import("../src/durable/reload/in_memory_saves_test.ts");
 await import("../src/durable/reload/two_loads_test.ts");
 await import("../src/durable/repair/repair_test.ts");
 await import("../src/durable/schedule/dialects_test.ts");
