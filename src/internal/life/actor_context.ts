@@ -115,10 +115,10 @@ export class ActorContext implements Context<AnyMessage> {
   }
 
   unwatch(ref: ActorRef<never>): void {
+    // Watches outlive a restart, so `stopped` may end them although its context is closed. A later call must throw,
+    // because it could end a watch of the next instance.
+    if (this.#cell.loop.incarnation !== this.#incarnation) this.#incarnation.check("unwatch an actor");
     const cell = cellOf(ref);
-    // A watch of an actor other than a child outlives a restart, so `stopped` may still end it.
-    const mayBeClosed = cell?.parent !== this.#cell && this.#cell.loop.incarnation === this.#incarnation;
-    if (!mayBeClosed) this.#incarnation.check("unwatch an actor");
     if (cell?.parent === this.#cell) cell.isUnwatched = true;
     else if (cell !== undefined) this.#cell.watches.unwatch(cell);
     else this.#cell.watches.unwatchRemote(remoteOf(ref));
