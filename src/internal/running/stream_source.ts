@@ -30,6 +30,7 @@ export function sourceOf<T>(items: ReadableStream<T> | AsyncIterable<T>): Stream
           return await iterator.next();
         } catch (error) {
           // A Deno listener is its own iterator. Unlike a generator, it can continue after it has thrown.
+          // A session may have `accept` too, but no `addr`. Once its socket is reset, it throws at every call.
           if ("accept" in iterator && "addr" in iterator && isCausedByPeer(error)) continue;
           broken = { error };
           throw error;

@@ -44,28 +44,39 @@ export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
 }
 
 /**
- * Releases the tells of `blockers` whose receiver waits for these blockers. Returns the receivers whose batches are
- * released only if their handler keeps running.
+ * Releases the tells of `blockers` whose receiver waits for these blockers. Returns the receivers that may only seem to
+ * wait, and for which a batch was therefore held back. The caller must repeat the search from them.
  */
 export function releaseTellsOf(blockers: readonly Cell[]): Set<Cell> {
-  const doubted = new Set<Cell>();
-  for (const [to, tells] of Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)) {
-    if (!waitsFor(to, blockers)) continue;
-    const isInDoubt = mayOnlySeemToWait(to);
-    for (const [from, batch] of Map.groupBy(tells, ({ from }) => from!)) {
-      // The doubt must not cost a sender its stop timeout. The factor leaves room for a late timer.
-      const hasTime = from.handlerWait.leftMs > 2 * BATCH_RELEASED_AFTER_MS;
-      if (isInDoubt && hasTime && batch.length > RELEASED_MAX) doubted.add(to);
-      else for (const tell of batch) if (to.mailbox.senderQueue.release(tell)) from.mailbox.waits!.released++;
+  const undecided = new Set<Cell>();
+  for (const [receiver, tells] of Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)) {
+    if (!waitsFor(receiver, blockers)) continue;
+    const isUndecided = mayOnlySeemToWait(receiver, blockers);
+    for (const [sender, batch] of Map.groupBy(tells, ({ from }) => from!)) {
+      if (isUndecided && batch.length > RELEASED_MAX && canAffordDelay(sender)) undecided.add(receiver);
+      else release(batch, sender, receiver);
     }
   }
-  return doubted;
+  return undecided;
 }
 
-/** Whether an actor may yet turn out not to await its sends. After a short timeout, it would continue either way. */
-function mayOnlySeemToWait(cell: Cell): boolean {
-  return blockersOf(cell) === undefined && cell.busyMs! < BATCH_RELEASED_AFTER_MS &&
-    waitsOf(cell).every(({ timeoutMs }) => timeoutMs > BATCH_RELEASED_AFTER_MS);
+function release(tells: readonly Waiter[], sender: Cell, receiver: Cell): void {
+  for (const tell of tells) if (receiver.mailbox.senderQueue.release(tell)) sender.mailbox.waits!.released++;
+}
+
+/** Whether a receiver may yet turn out not to await the sends through which it waits for `blockers`. */
+function mayOnlySeemToWait(receiver: Cell, blockers: readonly Cell[]): boolean {
+  if (blockersOf(receiver) !== undefined || receiver.busyMs! >= BATCH_RELEASED_AFTER_MS) return false;
+  // A send with a short timeout ends before the delay does, so the delay cannot show whether the receiver awaits it.
+  const shortWaits = waitsOf(receiver).filter(({ isDone, timeoutMs }) =>
+    !isDone && timeoutMs <= BATCH_RELEASED_AFTER_MS
+  );
+  return !shortWaits.some(({ to }) => waitsFor(to, blockers));
+}
+
+/** Whether a sender's stop timeout outlasts the delay of its batch. The factor leaves time for a late timer. */
+function canAffordDelay(sender: Cell): boolean {
+  return sender.handlerWait.leftMs > 2 * BATCH_RELEASED_AFTER_MS;
 }
 
 /** Whether an actor waits for `blockers`, directly or through other handlers and restarts. */

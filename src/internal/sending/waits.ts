@@ -18,7 +18,7 @@ export interface Wait {
   readonly isDone: boolean;
   /** Whether the sender waits only for mailbox capacity. An asker also waits for the reply. */
   readonly isForRoom: boolean;
-  /** Milliseconds in which the wait does not time out. */
+  /** A lower bound of the wait's timeout, in milliseconds. */
   readonly timeoutMs: number;
   /** See {@linkcode Waiter.mayBeReleased}. */
   mayBeReleased?: boolean;

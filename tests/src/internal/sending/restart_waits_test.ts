@@ -141,6 +141,34 @@ test("a handler and the stopped hook after it may each have eight tells released
   assertEquals(family.handled, upTo(2 * RELEASED_MAX));
 });
 
+test("a handler may have tells released although the started hook before it has had eight", async () => {
+  await using family = new Family();
+  const script = { started: (ctx: Context<Do>) => ctx.restarts === 1 && family.tell("worker", RELEASED_MAX + 1) };
+  await family.start({ source: { script }, worker: { capacity: 1, strategy } }, { children: "one-for-all" });
+  await family.run("worker", boom);
+  await family.crash("worker");
+  await family.run("source", () => family.tell("worker"));
+  await family.clock.advance(10);
+  assertEquals(family.handled, upTo(RELEASED_MAX + 2));
+});
+
+test("a stopped hook keeps waiting for a receiver that waits for a member which is being stopped", async () => {
+  await using family = new Family();
+  family.addrs.set("writer", await family.spawn("writer", {}, { capacity: 1 }));
+  const first = { script: { stopped: () => family.pause(20).then(() => family.tell("writer", 5)) }, strategy };
+  const second = { script: { stopped: () => family.pause(1_000) }, strategy };
+  await family.start({ first, second }, { children: "one-for-all" });
+  await family.crash("first");
+  await family.crash("second");
+  await family.clock.advance(10);
+  // The writer's ask waits only for the end of the second member, which no longer waits for its group.
+  const leaving = family.addrs.get("second")!;
+  await family.run("writer", () => Promise.allSettled([leaving.send(nothing)]));
+  family.system.stop(leaving, { drain: true });
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
+});
+
 test("a longer loop waits again, and the error of its abandoned handler names the full mailbox", async () => {
   await using family = new Family();
   await family.start(childrenOf(1));
@@ -325,7 +353,8 @@ test("released tells count in the figures of a mailbox, and in the load of its a
   const inspection = new Inspection(family.system);
   assertEquals(family.results.length, 3);
   assertEquals(inspection.mailboxes(), { queued: 1, full: 1, waiting: 3 });
-  assertEquals([inspection.topLevel(1)[0]!.waiting, loadOf(family.addrs.get("parent")!)], [3, 4]);
+  const load = loadOf(family.addrs.get("parent")!);
+  assertEquals({ waiting: inspection.topLevel(1)[0]!.waiting, load }, { waiting: 3, load: 4 });
 });
 
 test("a restart with more released tells than a ManualClock allows busy macrotasks comes to rest", async () => {
@@ -353,9 +382,24 @@ const toParent = (family: Family, options?: SendOptions) => family.addrs.get("pa
 
 test("a batch keeps its back-pressure if its receiver does not await its tell to the parent", async () => {
   await using family = new Family();
-  await flush(family, 100, (ctx) => (toParent(family), ctx.sleep(10)));
+  await flush(family, 100, (ctx) => {
+    toParent(family);
+    return ctx.sleep(10);
+  });
   await family.clock.advance(500);
   assertEquals(family.results.length, 52);
+});
+
+test("a batch keeps its back-pressure although its receiver asks another actor with a short timeout", async () => {
+  await using family = new Family();
+  const cache = await family.spawn("cache");
+  await flush(family, 100, () => {
+    const reply = cache.send(act((ctx) => ctx.sleep(10)), { timeout: 50 });
+    toParent(family);
+    return reply;
+  });
+  await family.clock.advance(500);
+  assertLess(family.results.length, 60);
 });
 
 test("a batch is released once its receiver has been stuck for a while, also at a fractional time", async () => {
@@ -374,7 +418,8 @@ test("a batch is released if its receiver gets stuck in a later handler", async 
   await using family = new Family();
   const isBack = await flush(family, 100, (ctx, relay) => {
     const sent = toParent(family);
-    return ++relay.count < 5 ? ctx.sleep(10) : sent;
+    relay.count++;
+    return relay.count < 5 ? ctx.sleep(10) : sent;
   });
   await family.clock.advance(40 + BATCH_RELEASED_AFTER_MS);
   assertEquals(isBack(), true);

@@ -127,6 +127,37 @@ test("neither a stalled pipeline nor a cycle of tells with timeouts is logged", 
   assertEquals(log.records, []);
 });
 
+test("a cycle of asks is not logged as one of tells, although an ask waits for room", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const left = await stage.spawn("left");
+  const right = await stage.spawn("right", {}, TINY);
+  const forever = { timeout: Infinity };
+  const archive = await stage.spawn("archive", {}, TINY);
+  archive.doSend(act(hang));
+  archive.doSend(nothing);
+  left.doSend(act(() => Promise.allSettled([right.send(nothing, forever), archive.send(nothing, forever)])));
+  right.doSend(act(() => Promise.allSettled([left.send(nothing, forever)])));
+  await stage.clock.advance(60_000);
+  assertEquals(log.records, []);
+});
+
+test("a cycle of asks is not logged as one of tells, although a feed of an idle actor was blocked before", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const feeder = await stage.spawn("feeder");
+  const partner = await stage.spawn("partner");
+  const forever = { timeout: Infinity };
+  const stalled = await stage.spawn("stalled", {}, TINY);
+  stalled.doSend(act(hang));
+  feeder.doSend(act(() => void tellMany(stalled, 6)));
+  await stage.clock.advance(10_000);
+  feeder.doSend(act(() => Promise.allSettled([partner.send(nothing, forever)])));
+  partner.doSend(act(() => Promise.allSettled([feeder.send(nothing, forever)])));
+  await stage.clock.advance(60_000);
+  assertEquals(log.records, []);
+});
+
 /** Restarts a group whose older member then runs `started`, which gets the address of the younger one. */
 async function restartGroup(stage: Stage, name: string, started: (younger: Addr<Do>) => unknown) {
   const addrs = new Map<string, Addr<Do>>();
