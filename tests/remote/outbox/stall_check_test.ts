@@ -2,7 +2,7 @@
 
 import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { MethodActor, tell } from "../../../mod.ts";
+import { type ActorRef, type MessagesOf, MethodActor, SupervisorStrategy, tell } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import {
   type Connection,
@@ -12,6 +12,7 @@ import {
   RemoteServer,
   type Transport,
 } from "../../../remote/mod.ts";
+import { keyedAddr } from "../../../remote/spi.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { VirtualSystem } from "../../support/virtual.ts";
@@ -119,6 +120,25 @@ test("a tell that an earlier handler has left behind is not logged", async () =>
   assertEquals(log.records, []);
 });
 
+test("a tell that a failed handler has left behind is not logged while its actor waits for a restart", async () => {
+  using log = recordLog();
+  const { sim, a, b } = await twoNodes();
+  const strategy = SupervisorStrategy.restart(3, 600_000, { backoff: 100_000 });
+  const resting = a.system.spawn(() => new Station(() => {}), { capacity: 4, strategy });
+  a.node.register("resting", resting, Taking);
+  register(b, "paused", () => b.sleep(100_000));
+  await sim.advance(2_000);
+  const work = () => {
+    send(a, "paused", JOBS);
+    throw new Error("Planned");
+  };
+  await tell(resting).run({ work });
+  await sim.advance(1_000);
+  send(b, "resting", 100);
+  await sim.advance(50_000);
+  assertEquals(log.records, []);
+});
+
 test("a deadlock is logged although an earlier burst to the same actor has passed", async () => {
   using log = recordLog();
   const { sim, a, b } = await twoNodes();
@@ -191,6 +211,47 @@ test("the check of a remote tell ends when no message waits", async () => {
   };
   await clock.advance(60_000);
   assertEquals(timers, 0);
+});
+
+/** Whether the tells that an actor's handler sends in `work` start a check, which shows as timers that never end. */
+async function startsCheck(work: (client: RemoteClient, stop: () => Promise<void>) => unknown) {
+  await using system = new VirtualSystem();
+  const { clock } = system;
+  const options = { transport: new MemoryNetwork(), clock, silenceTimeout: 0 };
+  const gate = Promise.withResolvers<void>();
+  const server = await RemoteServer.bind("server:1", options);
+  server.register("gated", system.spawn(() => new Station(() => gate.promise), { capacity: 1 }), Taking);
+  const client = await RemoteClient.connect("server:1", options);
+  const sender = system.spawn(() => new Station(() => {}));
+  await tell(sender).run({ work: () => work(client, () => system.stop(sender)) });
+  await clock.advance(60_000);
+  const schedule = clock.schedule.bind(clock);
+  let timers = 0;
+  clock.schedule = (ms, callback) => {
+    timers++;
+    return schedule(ms, callback);
+  };
+  await clock.advance(60_000);
+  const hasTimers = timers > 0;
+  gate.resolve();
+  await clock.advance(1_000);
+  await Promise.all([client.close(), server.shutdown(), clock.advance(10_000)]);
+  return hasTimers;
+}
+
+function flood(ref: ActorRef<Extract<MessagesOf<Station>, { type: "take" }>>) {
+  return Promise.all(Array.from({ length: 500 }, () => tell(ref).take({})));
+}
+
+test("the waiting tells of a living actor start a check, and those of one that has ended do not", async () => {
+  const living = await startsCheck((client) => flood(client.remoteAddr("gated", Taking)));
+  const ended = await startsCheck((client, stop) => void stop().then(() => flood(client.remoteAddr("gated", Taking))));
+  assertEquals({ living, ended }, { living: true, ended: false });
+});
+
+test("waiting tells to a service start no check, because one lane carries the messages of many actors", async () => {
+  const lane = { target: "gated", service: "stations", key: "" };
+  assertEquals(await startsCheck((client) => flood(keyedAddr(client, lane, Taking as never) as never)), false);
 });
 
 test("a deadlock is logged if a burst of tells was partly sent", async () => {
