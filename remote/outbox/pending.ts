@@ -4,7 +4,7 @@
  */
 
 import { AskTimeoutError, type AskTimeoutErrorOptions, type SendResult } from "../../mod.ts";
-import { type Cell, Deadline, onAbort, warnOnce } from "../../src/spi.ts";
+import { type Cell, Deadline, onAbort, remoteStateOf, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
@@ -195,7 +195,16 @@ export class PendingAsk extends PendingSend {
     const timeoutMs = this.outgoing.wholeTimeout ?? this.timeoutMs;
     const queued = this.outgoing.target.waiting;
     const known = { timeoutMs, started: undefined, queued, busyMs: undefined, outcome };
-    this.#fail(new AskTimeoutError({ ...this.#about, ...known }));
+    const why = remoteStateOf(outcome, queued) + (outcome === "not-delivered" ? this.#askLimitHint : "");
+    this.#fail(new AskTimeoutError({ ...this.#about, ...known, why }));
+  }
+
+  /** A sentence for the error of an unsent ask, if `maxAsks` holds it back and not a lack of credit for its actor. */
+  get #askLimitHint(): string {
+    const { outbox: { reachedAskLimit }, awaitedWindow } = this.outgoing.target;
+    if (reachedAskLimit === undefined || awaitedWindow?.hasRoom === false) return "";
+    return `. The limit of ${reachedAskLimit} asks in flight on its connection (maxAsks) held it back. ` +
+      "An ask with an open LateReply counts towards that limit";
   }
 
   /** What an error says of this ask, whichever side finds that its time has run out. */
