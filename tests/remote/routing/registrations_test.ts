@@ -167,3 +167,26 @@ Deno.test("an actor's protocol is replaced by that of its next instance, but not
   await system.stop(local);
   await assertRejects(() => remote.add({ n: 1n }), NoRouteError);
 });
+
+Deno.test("a server refuses another protocol for a name that a living instance has registered again", async () => {
+  await using scene = await stage();
+  const { system, server } = scene;
+  let refusals = 0;
+  class Repeating extends Counter {
+    override started(ctx: ContextOf<Counter>): void {
+      server.register("repeating", ctx.address, Counting);
+      try {
+        server.register("repeating", ctx.address, protocol(Counter, ["sweep"]));
+      } catch {
+        refusals++;
+      }
+    }
+    override sweep(): void {
+      throw new Error("Planned");
+    }
+  }
+  const local = ask(system.spawn(() => new Repeating(), { strategy: SupervisorStrategy.restart(1, 1_000) }));
+  await assertRejects(() => local.sweep());
+  await local.clear();
+  assertEquals(refusals, 2);
+});
