@@ -64,7 +64,8 @@ function causeOfEnd(cell: Cell): string {
     case "drain":
       return "the drain ran out of time or was cut short by another stop. Raise the timeout of stop or shutdown, or " +
         "the stopTimeout of the actor. The timeout of a shutdown does not raise an actor's default of 5 s for each " +
-        "handler, but its stopTimeout does";
+        "handler, but its stopTimeout does. A stopTimeout that you set limits the actor's whole drain instead of each " +
+        "handler, so make it long enough for the whole queue";
     case "stop":
       return runtime.isForced
         ? "the shutdown ran out of time, and the actor was stopped without a drain. A shutdown needs { drain: true } " +

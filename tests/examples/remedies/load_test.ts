@@ -58,3 +58,18 @@ test("a drain finishes long handlers with a stopTimeout, and its report says tha
   assertStringIncludes((await drain({})).reports, "The timeout of a shutdown does not raise an actor's default of 5 s");
   assertEquals(await drain({ stopTimeout: 60_000 }), { done: 2, reports: "" });
 });
+
+test("a stopTimeout that covers one handler drops the rest of the queue, and the report says why", async () => {
+  const drain = async (options: { stopTimeout?: number }) => {
+    await using stage = new Stage();
+    const worker = await stage.spawn("worker", {}, options);
+    let done = 0;
+    for (let n = 0; n < 20; n++) worker.doSend(act((ctx) => ctx.sleep(1_000).then(() => done++)));
+    stage.system.shutdown({ drain: true, timeout: 60_000 });
+    await stage.clock.advance(60_000);
+    return { done, isExplained: stage.unobserved.some(({ error }) => `${error}`.includes("the actor's whole drain")) };
+  };
+  assertEquals(await drain({}), { done: 20, isExplained: false });
+  assertEquals(await drain({ stopTimeout: 10_500 }), { done: 10, isExplained: true });
+  assertEquals(await drain({ stopTimeout: 30_000 }), { done: 20, isExplained: false });
+});
