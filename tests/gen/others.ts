@@ -3,6 +3,7 @@
 await import("../support/quiet.ts");
 await import("../examples/one_line_test.ts");
 await import("../examples/quota_test.ts");
+await import("../examples/remedies/cluster_test.ts");
 await import("../examples/remedies/entities_test.ts");
 await import("../examples/remedies/exceptions_test.ts");
 await import("../examples/remedies/keyed_test.ts");

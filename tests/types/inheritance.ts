@@ -1,5 +1,6 @@
 /**
- * The spellings of the guide's section "Share code between actors". The code is never run: see `support.ts`.
+ * The spellings of the guide's sections "Share code between actors" and "Base classes and generic code". The code is
+ * never run: see `support.ts`.
  *
  * @module
  */
@@ -17,7 +18,13 @@ import {
   MethodActor,
   pool,
 } from "@cinema/cinema";
-import { type DurableContextOf, DurableMethodActor, type Entities, entity } from "@cinema/cinema/durable";
+import {
+  type DurableContextOf,
+  DurableMethodActor,
+  type Entities,
+  entity,
+  type EntityRef,
+} from "@cinema/cinema/durable";
 import { protocol } from "@cinema/cinema/remote";
 import { same, types } from "./support.ts";
 
@@ -118,4 +125,27 @@ types("generic code spawns and asks an actor whose reply is an object", async <V
   const start = <M extends AnyMessage>(make: Factory<M>) => system.spawn(make);
   const store: AddrOf<Store<V>> = start(() => new Store<V>());
   (await ask(store).swap({ value })).value satisfies V;
+});
+
+types("a factory that chooses a class returns their base", (system: ActorSystem, isLive: boolean) => {
+  class Fake extends Poller {
+    poll(): void {}
+    reset(): void {}
+  }
+  void ask(system.spawn((): Poller => isLive ? new Prices() : new Fake())).poll();
+});
+
+types("durable actors of several kinds share a base with a generic state", (entities: Entities) => {
+  class Account<S extends { cents: number }> extends DurableMethodActor<S> {
+    deposit({ cents }: { cents: number }): void {
+      (this.state as S).cents += cents;
+    }
+  }
+  class Savings extends Account<{ cents: number; rate: number }> {
+    payInterest(): void {}
+  }
+  const Kind = entity<Savings>("savings");
+  entities.host(Kind, () => new Savings({ cents: 0, rate: 1 }));
+  const account: EntityRef<MessagesOf<Account<{ cents: number }>>> = entities.at(Kind, "ada");
+  void ask(account).deposit({ cents: 1 });
 });

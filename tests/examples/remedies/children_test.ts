@@ -1,0 +1,100 @@
+// The manual's advice on children, and its remedies for their known limits, in virtual time.
+
+import { assertEquals } from "@std/assert";
+import { type Addr, type StopOrder, SupervisorStrategy } from "../../../mod.ts";
+import { needs } from "../../support/permissions.ts";
+import { test } from "../../support/pure.ts";
+import { act, boom, type Do, hang, parentOf, type Script, Stage } from "../../support/scripted.ts";
+import { blockOf, recipeTest } from "../recipes.ts";
+
+needs("read");
+
+const strategy = SupervisorStrategy.restart(3, 10_000);
+
+test('with stopOrder "together", two stuck children leave another actor time to clean up', async () => {
+  const isFlushedWith = async (stopOrder: StopOrder) => {
+    await using stage = new Stage();
+    let isFlushed = false;
+    const flush = async () => {
+      await new Promise<void>((resolve) => stage.clock.schedule(20, resolve));
+      isFlushed = true;
+    };
+    await stage.spawn("journal", { stopped: flush });
+    const connections = new Map<string, Addr<Do>>();
+    await stage.spawn("listener", parentOf(stage.log, connections, { a: {}, b: {} }), { stopOrder });
+    for (const connection of connections.values()) connection.trySend(act(hang));
+    await stage.clock.settle();
+    const atExit = stage.system.shutdown({ drain: true }).then(() => isFlushed);
+    await stage.clock.advance(60_000);
+    return await atExit;
+  };
+  assertEquals(
+    { inTurn: await isFlushedWith("last-first"), together: await isFlushedWith("together") },
+    { inTurn: false, together: true },
+  );
+});
+
+test("a group restarts immediately if the asks between its children have ctx.signal", async () => {
+  const downtimeOf = async (hasSignal: boolean) => {
+    await using stage = new Stage();
+    let backAt = Infinity;
+    const script: Script = { started: () => void (backAt = stage.clock.now()) };
+    const addrs = new Map<string, Addr<Do>>();
+    const children = { connection: { strategy, script }, a: { strategy }, b: { strategy } };
+    await stage.spawn("service", parentOf(stage.log, addrs, children), { children: "one-for-all" });
+    const queries = { a: act((ctx) => ctx.sleep(5).then(boom)), b: act(() => "a row") };
+    for (const [name, query] of Object.entries(queries)) {
+      addrs.get(name)!.trySend(act(({ signal }) => addrs.get("connection")!.send(query, hasSignal ? { signal } : {})));
+    }
+    await stage.clock.advance(60_000);
+    return backAt;
+  };
+  assertEquals({ plain: await downtimeOf(false), withSignal: await downtimeOf(true) }, { plain: 5_000, withSignal: 5 });
+});
+
+test("a group waits for each started() in a restart, but not at its first start", async () => {
+  await using stage = new Stage();
+  const startsAt: number[] = [];
+  const script: Script = {
+    async started(ctx) {
+      startsAt.push(stage.clock.now());
+      await ctx.sleep(10);
+    },
+  };
+  const addrs = new Map<string, Addr<Do>>();
+  const children = { a: { strategy, script }, b: { strategy, script } };
+  await stage.spawn("service", parentOf(stage.log, addrs, children), { children: "one-for-all" });
+  await stage.clock.advance(100);
+  addrs.get("a")!.trySend(act(boom));
+  await stage.clock.advance(100);
+  assertEquals(startsAt, [0, 0, 100, 110]);
+});
+
+/** The classes of the section "Children", with a method by which a test makes a part fail. */
+async function serviceCode(): Promise<string> {
+  const code = await blockOf("actors/actors", "class Service", "await using");
+  return code.replace("ping()", "fail() { throw new Error('boom'); } ping()")
+    .replace("pause(", "poller() { return this.#poller; } pause(");
+}
+
+recipeTest("the manual's service starts its children in order, and stops one", async ({ run, clock }) => {
+  const lines: string[] = [];
+  const scope = { console: { log: (line: string) => lines.push(`${clock.now()} ${line}`) } };
+  const service = await run(await serviceCode(), 'system.spawn(() => new Service(), { name: "service" })', scope);
+  service.trySend({ type: "pause" });
+  await clock.advance(100);
+  assertEquals(lines, ["10 /service/database is up", "20 /service/poller is up", "20 /service/poller stopped"]);
+});
+
+recipeTest("the manual's service fails when a child has used up its restarts", async ({ run, clock }) => {
+  const service = await run(await serviceCode(), "system.spawn(() => new Service())", { console: { log() {} } });
+  await clock.advance(100);
+  const poller = await service.send({ type: "poller" });
+  for (let n = 0; n < 4; n++) {
+    assertEquals(service.isAlive, true);
+    poller.trySend({ type: "fail" });
+    await clock.advance(100);
+  }
+  const { reason, error } = await service.closed;
+  assertEquals({ reason, message: error.message }, { reason: "failed", message: "boom" });
+});
