@@ -109,6 +109,15 @@ test("the error of an ask does not name maxAsks if the ask has waited for room i
   assertEquals(await timeOutBehind(500, ASKS_MAX, 1), { outcome: "not-delivered", namesLimit: false });
 });
 
+test("the error of an ask does not name maxAsks if the ask has waited for a connection", async () => {
+  const { sim, client } = await serve(() => new Shelf(), Shelves, { connect: { maxAsks: 1 } });
+  sim.crash("server");
+  await sim.until(() => !client.isConnected);
+  const asked = () => sim.run(ask(client.remoteAddr("main", Shelves)).take({}, { timeout: 100 }));
+  const error = await assertRejects(asked, AskTimeoutError);
+  assertEquals(error.message.includes("maxAsks"), false);
+});
+
 test("the error of an ask does not name maxAsks if a higher limit would not have let it pass", async () => {
   const { sim, client, server, system } = await serve(() => new Shelf(), Shelves, {
     connect: { maxAsks: 1 },

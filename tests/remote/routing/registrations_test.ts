@@ -25,6 +25,7 @@ import {
   RemoteClient,
   RemoteServer,
 } from "../../../remote/mod.ts";
+import { endOf } from "../../../src/spi.ts";
 import { needs } from "../../support/permissions.ts";
 import { watch } from "../../support/signals.ts";
 import "../../support/dirty_buffers.ts";
@@ -189,4 +190,28 @@ Deno.test("a server refuses another protocol for a name that a living instance h
   await assertRejects(() => local.sweep());
   await local.clear();
   assertEquals(refusals, 2);
+});
+
+Deno.test("a server keeps one callback for the end of an actor that registers a new protocol at each start", async () => {
+  await using scene = await stage();
+  const { system, server } = scene;
+  class Renewing extends Counter {
+    override started(ctx: ContextOf<Counter>): void {
+      server.register("renewing", ctx.address, protocol(Counter, ["sweep"]));
+    }
+    override sweep(): void {
+      throw new Error("Planned");
+    }
+  }
+  const addr = system.spawn(() => new Renewing(), { strategy: SupervisorStrategy.restart(2, 60_000) });
+  const end = endOf(addr)!;
+  const then = end.then.bind(end);
+  let callbacks = 0;
+  end.then = (...args) => {
+    callbacks++;
+    return then(...args);
+  };
+  for (const _ of [1, 2]) await assertRejects(() => ask(addr).sweep());
+  await ask(addr).clear();
+  assertEquals(callbacks, 1);
 });

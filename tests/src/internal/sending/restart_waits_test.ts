@@ -402,6 +402,19 @@ test("a batch keeps its back-pressure although its receiver asks another actor w
   assertLess(family.results.length, 60);
 });
 
+test("a batch keeps its back-pressure although its receiver has aborted a tell with a short timeout", async () => {
+  await using family = new Family();
+  await flush(family, 100, (ctx) => {
+    const controller = new AbortController();
+    toParent(family, { timeout: 50, signal: controller.signal });
+    toParent(family);
+    controller.abort();
+    return ctx.sleep(10);
+  });
+  await family.clock.advance(500);
+  assertLess(family.results.length, 60);
+});
+
 test("a batch is released once its receiver has been stuck for a while, also at a fractional time", async () => {
   for (const startMs of upTo(10).map((n) => 1_000 + n / 10)) {
     await using family = new Family();
