@@ -8,37 +8,41 @@ import { PoolAddr } from "../../pool.ts";
 import type { Terminated } from "../../watch.ts";
 import { onStopping } from "./stopping.ts";
 
-/** The callbacks of {@linkcode followPool}. Each is called synchronously. */
+/** The callbacks of {@linkcode followPool}. Each is called synchronously, and immediately if its event has passed. */
 interface PoolListener {
-  /** Called when the last running worker is asked to stop. */
+  /** Called when no worker takes messages any more. */
   readonly stopping: () => void;
-  /** Called with the notice of the last worker when it has ended, or immediately if all workers have ended. */
+  /** Called when all workers have ended, with the notice of the last one. */
   readonly ended: (last: Terminated) => void;
 }
 
 /**
- * Follows the workers of a pool that has only local ones. Returns a function that unsubscribes, because a worker may
- * outlive many pools. Returns undefined for any other address.
+ * Follows a pool that has only local workers. It listens to one worker at a time, so that registering stays cheap.
+ * Returns a function that unsubscribes, because a worker may outlive many pools, or undefined for any other address.
  */
 export function followPool(ref: ActorRef<never>, { stopping, ended }: PoolListener): (() => void) | undefined {
   const workers = PoolAddr.cellsOf(ref);
   if (workers.length === 0) return undefined;
-  let running = 0;
-  let unended = workers.length;
-  const subscriptions: (() => void)[] = [];
-  // Each worker gets callbacks of its own, so that one which the pool lists twice is also counted twice.
-  for (const worker of workers) {
-    if (worker.isAlive) {
-      running++;
-      subscriptions.push(onStopping(worker.addr, () => {
-        running--;
-        if (running === 0) stopping();
-      }));
+  let unsubscribe: (() => void) | undefined;
+
+  function awaitStop(index: number): void {
+    while (workers[index]?.isAlive === false) index++;
+    const worker = workers[index];
+    if (worker !== undefined) {
+      unsubscribe = onStopping(worker.addr, () => awaitStop(index + 1));
+    } else {
+      stopping();
+      awaitEnd(0, workers.at(-1)!.terminated);
     }
-    subscriptions.push(worker.onClosed((notice) => {
-      unended--;
-      if (unended === 0) ended(notice);
-    }));
   }
-  return () => subscriptions.forEach((unsubscribe) => unsubscribe());
+
+  function awaitEnd(index: number, last: Terminated | undefined): void {
+    while (workers[index]?.terminated !== undefined) index++;
+    const worker = workers[index];
+    if (worker === undefined) ended(last!);
+    else unsubscribe = worker.onClosed((notice) => awaitEnd(index + 1, notice));
+  }
+
+  awaitStop(0);
+  return () => unsubscribe?.();
 }
