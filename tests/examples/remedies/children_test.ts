@@ -73,7 +73,7 @@ test("a group waits for each started() in a restart, but not at its first start"
 /** The classes of the section "Children", with a method by which a test makes a part fail. */
 async function serviceCode(): Promise<string> {
   const code = await blockOf("actors/actors", "class Service", "await using");
-  return code.replace("ping()", "fail() { throw new Error('boom'); } ping()")
+  return code.slice(code.indexOf("class Part")).replace("ping()", "fail() { throw new Error('boom'); } ping()")
     .replace("pause(", "poller() { return this.#poller; } pause(");
 }
 
