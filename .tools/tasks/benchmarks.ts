@@ -36,6 +36,11 @@ export const BENCHMARKS: Choices = {
     description: "The memory of 10,000 workflows that wait for children, and the cost of a child, in two minutes",
     commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/durable/children.ts"],
   },
+  "heap": {
+    description:
+      "The live heap of steps, of waiting workflows, and of large states and histories; in three minutes; takes a word of the loads' names",
+    commands: ["run --allow-run --allow-read --allow-write bench/durable/heap.ts"],
+  },
   "backlog": {
     description:
       "The heap of 100,000 waiting workflows and how fast they drain, in two minutes; takes their number, and another checkout to compare",
