@@ -14,7 +14,7 @@ import { SeededRandom } from "../../src/testing/mod.ts";
 const NAME = "bench";
 
 /** What stands for the name of the cluster in each packet. */
-export const CLUSTER: number = clusterTag(NAME);
+const CLUSTER: number = clusterTag(NAME);
 
 /** The sizes of cluster that the original was measured at. */
 export const SIZES: readonly number[] = [10, 50, 100];
