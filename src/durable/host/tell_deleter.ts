@@ -74,7 +74,7 @@ export class TellDeleter {
       const { kind } = await new Promise<TurnOutcome>((resolve) => gate.push(OUTBOX_STREAM, turn, resolve));
       // A duplicate is a tell that an operator has dropped meanwhile.
       if (kind === "stored" || kind === "duplicate") return;
-      if (kind === "undone" || ended.aborted) continue;
+      if (kind === "undone") continue;
       failures++;
       await (this.#pause ??= this.#backOff(failures));
     }

@@ -1,6 +1,6 @@
 // Ordinary actors by key, in one process.
 
-import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import {
   Actor,
   type Context,
@@ -11,6 +11,7 @@ import {
 } from "../../../../mod.ts";
 import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { longTest } from "../../../support/long.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { Nodes } from "../sharding/nodes.ts";
 
@@ -176,4 +177,64 @@ Deno.test("close() leaves the stored tells in the store that wait in the mailbox
     await Promise.all([entities.close(), system.clock.advance(60_000)]);
   }
   assertEquals(handled, 21, "only the tell whose handler has outlasted the shard comes again");
+});
+
+Deno.test("in one process, a stored tell is handled once, however long its in-memory handler takes", async () => {
+  await using system = new VirtualSystem();
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
+  let handled = 0;
+  class Slow extends Actor<Add> {
+    async add(_: Add, ctx: Context<Add>): Promise<string> {
+      await ctx.sleep(100_000);
+      return `${handled++}`;
+    }
+  }
+  entities.host(Senders, () => new Sender({}));
+  entities.hostInMemory(Sums, () => new Slow());
+  await entities.at(Senders, "a").send(add(2));
+  await system.clock.advance(900_000);
+  assertEquals(handled, 2);
+});
+
+/** Stores tells for in-memory actors that hang, each with one for a durable actor. Returns how many of those arrive. */
+async function bookedBesideHungActors(tells: number, options: { handlerTimeout?: number }): Promise<number> {
+  await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
+  const entities = await Entities.open(system, { store: new AuditedStore() });
+  let booked = 0;
+  const Ledgers = entity<Add>("ledger");
+  class Hung extends Actor<Add> {
+    add(): Promise<string> {
+      return new Promise(() => {});
+    }
+  }
+  class Ledger extends DurableActor<Add, object> {
+    add(): string {
+      return `${booked++}`;
+    }
+  }
+  class Shop extends DurableActor<Add, object> {
+    add({ n }: Add, ctx: DurableContext<Add>): string {
+      for (let key = 0; key < 100; key++) ctx.tell(Sums, `${key}`, add(n), { tries: 1 });
+      ctx.tell(Ledgers, "main", add(n));
+      return "";
+    }
+  }
+  entities.host(Senders, () => new Shop({}));
+  entities.host(Ledgers, () => new Ledger({}));
+  entities.hostInMemory(Sums, () => new Hung(), options);
+  for (let n = 0; n < tells / 100; n++) await entities.at(Senders, "a").send(add(n));
+  await system.clock.advance(600_000);
+  const result = booked;
+  await Promise.all([entities.close(), system.clock.advance(60_000)]);
+  return result;
+}
+
+Deno.test("in-memory actors that hang with 10,000 stored tells delay no tell to a durable actor", async () => {
+  assertEquals(await bookedBesideHungActors(10_000, {}), 100);
+});
+
+longTest("a handlerTimeout keeps in-memory actors with even more tells from blocking others for good", async () => {
+  assertLess(await bookedBesideHungActors(13_000, {}), 130);
+  const remedy = { handlerTimeout: 100, strategy: SupervisorStrategy.restart(1_000, 1_000) };
+  assertEquals(await bookedBesideHungActors(13_000, remedy), 130);
 });
