@@ -241,3 +241,61 @@ test("the last replica does not work off a long queue of an in-memory actor that
   for (const _ of upTo(200)) await fleet.run(tell(last.at(Crawlers, "site")).visit());
   assertLess(await fleet.close(last), 10_000);
 });
+
+test("the last host of a counter and its total stores the saves, although it shares a workflow with a worker", async () => {
+  class Counter extends Keyed {
+    view(): void {}
+    override async stopped(): Promise<void> {
+      await ask(this.entities.at(Totals, "site")).add({ views: 1 });
+    }
+  }
+  const Counters = entity<Counter>("counter");
+  const Mails = workflow("mail", () => Promise.resolve());
+  const fleet = new Fleet(8, (entities) => entities.host(Mails));
+  const web = await fleet.add("a");
+  web.host(Totals, () => new Total({ views: 0 }));
+  web.hostInMemory(Counters, (key) => new Counter(web, key));
+  const worker = await fleet.add("worker");
+  await fleet.advance(2_000);
+  for (const page of upTo(20)) await fleet.run(ask(web.at(Counters, `${page}`)).view());
+  assertLess(await fleet.close(web), 1_000);
+  worker.host(Totals, () => new Total({ views: 0 }));
+  assertEquals(await fleet.run(ask(worker.at(Totals, "site")).add({ views: 0 })), 20);
+});
+
+test("a slow stop of an in-memory actor delays no timer if its kind, or all durable kinds, have another host", async () => {
+  for (const sharedKind of ["durable", "in-memory"]) {
+    let hasRung = false;
+    class Alarm extends DurableMethodActor<object> {
+      set(_: object, ctx: DurableContextOf<Alarm>): void {
+        ctx.runLater(500, { type: "ring" });
+      }
+      ring(): void {
+        hasRung = true;
+      }
+    }
+    const Alarms = entity<Alarm>("alarm");
+    class Room extends Keyed {
+      enter(): void {}
+      override stopped(): Promise<void> {
+        return new Promise((resolve) => this.entities.system.clock.schedule(2_500, resolve));
+      }
+    }
+    const Rooms = entity<Room>("room");
+    const fleet = new Fleet(1, (entities) => entities.host(Alarms, () => new Alarm({})));
+    const a = await fleet.add("a");
+    a.hostInMemory(Rooms, (key) => new Room(a, key));
+    await fleet.run(ask(a.at(Rooms, "hall")).enter());
+    await fleet.run(ask(a.at(Alarms, "main")).ring());
+    const b = await fleet.add("b");
+    if (sharedKind === "in-memory") {
+      a.host(Totals, () => new Total({ views: 0 }));
+      b.hostInMemory(Rooms, (key) => new Room(b, key));
+    }
+    await fleet.advance(100);
+    hasRung = false;
+    await fleet.run(ask(a.at(Alarms, "main")).set());
+    await Promise.race([a.close(), fleet.advance(1_500)]);
+    assertEquals(hasRung, true, sharedKind);
+  }
+});
