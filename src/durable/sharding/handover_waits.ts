@@ -10,49 +10,70 @@ import type { Cell } from "../../internal/life/cell.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
 
-/** The graph of which actors of this node wait for which of its handovers. */
-export class HandoverWaits {
-  readonly #leaving: (stream: string) => LocalShard | undefined;
-  /**
-   * For each shard, the actors that have sent it a tell during its handover, with the turn of their first tell. An
-   * actor that has reached a later turn does not await its tells, and so is not waiting.
-   */
-  readonly #senders: WeakMap<LocalShard, Map<Cell, number>> = new WeakMap();
+/** The actors of one shard that have sent tells to another shard during its handover. */
+class Senders {
+  /** The turn in which each sender has sent its first tell. */
+  readonly #firstTurns: Map<Cell, number> = new Map();
+  /** The senders that have reached a later turn, and so do not await their tells. */
+  readonly #notWaiting: Set<Cell> = new Set();
 
-  /** `leaving` returns the shard of a stream, if this node is handing it over. */
-  constructor(leaving: (stream: string) => LocalShard | undefined) {
-    this.#leaving = leaving;
+  add(sender: Cell): void {
+    if (this.#firstTurns.has(sender) || this.#notWaiting.has(sender)) return;
+    this.#firstTurns.set(sender, sender.mailbox.taken);
+  }
+
+  /** Whether any sender still waits. Those that do not are set aside, so that no later call checks them again. */
+  isAnyWaiting(): boolean {
+    for (const [sender, turn] of this.#firstTurns) {
+      if (sender.mailbox.taken === turn) return true;
+      this.#firstTurns.delete(sender);
+      this.#notWaiting.add(sender);
+    }
+    return false;
+  }
+}
+
+/** The graph of which in-memory shards of this node wait for the handovers of which others. */
+export class HandoverWaits {
+  readonly #heldShard: (stream: string) => LocalShard | undefined;
+  /** For each shard that is being handed over, the senders of its tells, by their own shard. */
+  readonly #senders: WeakMap<LocalShard, Map<LocalShard, Senders>> = new WeakMap();
+
+  /** `heldShard` returns the shard of a stream, if it is open on this node or is being handed over. */
+  constructor(heldShard: (stream: string) => LocalShard | undefined) {
+    this.#heldShard = heldShard;
   }
 
   /** Records that `sender` waits for the shard of `stream`, unless that shard cannot move before `sender` goes on. */
   addWait(sender: Cell, stream: string): "waits" | "deadlock" {
-    const shard = this.#leaving(stream);
-    if (!(shard instanceof InMemoryShard)) return "waits";
-    if (this.#holdsUp(sender, shard)) return "deadlock";
-    const senders = this.#senders.get(shard) ?? new Map<Cell, number>();
-    this.#senders.set(shard, senders);
-    if (!senders.has(sender)) senders.set(sender, sender.mailbox.taken);
+    const target = this.#heldShard(stream);
+    if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";
+    const own = this.#shardOf(sender);
+    if (own === undefined) return "waits";
+    if (this.#holdsUp(own, target)) return "deadlock";
+    const byShard = this.#senders.get(target) ?? new Map<LocalShard, Senders>();
+    const senders = byShard.get(own) ?? new Senders();
+    senders.add(sender);
+    this.#senders.set(target, byShard.set(own, senders));
     return "waits";
   }
 
-  /** Whether the handover of `shard` waits for `actor`, directly or through the handovers of other shards. */
-  #holdsUp(actor: Cell, shard: LocalShard): boolean {
+  /** Whether `target` is `shard`, or waits for its handover, directly or through other shards. */
+  #holdsUp(shard: LocalShard, target: LocalShard): boolean {
     // The loop also visits the shards that it adds.
-    const heldUp = new Set([this.#leavingShardOf(actor)]);
+    const heldUp = new Set([shard]);
     for (const held of heldUp) {
-      if (held === shard) return true;
-      if (held === undefined) continue;
-      for (const [sender, turn] of this.#senders.get(held) ?? []) {
-        if (sender.mailbox.taken === turn) heldUp.add(this.#leavingShardOf(sender));
-      }
+      if (held === target) return true;
+      for (const [waiting, senders] of this.#senders.get(held) ?? []) if (senders.isAnyWaiting()) heldUp.add(waiting);
     }
     return false;
   }
 
-  /** The shard of an actor, or of its top-level ancestor, if that shard is being handed over. */
-  #leavingShardOf(cell: Cell): LocalShard | undefined {
+  /** The in-memory shard of an actor, or of its top-level ancestor. */
+  #shardOf(cell: Cell): LocalShard | undefined {
     while (cell.parent !== undefined) cell = cell.parent;
-    const shard = this.#leaving(cell.label);
+    const shard = this.#heldShard(cell.label);
+    // An ordinary actor, or the actor of a shard that was lost, may have the same label.
     return shard instanceof InMemoryShard && shard.actors.has(cell.label, cell.addr) ? shard : undefined;
   }
 }

@@ -96,6 +96,43 @@ test("keys on two moving nodes keep their mailboxes if they use trySend", async 
   assertEquals(await repliesThroughTwoMoves("trySend"), 100);
 });
 
+/** On one replica that closes, a boss fills the mailbox of a worker, which reports to it. Returns the jobs done. */
+async function jobsThroughMove(options: { capacity?: number }): Promise<number> {
+  let jobs = 0;
+  class Member extends Keyed {
+    async batch(): Promise<void> {
+      for (let n = 0; n < 10; n++) await tell(this.entities.at(Workers, "one")).work({ isLast: n === 9 });
+    }
+    async work({ isLast }: { isLast: boolean }, ctx: ContextOf<Member>): Promise<void> {
+      await ctx.sleep(1);
+      jobs++;
+      if (isLast) await tell(this.entities.at(Bosses, "one")).report();
+    }
+    report(): void {}
+  }
+  const Bosses = entity<Member>("boss");
+  const Workers = entity<Member>("worker");
+  const sim = new Simulation();
+  const open = replicaStarter(sim, 1);
+  const start = async (name: string) => {
+    const entities = await open(name);
+    for (const kind of [Bosses, Workers]) entities.hostInMemory(kind, () => new Member(entities), options);
+    return entities;
+  };
+  const a = await start("a");
+  for (const kind of [Bosses, Workers]) await sim.run(ask(a.at(kind, "one")).report());
+  await start("b");
+  for (let n = 0; n < 60; n++) await sim.run(tell(a.at(Bosses, "one")).batch());
+  await sim.run(a.close());
+  await sim.advance(5_000);
+  return jobs;
+}
+
+test("keys that await tells to each other keep their mailboxes in a move if no mailbox is full", async () => {
+  assertLess(await jobsThroughMove({}), 600);
+  assertEquals(await jobsThroughMove({ capacity: 1_000 }), 600);
+});
+
 class Total extends DurableMethodActor<{ views: number }> {
   add({ views }: { views: number }): number {
     return this.state.views += views;

@@ -1,9 +1,12 @@
 // Tells of in-memory actors whose shards are being handed over. In virtual time.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertLess } from "@std/assert";
 import { Actor, type Message, type SendResult } from "../../../../mod.ts";
-import { type Entities, entity } from "../../../../src/durable/mod.ts";
+import { type Entities, entity, type EntityRef } from "../../../../src/durable/mod.ts";
+import { HandoverWaits } from "../../../../src/durable/sharding/handover_waits.ts";
+import { InMemoryShard } from "../../../../src/durable/sharding/in_memory_shard.ts";
 import { RELEASED_TELLS_MAX } from "../../../../src/durable/sharding/limits.ts";
+import type { Cell } from "../../../../src/internal/life/cell.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 
@@ -17,6 +20,8 @@ interface Work extends Message {
   readonly nextMs?: number;
   /** Set if the handler does not await its tell, but works on for this long. */
   readonly thenMs?: number;
+  /** Whether it uses `trySend`. */
+  readonly isTried?: boolean;
 }
 
 /** Lets the node "a" close while it works. The log has each result with its second, and each kind that "b" runs. */
@@ -33,11 +38,13 @@ async function closeDuring(work: readonly (readonly [string, Omit<Work, "type">]
         super();
         this.kind = kind;
       }
-      async work({ ms, next, times = 1, nextMs = 0, thenMs }: Work): Promise<void> {
+      async work({ ms, next, times = 1, nextMs = 0, thenMs, isTried }: Work): Promise<void> {
         if (id === "b") moved.push(this.kind);
         if (ms > 0) await sleep(ms);
         for (let n = 0; next !== undefined && n < times; n++) {
-          const sent = entities.at(entity<Work>(next), "key").doSend({ type: "work", ms: nextMs })
+          const to = entities.at(entity<Work>(next), "key");
+          const message = { type: "work", ms: nextMs } as const;
+          const sent = isTried ? to.trySend(message) : to.doSend(message)
             .then((result) => results.push([this.kind, result, Math.floor((nodes.clock.now() - start) / 1_000)]));
           await (thenMs === undefined ? sent : sleep(thenMs));
         }
@@ -101,4 +108,110 @@ Deno.test("an endless loop of tells to the own moving shard is stopped", async (
 Deno.test("the last node releases no tell, because no node would take it", async () => {
   const { results } = await closeDuring([["x", { ms: 100, next: "x", thenMs: 1 }]], { isLast: true });
   assertEquals(results, [["x", "closed", 0]]);
+});
+
+const Workers = entity<Work>("worker");
+const IDLE: Work = { type: "work", ms: 0 };
+
+/**
+ * Runs `act` in the handler of an actor whose shard is moving, and lets that handler go on for a second. Returns the
+ * result of `act`, and how many messages the next owner has handled.
+ */
+async function inMovingShard(act: (own: EntityRef<Work>, entities: Entities) => unknown) {
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
+  const sleep = (ms: number) => new Promise<void>((resolve) => void nodes.clock.schedule(ms, resolve));
+  const outcome = { result: "pending" as unknown, moved: 0 };
+  const host = (entities: Entities, id: string) => {
+    class Worker extends Actor<Work> {
+      async work({ ms }: Work): Promise<void> {
+        if (id === "b") outcome.moved++;
+        if (ms === 0) return;
+        await sleep(ms);
+        let result: unknown = "pending";
+        Promise.resolve(act(entities.at(Workers, "key"), entities)).then((settled) => result = settled);
+        await sleep(1_000);
+        outcome.result = result;
+      }
+    }
+    entities.hostInMemory(Workers, () => new Worker());
+  };
+  const a = await nodes.start("a", host);
+  await nodes.run(a.at(Workers, "key").send(IDLE));
+  await nodes.start("b", host);
+  await nodes.clock.advance(100);
+  a.at(Workers, "key").trySend({ type: "work", ms: 100 });
+  await nodes.run(a.close());
+  await nodes.clock.advance(1_000);
+  return outcome;
+}
+
+Deno.test("a tell with a timeout, and an ask without one, wait for the sender's own moving shard", async () => {
+  assertEquals(await inMovingShard((own) => own.doSend(IDLE, { timeout: 500 })), { result: "timeout", moved: 0 });
+  assertEquals(await inMovingShard((own) => own.send(IDLE, { timeout: Infinity })), { result: "pending", moved: 1 });
+});
+
+Deno.test("a signal aborts a tell to the sender's own moving shard only before it is released", async () => {
+  const before = await inMovingShard((own) => own.doSend(IDLE, { signal: AbortSignal.abort() }));
+  const after = await inMovingShard(async (own) => {
+    const controller = new AbortController();
+    const result = await own.doSend(IDLE, { signal: controller.signal });
+    controller.abort();
+    return result;
+  });
+  assertEquals({ before, after }, { before: { result: "aborted", moved: 0 }, after: { result: "sent", moved: 1 } });
+});
+
+Deno.test("a message of trySend() makes no cycle, because its sender does not wait", async () => {
+  const work = [["y", { ms: 10, next: "x", isTried: true, thenMs: 2_100 }], ["x", { ms: 350, next: "y" }]] as const;
+  assertEquals((await closeDuring(work)).results, [["x", "sent", 2]]);
+});
+
+/** Waits among stand-ins for shards, one for each label. All but "open" are moving, and have no actor "stranger". */
+function waitsOfStandIns(): HandoverWaits {
+  const shards = new Map<string, InMemoryShard>();
+  return new HandoverWaits((label) => {
+    const actors = { isClosed: label !== "open", has: (_: string, addr: unknown) => addr !== "stranger" };
+    if (!shards.has(label)) shards.set(label, Object.create(InMemoryShard.prototype, { actors: { value: actors } }));
+    return shards.get(label);
+  });
+}
+
+function cellOf(label: string, mailbox = { taken: 0 }, addr = "member"): Cell {
+  return { label, mailbox, addr } as never;
+}
+
+Deno.test("a tell is no deadlock if its shard is open, or if its sender only shares the label of an actor there", () => {
+  const waits = waitsOfStandIns();
+  assertEquals({
+    open: waits.addWait(cellOf("open"), "open"),
+    stranger: waits.addWait(cellOf("room", { taken: 0 }, "stranger"), "room"),
+    member: waits.addWait(cellOf("room"), "room"),
+  }, { open: "waits", stranger: "waits", member: "deadlock" });
+});
+
+Deno.test("a sender that has gone on without its tell makes no cycle with its later tells", () => {
+  const waits = waitsOfStandIns();
+  const mailbox = { taken: 0 };
+  const worker = cellOf("worker", mailbox);
+  waits.addWait(worker, "boss");
+  mailbox.taken++;
+  waits.addWait(cellOf("boss"), "archive");
+  waits.addWait(worker, "boss");
+  assertEquals(waits.addWait(cellOf("boss"), "worker"), "waits");
+});
+
+Deno.test("the check for a cycle does not visit every sender, whether those still wait or not", () => {
+  const waits = waitsOfStandIns();
+  let turn = 0;
+  let reads = 0;
+  const mailbox = {
+    get taken(): number {
+      reads++;
+      return turn;
+    },
+  };
+  for (let n = 0; n < 1_000; n++) waits.addWait(cellOf("device", mailbox), "hub");
+  const hub = cellOf("hub");
+  for (turn = 0; turn < 2; turn++) for (let n = 0; n < 1_000; n++) waits.addWait(hub, "screen");
+  assertLess(reads, 5_000);
 });
