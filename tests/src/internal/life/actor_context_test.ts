@@ -133,8 +133,9 @@ for (const [name, run] of Object.entries(ACTIONS)) {
     await stage.clock.settle();
     const [old, current] = contexts;
     const child = addrs.get("c")!;
-    // In stopped, from outside after a restart, and after the end.
-    assert(thrown[0] instanceof ContextClosedError);
+    // The action is tried in stopped, from outside after a restart, and after the end. Only unwatch works in stopped.
+    if (name === "unwatch") assertEquals(thrown, []);
+    else assert(thrown[0] instanceof ContextClosedError);
     assertThrows(() => run(old!, child), ContextClosedError, "this instance of /p has ended or is stopping");
     await stage.clock.advance(10);
     assert(child.isAlive && current!.children.length === 1);
