@@ -263,8 +263,8 @@ test("the last host of a counter and its total stores the saves, although it sha
   assertEquals(await fleet.run(ask(worker.at(Totals, "site")).add({ views: 0 })), 20);
 });
 
-test("a slow stop of an in-memory actor delays no timer if its kind, or all durable kinds, have another host", async () => {
-  for (const sharedKind of ["durable", "in-memory"]) {
+test("a slow stop of an in-memory actor delays no timer of a kind that another replica hosts", async () => {
+  for (const onlyOnClosing of [["room"], ["total"], ["room", "total"]]) {
     let hasRung = false;
     class Alarm extends DurableMethodActor<object> {
       set(_: object, ctx: DurableContextOf<Alarm>): void {
@@ -282,20 +282,26 @@ test("a slow stop of an in-memory actor delays no timer if its kind, or all dura
       }
     }
     const Rooms = entity<Room>("room");
-    const fleet = new Fleet(1, (entities) => entities.host(Alarms, () => new Alarm({})));
+    const hosts: Entities[] = [];
+    const fleet = new Fleet(1, (entities) =>
+      entities.host(Alarms, () => {
+        hosts.push(entities);
+        return new Alarm({});
+      }));
     const a = await fleet.add("a");
     a.hostInMemory(Rooms, (key) => new Room(a, key));
     await fleet.run(ask(a.at(Rooms, "hall")).enter());
     await fleet.run(ask(a.at(Alarms, "main")).ring());
     const b = await fleet.add("b");
-    if (sharedKind === "in-memory") {
-      a.host(Totals, () => new Total({ views: 0 }));
-      b.hostInMemory(Rooms, (key) => new Room(b, key));
-    }
+    if (onlyOnClosing.includes("total")) a.host(Totals, () => new Total({ views: 0 }));
+    if (!onlyOnClosing.includes("room")) b.hostInMemory(Rooms, (key) => new Room(b, key));
     await fleet.advance(100);
     hasRung = false;
+    hosts.length = 0;
     await fleet.run(ask(a.at(Alarms, "main")).set());
     await Promise.race([a.close(), fleet.advance(1_500)]);
-    assertEquals(hasRung, true, sharedKind);
+    const hasMoved = hosts.at(-1) === b;
+    // Only the last host of both the room and a durable kind keeps its durable shards for the room's saves.
+    assertEquals({ hasRung, hasMoved }, { hasRung: true, hasMoved: onlyOnClosing.length === 1 }, `${onlyOnClosing}`);
   }
 });
