@@ -99,7 +99,7 @@ export function localStateOf({ started, queued = 0, busyMs }: AskTimeoutErrorOpt
 }
 
 /** Describes how far a message to another process had travelled. */
-export function remoteStateOf(outcome: "not-delivered" | "unknown", queued: number | undefined): string {
+function remoteStateOf(outcome: "not-delivered" | "unknown", queued: number | undefined): string {
   const sent = outcome === "unknown" ? "it was sent" : "it was not sent";
   if (queued === undefined) return `${sent}, but the receiver did not answer in time`;
   return `${sent}, ${messagesAre(queued)} waiting to be sent`;

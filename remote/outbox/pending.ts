@@ -4,7 +4,7 @@
  */
 
 import { AskTimeoutError, type AskTimeoutErrorOptions, type SendResult } from "../../mod.ts";
-import { type Cell, Deadline, onAbort, remoteStateOf, warnOnce } from "../../src/spi.ts";
+import { type Cell, Deadline, onAbort, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
@@ -195,8 +195,9 @@ export class PendingAsk extends PendingSend {
     const timeoutMs = this.outgoing.wholeTimeout ?? this.timeoutMs;
     const queued = this.outgoing.target.waiting;
     const known = { timeoutMs, started: undefined, queued, busyMs: undefined, outcome };
-    const why = remoteStateOf(outcome, queued) + (outcome === "not-delivered" ? this.#askLimitHint : "");
-    this.#fail(new AskTimeoutError({ ...this.#about, ...known, why }));
+    const error = new AskTimeoutError({ ...this.#about, ...known });
+    if (outcome === "not-delivered") error.message += this.#askLimitHint;
+    this.#fail(error);
   }
 
   /** A sentence for the error of an unsent ask, if `maxAsks` holds it back and not a lack of credit for its actor. */

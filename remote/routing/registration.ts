@@ -7,7 +7,7 @@
  */
 
 import type { ActorRef, AnyMessage } from "../../mod.ts";
-import { cellOf, currentSender, stopReasonOf } from "../../src/spi.ts";
+import { cellOf, currentSender, hasLivingWorkersOf, stopReasonOf } from "../../src/spi.ts";
 
 /** The arguments of one call of `register`, on a server or a node, and the instance that has made the call. */
 export class Registration<P extends object = object> {
@@ -44,7 +44,9 @@ export class Registration<P extends object = object> {
     // A local actor has one address. Pools and remote addresses are created anew, so only their ids can be compared.
     if (cellOf(addr) !== undefined || cellOf(this.addr) !== undefined) return false;
     // A pool whose workers are stopping leaves by itself, and its watchers must be notified of that.
-    return addr.id === this.addr.id && stopReasonOf(this.addr) === undefined;
+    if (stopReasonOf(this.addr) !== undefined) return false;
+    // The id of a pool names only its first worker.
+    return addr.id === this.addr.id && hasLivingWorkersOf(addr, this.addr);
   }
 
   /** Code outside of actors never ends, so its registrations are never replaced. */

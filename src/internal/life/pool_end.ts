@@ -12,7 +12,7 @@ import { onStopping } from "./stopping.ts";
 interface PoolListener {
   /** Called when no worker takes messages any more. */
   readonly stopping: () => void;
-  /** Called when all workers have ended, with the notice of the last one. */
+  /** Called when all workers have ended, with the last notice, or the last worker's if all had ended before. */
   readonly ended: (last: Terminated) => void;
 }
 
@@ -45,4 +45,10 @@ export function followPool(ref: ActorRef<never>, { stopping, ended }: PoolListen
 
   awaitStop(0);
   return () => unsubscribe?.();
+}
+
+/** Whether `next` has all living workers of `pool`. It is true if `pool` is no pool of local workers. */
+export function hasLivingWorkersOf(next: ActorRef<never>, pool: ActorRef<never>): boolean {
+  const workers = new Set(PoolAddr.cellsOf(next));
+  return PoolAddr.cellsOf(pool).every((worker) => !worker.isAlive || workers.has(worker));
 }
