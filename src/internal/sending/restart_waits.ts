@@ -9,14 +9,15 @@
  * senders. So the order of messages stays, and the mailbox keeps its bound for all other senders.
  *
  * A receiver only seems to wait if it does not await its own send. It then keeps taking messages, and a batch of tells
- * to it must keep its back-pressure. So a batch is released only when the receiver's handler has run for a while.
+ * to it must keep its back-pressure. So a batch is released only when the receiver's handler has run for a while,
+ * or when the sender's stop timeout comes near.
  * @module
  */
 
 import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../limits.ts";
 import type { Cell } from "../life/cell.ts";
-import type { Waiter } from "./waiter.ts";
-import { isReleasable, waitsOf } from "./waits.ts";
+import { Deadline } from "../waiting/deadlines.ts";
+import { isReleasable, type TellBatch, waitsOf } from "./waits.ts";
 
 /** The children or siblings that must end or start before `cell` continues. Suspended siblings share one array. */
 export function blockersOf(cell: Cell): readonly Cell[] | undefined {
@@ -27,8 +28,8 @@ export function blockersOf(cell: Cell): readonly Cell[] | undefined {
 }
 
 /** The waiting tells of these actors and, recursively, of their blockers, as far as they may be released. */
-export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
-  const tells: Waiter[] = [];
+export function releasableBatchesOf(cells: readonly Cell[]): TellBatch[] {
+  const batches: TellBatch[] = [];
   // Iterating over a set also visits items that are added meanwhile.
   const lists = new Set([cells]);
   for (const list of lists) {
@@ -37,10 +38,10 @@ export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
       if (blockers !== undefined) lists.add(blockers);
       const waits = cell.mailboxIfAny?.waits;
       if (!cell.isBusy || waits === undefined || waits.released >= RELEASED_MAX) continue;
-      for (const wait of waitsOf(cell)) if (isReleasable(wait)) tells.push(wait);
+      for (const batch of waits.batchesOf(cell.mailbox.taken)) if (hasMoreThan(0, batch)) batches.push(batch);
     }
   }
-  return tells;
+  return batches;
 }
 
 /**
@@ -49,19 +50,56 @@ export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
  */
 export function releaseTellsOf(blockers: readonly Cell[]): Set<Cell> {
   const undecided = new Set<Cell>();
-  for (const [receiver, tells] of Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)) {
+  for (const [receiver, batches] of Map.groupBy(releasableBatchesOf(blockers), ({ receiver }) => receiver)) {
     if (!waitsFor(receiver, blockers)) continue;
     const isUndecided = mayOnlySeemToWait(receiver, blockers);
-    for (const [sender, batch] of Map.groupBy(tells, ({ from }) => from!)) {
-      if (isUndecided && batch.length > RELEASED_MAX && canAffordDelay(sender)) undecided.add(receiver);
-      else release(batch, sender, receiver);
+    for (const batch of batches) {
+      if (isUndecided && hasMoreThan(RELEASED_MAX, batch) && canAffordDelay(batch.sender)) {
+        undecided.add(receiver);
+        limitDelay(batch);
+      } else release(batch);
     }
   }
   return undecided;
 }
 
-function release(tells: readonly Waiter[], sender: Cell, receiver: Cell): void {
-  for (const tell of tells) if (receiver.mailbox.senderQueue.release(tell)) sender.mailbox.waits!.released++;
+/** Whether more than `count` tells of a batch still wait. It counts from the end, because the oldest leave first. */
+function hasMoreThan(count: number, { tells }: TellBatch): boolean {
+  let waiting = 0;
+  return tells.findLast((tell) => isReleasable(tell) && ++waiting > count) !== undefined;
+}
+
+function release({ sender, receiver, tells }: TellBatch): void {
+  for (const tell of tells.filter(isReleasable)) {
+    if (receiver.mailbox.senderQueue.release(tell)) sender.mailbox.waits!.released++;
+  }
+}
+
+/** Releases a batch that was held back, when its sender has waited for half of the stop timeout that it had left. */
+class DelayLimit extends Deadline {
+  readonly #batch: TellBatch;
+  readonly #turn: number;
+
+  constructor(batch: TellBatch) {
+    super(batch.sender.handlerWait.leftMs / 2);
+    this.#batch = batch;
+    this.#turn = batch.sender.mailbox.taken;
+  }
+
+  override get isDone(): boolean {
+    return this.#batch.sender.mailbox.taken !== this.#turn || !hasMoreThan(0, this.#batch);
+  }
+
+  override expire(): void {
+    release(this.#batch);
+  }
+}
+
+/** Leaves a stopping sender time for the rest of its hook, which would otherwise be abandoned behind its batch. */
+function limitDelay(batch: TellBatch): void {
+  if (batch.hasDeadline || batch.sender.handlerWait.leftMs === Infinity) return;
+  batch.hasDeadline = true;
+  batch.sender.runtime.deadlines.add(new DelayLimit(batch));
 }
 
 /** Whether a receiver may yet turn out not to await the sends through which it waits for `blockers`. */

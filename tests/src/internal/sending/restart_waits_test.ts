@@ -4,6 +4,7 @@ import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { type Addr, type Context, type SendOptions, type SpawnOptions, SupervisorStrategy } from "../../../../mod.ts";
 import { Inspection } from "../../../../src/internal/reporting/inspection.ts";
 import { loadOf } from "../../../../src/internal/running/load.ts";
+import { Waits } from "../../../../src/internal/sending/waits.ts";
 import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../../../src/limits.ts";
 import { test } from "../../../support/pure.ts";
 import { act, boom, type Child, type Do, hang, parentOf, type Script, Stage } from "../../../support/scripted.ts";
@@ -448,6 +449,41 @@ test("a batch is released immediately if its sender has a short stop timeout", a
   await using family = new Family();
   const isBack = await flush(family, 100, () => toParent(family), { stopTimeout: 50 });
   assertEquals(isBack(), true);
+});
+
+test("a batch that was held back is released after half of its sender's stop timeout", async () => {
+  for (const reports of [1, Infinity]) {
+    await using family = new Family();
+    const isBack = await flush(family, 1_000, (ctx, relay) => {
+      if (relay.count++ < reports) toParent(family);
+      return ctx.sleep(20);
+    });
+    await family.clock.advance(2_400);
+    const before = isBack();
+    await family.clock.advance(200);
+    assertEquals({ before, after: isBack() }, { before: false, after: true }, `${reports} reports`);
+  }
+});
+
+test("the turns of a receiver do not each walk through a batch that is held back", async () => {
+  await using family = new Family();
+  await flush(family, 500, (ctx) => {
+    toParent(family);
+    return ctx.sleep(1);
+  });
+  const { of } = Waits.prototype;
+  let visited = 0;
+  Waits.prototype.of = function (turn) {
+    const waits = of.call(this, turn);
+    visited += waits.length;
+    return waits;
+  };
+  try {
+    await family.clock.advance(400);
+  } finally {
+    Waits.prototype.of = of;
+  }
+  assertLess(visited, 10_000);
 });
 
 test("a batch is released immediately if its receiver's tell has a short timeout", async () => {
