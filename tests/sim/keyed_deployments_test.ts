@@ -242,27 +242,6 @@ test("the last replica does not work off a long queue of an in-memory actor that
   assertLess(await fleet.close(last), 10_000);
 });
 
-test("the last host of a counter and its total stores the saves, although it shares a workflow with a worker", async () => {
-  class Counter extends Keyed {
-    view(): void {}
-    override async stopped(): Promise<void> {
-      await ask(this.entities.at(Totals, "site")).add({ views: 1 });
-    }
-  }
-  const Counters = entity<Counter>("counter");
-  const Mails = workflow("mail", () => Promise.resolve());
-  const fleet = new Fleet(8, (entities) => entities.host(Mails));
-  const web = await fleet.add("a");
-  web.host(Totals, () => new Total({ views: 0 }));
-  web.hostInMemory(Counters, (key) => new Counter(web, key));
-  const worker = await fleet.add("worker");
-  await fleet.advance(2_000);
-  for (const page of upTo(20)) await fleet.run(ask(web.at(Counters, `${page}`)).view());
-  assertLess(await fleet.close(web), 1_000);
-  worker.host(Totals, () => new Total({ views: 0 }));
-  assertEquals(await fleet.run(ask(worker.at(Totals, "site")).add({ views: 0 })), 20);
-});
-
 test("a slow stop of an in-memory actor delays no timer of a kind that another replica hosts", async () => {
   for (const onlyOnClosing of [["room"], ["total"], ["room", "total"]]) {
     let hasRung = false;
@@ -282,12 +261,7 @@ test("a slow stop of an in-memory actor delays no timer of a kind that another r
       }
     }
     const Rooms = entity<Room>("room");
-    const hosts: Entities[] = [];
-    const fleet = new Fleet(1, (entities) =>
-      entities.host(Alarms, () => {
-        hosts.push(entities);
-        return new Alarm({});
-      }));
+    const fleet = new Fleet(1, (entities) => entities.host(Alarms, () => new Alarm({})));
     const a = await fleet.add("a");
     a.hostInMemory(Rooms, (key) => new Room(a, key));
     await fleet.run(ask(a.at(Rooms, "hall")).enter());
@@ -297,11 +271,8 @@ test("a slow stop of an in-memory actor delays no timer of a kind that another r
     if (!onlyOnClosing.includes("room")) b.hostInMemory(Rooms, (key) => new Room(b, key));
     await fleet.advance(100);
     hasRung = false;
-    hosts.length = 0;
     await fleet.run(ask(a.at(Alarms, "main")).set());
     await Promise.race([a.close(), fleet.advance(1_500)]);
-    const hasMoved = hosts.at(-1) === b;
-    // Only the last host of both the room and a durable kind keeps its durable shards for the room's saves.
-    assertEquals({ hasRung, hasMoved }, { hasRung: true, hasMoved: onlyOnClosing.length === 1 }, `${onlyOnClosing}`);
+    assertEquals(hasRung, true, `${onlyOnClosing}`);
   }
 });

@@ -4,7 +4,13 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ask, type ContextOf, MethodActor, tell } from "../../../mod.ts";
-import { type DurableContextOf, DurableMethodActor, type Entities, entity } from "../../../src/durable/mod.ts";
+import {
+  type DurableContextOf,
+  DurableMethodActor,
+  type Entities,
+  entity,
+  workflow,
+} from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";
 import { replicaStarter } from "../../support/simulated_replicas.ts";
 
@@ -162,10 +168,17 @@ class Counter extends Keyed {
 const Counters = entity<Counter>("counter");
 const Sums = entity<Counter>("sum");
 
+async function saveAndClose(entities: Entities): Promise<void> {
+  for await (const key of entities.keys(Counters)) await ask(entities.at(Counters, key)).save();
+  await entities.close();
+}
+
+type Open = ReturnType<typeof replicaStarter>;
+
 /** Counts 20 views on some replicas, lets `stop` close them, and returns how many views a later replica finds. */
 async function savedViews(
   { replicas, via }: { replicas: string[]; via?: string },
-  stop: (replicas: Entities[], sim: Simulation) => Promise<unknown>,
+  stop: (replicas: Entities[], sim: Simulation, open: Open) => Promise<unknown>,
 ): Promise<number> {
   const sim = new Simulation();
   const open = replicaStarter(sim);
@@ -181,17 +194,13 @@ async function savedViews(
   for (let page = 0; page < 20; page++) {
     await sim.run(ask(running[0]!.at(Counters, `${page}`)).view({ views: 1, ...via && { via } }));
   }
-  await stop(running, sim);
+  await stop(running, sim, open);
   return await sim.run(ask((await start("later")).at(Totals, "site")).add({ views: 0 }));
 }
 
 test("in-memory actors that save through each other lose nothing if they save before the last close", async () => {
   const setup = { replicas: ["a"], via: "all" };
   assertLess(await savedViews(setup, ([last], sim) => sim.run(last!.close())), 20);
-  async function saveAndClose(entities: Entities): Promise<void> {
-    for await (const key of entities.keys(Counters)) await ask(entities.at(Counters, key)).save();
-    await entities.close();
-  }
   assertEquals(await savedViews(setup, ([last], sim) => sim.run(saveAndClose(last!))), 20);
 });
 
@@ -205,6 +214,17 @@ test("all saves are stored if the last replica closes a second after the others"
     await sim.run(last!.close());
   };
   assertEquals(await savedViews(setup, closeInTurn), 20);
+});
+
+test("a replica that shares only another kind with a worker loses no view if its counters save first", async () => {
+  const closeBesideWorker = (savesFirst: boolean) => async ([web]: Entities[], sim: Simulation, open: Open) => {
+    const Mails = workflow("mail", () => Promise.resolve());
+    for (const entities of [web!, await open("worker")]) entities.host(Mails);
+    await sim.advance(2_000);
+    await sim.run(savesFirst ? saveAndClose(web!) : web!.close());
+  };
+  assertLess(await savedViews({ replicas: ["a"] }, closeBesideWorker(false)), 20);
+  assertEquals(await savedViews({ replicas: ["a"] }, closeBesideWorker(true)), 20);
 });
 
 /** A durable importer tells itself of each of 600 rows, while its replica closes. */
