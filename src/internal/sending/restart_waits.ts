@@ -36,12 +36,19 @@ export function releasableBatchesOf(cells: readonly Cell[]): TellBatch[] {
     for (const cell of list) {
       const blockers = blockersOf(cell);
       if (blockers !== undefined) lists.add(blockers);
-      const waits = cell.mailboxIfAny?.waits;
-      if (!cell.isBusy || waits === undefined || waits.released >= RELEASED_MAX) continue;
-      for (const batch of waits.batchesOf(cell.mailbox.taken)) if (hasMoreThan(0, batch)) batches.push(batch);
+      for (const batch of ownBatchesOf(cell)) if (hasMoreThan(0, batch)) batches.push(batch);
     }
   }
   return batches;
+}
+
+/** The batches of an actor's current handler or hook. One that was held back does not fall under the limit of tells. */
+function ownBatchesOf(cell: Cell): readonly TellBatch[] {
+  const waits = cell.mailboxIfAny?.waits;
+  if (!cell.isBusy || waits === undefined) return [];
+  const { released, heldBack } = waits;
+  if (released < RELEASED_MAX) return waits.batchesOf(cell.mailbox.taken);
+  return heldBack?.size ? waits.batchesOf(cell.mailbox.taken).filter(({ receiver }) => heldBack.has(receiver)) : [];
 }
 
 /**
@@ -56,7 +63,7 @@ export function releaseTellsOf(blockers: readonly Cell[]): Set<Cell> {
     for (const batch of batches) {
       if (isUndecided && hasMoreThan(RELEASED_MAX, batch) && canAffordDelay(batch.sender)) {
         undecided.add(receiver);
-        limitDelay(batch);
+        holdBack(batch);
       } else release(batch);
     }
   }
@@ -70,9 +77,9 @@ function hasMoreThan(count: number, { tells }: TellBatch): boolean {
 }
 
 function release({ sender, receiver, tells }: TellBatch): void {
-  for (const tell of tells.filter(isReleasable)) {
-    if (receiver.mailbox.senderQueue.release(tell)) sender.mailbox.waits!.released++;
-  }
+  const waits = sender.mailbox.waits!;
+  waits.heldBack?.delete(receiver);
+  for (const tell of tells.filter(isReleasable)) if (receiver.mailbox.senderQueue.release(tell)) waits.released++;
 }
 
 /** Releases a batch that was held back, when its sender has waited for half of the stop timeout that it had left. */
@@ -95,11 +102,15 @@ class DelayLimit extends Deadline {
   }
 }
 
-/** Leaves a stopping sender time for the rest of its hook, which would otherwise be abandoned behind its batch. */
-function limitDelay(batch: TellBatch): void {
-  if (batch.hasDeadline || batch.sender.handlerWait.leftMs === Infinity) return;
+/** Keeps a batch waiting. A stopping sender gets a deadline, or the rest of its hook would be abandoned. */
+function holdBack(batch: TellBatch): void {
+  const { sender, receiver } = batch;
+  const waits = sender.mailbox.waits!;
+  waits.heldBack ??= new Set();
+  waits.heldBack.add(receiver);
+  if (batch.hasDeadline || sender.handlerWait.leftMs === Infinity) return;
   batch.hasDeadline = true;
-  batch.sender.runtime.deadlines.add(new DelayLimit(batch));
+  sender.runtime.deadlines.add(new DelayLimit(batch));
 }
 
 /** Whether a receiver may yet turn out not to await the sends through which it waits for `blockers`. */

@@ -53,6 +53,8 @@ export class Waits {
   hasSideWork = false;
   /** How many tells of the current handler or hook were released. See `restart_waits.ts`. */
   released = 0;
+  /** The receivers for which a batch of the current handler or hook was held back, and has not been released yet. */
+  heldBack: Set<Cell> | undefined;
   /** The turn that the waits belong to. Sends that an earlier turn did not await block nothing. */
   #turn = -1;
   /** The latest wait, kept apart because most handlers wait for one thing at a time. */
@@ -71,6 +73,7 @@ export class Waits {
     if (this.#turn !== turn) {
       this.#turn = turn;
       this.released = 0;
+      this.heldBack = undefined;
       this.#others = undefined;
       this.#pruneAt = PRUNE_AT;
     } else if (last !== undefined && !last.isDone) this.#keep(last);
@@ -165,5 +168,6 @@ export function noteHook(cell: Cell): void {
   const waits = cell.mailboxIfAny?.waits;
   if (waits === undefined) return;
   waits.released = 0;
+  waits.heldBack = undefined;
   for (const wait of waitsOf(cell)) wait.mayBeReleased &&= false;
 }

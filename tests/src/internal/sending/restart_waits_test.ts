@@ -439,6 +439,24 @@ test("a batch is released if its receiver gets stuck in a later handler", async 
   assertEquals(isBack(), true);
 });
 
+test("batches to two receivers that get stuck at different times are both released, and later tells wait", async () => {
+  await using family = new Family();
+  const relays = [await family.spawn("early", {}, { capacity: 1 }), await family.spawn("late", {}, { capacity: 1 })];
+  const pass = act(() => toParent(family));
+  const send = (relay: Addr<Do>) => relay.doSend(pass).then((result) => family.results.push(result));
+  const stopped = async () => {
+    await Promise.all(relays.map(async (relay, index) => {
+      await family.pause(10 * index);
+      await Promise.all(upTo(20).map(() => send(relay)));
+    }));
+    await send(relays[1]!);
+  };
+  await family.start({ child: { script: { stopped } } });
+  await family.crash();
+  await family.clock.advance(1_000);
+  assertEquals(family.results.length, 40);
+});
+
 test("eight tells at once to a stuck receiver are released immediately", async () => {
   await using family = new Family();
   const isBack = await flush(family, RELEASED_MAX, () => toParent(family));
