@@ -150,8 +150,6 @@ Deno.test("the global Date stays a plain property under fakes that are no proxie
   assertEquals(dateGlobals().property.writable, true);
 });
 
-// The last two tests leave the global `Date` changed, so they must stay at the end.
-
 // deno-lint-ignore cinema/plain-language -- A proxy is the subject of these tests.
 const shiftedDate = new Proxy(Date, { get: (real, name) => name === "now" ? () => START : Reflect.get(real, name) });
 
@@ -164,6 +162,25 @@ Deno.test("later fake timers are told apart after a proxy of Date whose removal 
   assertEquals(new Set([shiftedDate, subclass, subclass].map(timersUnder)).size, 3);
 });
 
+Deno.test("the global Date is a plain property again after a hand-written proxy was removed", async () => {
+  {
+    using _fakes = install({ Date: shiftedDate, setTimeout: wrappedSetTimeout() });
+    systemClock.schedule(10, () => {}).cancel();
+  }
+  await undefined;
+  assertEquals(dateGlobals(), UNTOUCHED);
+});
+
+Deno.test("fake timers are told apart under one hand-written proxy of Date", () => {
+  using _date = install({ Date: shiftedDate });
+  function newTimers(): unknown {
+    using _timers = install({ setTimeout: wrappedSetTimeout() });
+    return currentTimers();
+  }
+  assertEquals(new Set([newTimers(), newTimers(), newTimers()]).size, 3);
+});
+
+// This test leaves the global `Date` locked, so it must stay at the end.
 Deno.test("an ask is answered under a proxy of Date that the program has locked", async () => {
   // deno-lint-ignore cinema/plain-language -- A proxy is the subject of this test.
   const value = new Proxy(shiftedDate, {});
