@@ -276,3 +276,35 @@ test("a slow stop of an in-memory actor delays no timer of a kind that another r
     assertEquals(hasRung, true, `${onlyOnClosing}`);
   }
 });
+
+test("the last replica hands its durable actors over as soon as a replacement starts during its close", async () => {
+  class Counter extends Keyed {
+    view(): void {}
+    override async stopped(): Promise<void> {
+      await new Promise<void>((resolve) => this.entities.system.clock.schedule(2_500, resolve));
+      await ask(this.entities.at(Totals, "site")).add({ views: 1 });
+    }
+  }
+  const Counters = entity<Counter>("counter");
+  let hostOfTotal: Entities | undefined;
+  const fleet = new Fleet(1, (entities) => {
+    entities.hostInMemory(Counters, (key) => new Counter(entities, key));
+    entities.host(Totals, () => {
+      hostOfTotal = entities;
+      return new Total({ views: 0 });
+    });
+  });
+  const a = await fleet.add("a");
+  await fleet.run(ask(a.at(Counters, "home")).view());
+  await fleet.run(ask(a.at(Totals, "site")).add({ views: 1 }));
+  const closed = a.close();
+  await fleet.advance(100);
+  const b = await fleet.add("b");
+  await fleet.advance(100);
+  const total = ask(b.at(Totals, "site"));
+  const askedAt = fleet.now;
+  await fleet.run(total.add({ views: 0 }));
+  const hasMovedEarly = hostOfTotal === b && fleet.now - askedAt < 1_000;
+  await fleet.run(closed);
+  assertEquals({ hasMovedEarly, views: await fleet.run(total.add({ views: 0 })) }, { hasMovedEarly: true, views: 2 });
+});
