@@ -128,6 +128,34 @@ Deno.test("the system clock does not jump when the next FakeTime starts at a lat
   assertEquals(readAt(Date.UTC(2030, 0)), first);
 });
 
+Deno.test("the system clock follows a FakeTime across an async restoreFor(), and notices its restore", async () => {
+  const time = new FakeTime();
+  const timer = systemClock.schedule(10_000, () => {});
+  const start = systemClock.now();
+  await FakeTime.restoreFor(() => new Promise((resolve) => setTimeout(resolve, 1)));
+  await time.tickAsync(1_000);
+  const elapsedMs = Math.round(systemClock.now() - start);
+  await time.tickAsync(0);
+  time[Symbol.dispose]();
+  timer.cancel();
+  assertEquals(elapsedMs, 1_000);
+});
+
+Deno.test("the restore of a FakeTime is noticed although other fakes were put back just before", async () => {
+  {
+    using _fakes = install({ Date: shiftedDate, setTimeout: wrappedSetTimeout() });
+    systemClock.now();
+  }
+  const time = new FakeTime();
+  const timer = systemClock.schedule(10, () => {});
+  await undefined;
+  FakeTime.restoreFor(() => {});
+  time[Symbol.dispose]();
+  await undefined;
+  timer.cancel();
+  assertEquals(dateGlobals(), UNTOUCHED);
+});
+
 Deno.test("asks under a FakeTime share one timer", async () => {
   using _time = new FakeTime();
   await using system = new ActorSystem();
@@ -172,9 +200,10 @@ Deno.test("the global Date is a plain property again after a hand-written proxy 
 });
 
 Deno.test("fake timers are told apart under one hand-written proxy of Date", () => {
-  using _date = install({ Date: shiftedDate });
+  // deno-lint-ignore cinema/plain-language -- A proxy is the subject of this test.
+  using _date = install({ Date: new Proxy(shiftedDate, {}) });
   function newTimers(): unknown {
-    using _timers = install({ setTimeout: wrappedSetTimeout() });
+    globalThis.setTimeout = wrappedSetTimeout();
     return currentTimers();
   }
   assertEquals(new Set([newTimers(), newTimers(), newTimers()]).size, 3);

@@ -55,10 +55,11 @@ export class FakeTime implements Disposable {
     installed = { now: start, lastId: 0, timers: new Map() };
   }
 
-  /** Calls a synchronous function with the platform's timers. */
-  static restoreFor<T>(callback: () => T): Promise<T> {
+  /** Calls a function with the platform's timers, which stay until its promise has settled. */
+  static restoreFor<T>(callback: () => T | Promise<T>): Promise<T> {
     Object.assign(globalThis, PLATFORM);
     const result = callback();
+    if (result instanceof Promise) return result.finally(() => Object.assign(globalThis, FAKES));
     Object.assign(globalThis, FAKES);
     return Promise.resolve(result);
   }
