@@ -29,15 +29,6 @@ export function isReleasable(wait: Wait): wait is Waiter {
   return wait.mayBeReleased === true && !wait.isDone;
 }
 
-/** The tells that one handler or hook has sent to one full mailbox, oldest first. Some may have ended since. */
-export interface TellBatch {
-  readonly sender: Cell;
-  readonly receiver: Cell;
-  readonly tells: readonly Waiter[];
-  /** Whether a deadline will release the batch before its sender's stop timeout. */
-  hasDeadline: boolean;
-}
-
 /** How many waits are kept before finished ones are dropped. */
 const PRUNE_AT = 16;
 
@@ -53,8 +44,6 @@ export class Waits {
   hasSideWork = false;
   /** How many tells of the current handler or hook were released. See `restart_waits.ts`. */
   released = 0;
-  /** The receivers for which a batch of the current handler or hook was held back, and has not been released yet. */
-  heldBack: Set<Cell> | undefined;
   /** The turn that the waits belong to. Sends that an earlier turn did not await block nothing. */
   #turn = -1;
   /** The latest wait, kept apart because most handlers wait for one thing at a time. */
@@ -62,18 +51,14 @@ export class Waits {
   /** Earlier waits that were still pending when a later one was added. */
   #others: Wait[] | undefined;
   #pruneAt = PRUNE_AT;
-  /** The cached result of {@linkcode Waits.batchesOf}. */
-  #batches: readonly TellBatch[] | undefined;
 
   /** Adds a wait of the turn with this number. */
   add(wait: Wait, turn: number): void {
     const last = this.#last;
     this.#last = wait;
-    this.#batches = undefined;
     if (this.#turn !== turn) {
       this.#turn = turn;
       this.released = 0;
-      this.heldBack = undefined;
       this.#others = undefined;
       this.#pruneAt = PRUNE_AT;
     } else if (last !== undefined && !last.isDone) this.#keep(last);
@@ -97,16 +82,6 @@ export class Waits {
   /** The waits of the turn with this number, including finished ones. */
   of(turn: number): readonly Wait[] {
     return this.#turn === turn && this.#last !== undefined ? [...this.#others ?? [], this.#last] : [];
-  }
-
-  /** The releasable tells of a turn, by receiver. They are cached, because each turn of a receiver may ask for them. */
-  batchesOf(turn: number): readonly TellBatch[] {
-    if (this.#turn !== turn) return [];
-    this.#batches ??= Array.from(
-      Map.groupBy(this.of(turn).filter(isReleasable), ({ to }) => to),
-      ([receiver, tells]) => ({ sender: tells[0]!.from!, receiver, tells, hasDeadline: false }),
-    );
-    return this.#batches;
   }
 }
 
@@ -168,6 +143,5 @@ export function noteHook(cell: Cell): void {
   const waits = cell.mailboxIfAny?.waits;
   if (waits === undefined) return;
   waits.released = 0;
-  waits.heldBack = undefined;
   for (const wait of waitsOf(cell)) wait.mayBeReleased &&= false;
 }

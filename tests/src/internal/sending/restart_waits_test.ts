@@ -4,6 +4,7 @@ import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { type Addr, type Context, type SendOptions, type SpawnOptions, SupervisorStrategy } from "../../../../mod.ts";
 import { Inspection } from "../../../../src/internal/reporting/inspection.ts";
 import { loadOf } from "../../../../src/internal/running/load.ts";
+import { cellOf } from "../../../../src/internal/sending/sending.ts";
 import { Waits } from "../../../../src/internal/sending/waits.ts";
 import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../../../src/limits.ts";
 import { test } from "../../../support/pure.ts";
@@ -371,6 +372,7 @@ test("a restart with more released tells than a ManualClock allows busy macrotas
 /** Restarts the parent. Its child's `stopped` has `count` tells waiting at once for a relay that does `pass`. */
 async function flush(family: Family, count: number, pass: Do["run"], child: Child = {}) {
   const relay = await family.spawn("relay", {}, { capacity: 1 });
+  family.addrs.set("relay", relay);
   const send = () => relay.doSend(act(pass)).then((result) => family.results.push(result));
   // One tell enters the mailbox, and another as soon as the relay has taken that.
   await family.start({ child: { ...child, script: { stopped: () => Promise.all(upTo(count + 2).map(send)) } } });
@@ -439,22 +441,80 @@ test("a batch is released if its receiver gets stuck in a later handler", async 
   assertEquals(isBack(), true);
 });
 
-test("batches to two receivers that get stuck at different times are both released, and later tells wait", async () => {
+test("batches to two receivers that get stuck at different times are both released", async () => {
   await using family = new Family();
   const relays = [await family.spawn("early", {}, { capacity: 1 }), await family.spawn("late", {}, { capacity: 1 })];
-  const pass = act(() => toParent(family));
-  const send = (relay: Addr<Do>) => relay.doSend(pass).then((result) => family.results.push(result));
-  const stopped = async () => {
-    await Promise.all(relays.map(async (relay, index) => {
-      await family.pause(10 * index);
-      await Promise.all(upTo(20).map(() => send(relay)));
-    }));
-    await send(relays[1]!);
-  };
+  const passes = [
+    act(() => toParent(family)),
+    act((ctx, relay) => {
+      const sent = toParent(family);
+      relay.count++;
+      return relay.count < 3 ? ctx.sleep(10) : sent;
+    }),
+  ];
+  const stopped = () => Promise.all(relays.flatMap((relay, n) => upTo(20).map(() => relay.doSend(passes[n]!))));
   await family.start({ child: { script: { stopped } } });
   await family.crash();
-  await family.clock.advance(1_000);
-  assertEquals(family.results.length, 40);
+  await family.clock.advance(200);
+  assertEquals(family.log.includes("+parent"), true);
+});
+
+test("a held batch is released although its handler has ended, and only the stopped hook awaits it", async () => {
+  await using family = new Family();
+  const relay = await family.spawn("relay", {}, { capacity: 1 });
+  let batch: Promise<unknown> | undefined;
+  await family.start({ child: { script: { stopped: () => batch } } });
+  await family.run("child", async () => {
+    await family.pause(20);
+    batch = Promise.all(upTo(20).map(() => relay.doSend(act(() => toParent(family)))));
+    await family.pause(20);
+  });
+  await family.crash();
+  await family.clock.advance(200);
+  assertEquals(family.log.includes("+parent"), true);
+});
+
+test("a held batch is released if its receiver fails, and waits for a long backoff", async () => {
+  await using family = new Family();
+  const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 60_000 });
+  const relay = await family.spawn("relay", {}, { capacity: 1, strategy: slowly });
+  const pass = act(async (ctx) => {
+    toParent(family);
+    await ctx.sleep(10);
+    throw new Error("It breaks");
+  });
+  await family.start({ child: { script: { stopped: () => Promise.all(upTo(20).map(() => relay.doSend(pass))) } } });
+  await family.crash();
+  await family.clock.advance(300);
+  assertEquals(family.log.includes("+parent"), true);
+});
+
+test("a held batch keeps its back-pressure through the short backoffs of its receiver", async () => {
+  await using family = new Family();
+  const quickly = SupervisorStrategy.restart(100, 1, { backoff: 30 });
+  const relay = await family.spawn("relay", {}, { capacity: 1, strategy: quickly });
+  const pass = act(async (ctx) => {
+    toParent(family);
+    await ctx.sleep(5);
+    throw new Error("It breaks");
+  });
+  const send = () => relay.doSend(pass).then((result) => family.results.push(result));
+  await family.start({ child: { script: { stopped: () => Promise.all(upTo(50).map(send)) } } });
+  await family.crash();
+  await family.clock.advance(500);
+  assertLess(family.results.length, 20);
+});
+
+test("the release of a held batch does not count the tells that the mailbox has taken meanwhile", async () => {
+  await using family = new Family();
+  await flush(family, 20, (ctx, relay) => {
+    toParent(family);
+    relay.count++;
+    return ctx.sleep(relay.count < 5 ? 10 : 200);
+  });
+  await family.clock.advance(10_000);
+  assertEquals(new Inspection(family.system).mailboxes(), { queued: 0, full: 0, waiting: 0 });
+  assertEquals(cellOf(family.addrs.get("relay")!)!.mailbox.waiting, 0);
 });
 
 test("eight tells at once to a stuck receiver are released immediately", async () => {
