@@ -160,7 +160,7 @@ export class ClientAddr implements Loaded {
   }
 
   get "~load"(): number {
-    return this.#target.load;
+    return this.#client.outbox.loadOf(this.#target);
   }
 
   send(msg: AnyMessage, options: KeyedSendOptions = {}): Promise<unknown> {

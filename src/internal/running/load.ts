@@ -9,7 +9,7 @@ import { cellOf } from "../sending/sending.ts";
 /** The address of an actor in another process, which knows only what this process has sent there. */
 export interface Loaded {
   /**
-   * Asks without an answer, and tells that the mailbox is not known to have.
+   * Asks without an answer, and tells that the mailbox is not known to have. Infinite if a message would fail now.
    *
    * @ignore
    */
