@@ -6,9 +6,7 @@
 /** A URL, taken apart. */
 export interface Route {
   readonly url: URL;
-  /** Its path up to the last slash, which is where the observer is mounted. */
-  readonly directory: string;
-  /** What comes after that: empty for the page itself. */
+  /** What comes after the last slash of its path: empty for the page itself. */
   readonly segment: string;
 }
 
@@ -17,8 +15,7 @@ export function routeOf(request: Request): Route | undefined {
   // A server may build `request.url` lazily, which can throw if a header is invalid.
   const url = URL.parse(urlOf(request));
   if (url === null) return undefined;
-  const at = url.pathname.lastIndexOf("/") + 1;
-  return { url, directory: url.pathname.slice(0, at), segment: url.pathname.slice(at) };
+  return { url, segment: url.pathname.slice(url.pathname.lastIndexOf("/") + 1) };
 }
 
 /** The page's name, for frameworks that remove the slash at the end of a path. */

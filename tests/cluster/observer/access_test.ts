@@ -152,7 +152,7 @@ test("Access exchanges a token in the URL for a cookie scoped to the page", asyn
   const response = await ask(access, { url: `http://localhost:8000/admin/observer/?token=${TOKEN}`, info: undefined });
   assertEquals([response?.status, response?.headers.get("location")], [303, "./"]);
   const [cookie, attributes] = cookieOf(response!);
-  assertEquals(attributes, "Path=/admin/observer/; HttpOnly; SameSite=Strict");
+  assertEquals(attributes, "HttpOnly; SameSite=Strict");
   assert(!cookie.includes(TOKEN));
   for (const header of [cookie, `a=b; ${cookie}; c=d`, `a=b;${cookie}`]) {
     assertEquals(await status(access, { headers: { cookie: header }, info: undefined }), 0);
@@ -169,7 +169,7 @@ test("Access exchanges a token in the URL for a cookie scoped to the page", asyn
 test("Access marks its cookie Secure for HTTPS, including behind a proxy", async () => {
   const access = new Access(TOKEN);
   const attributesOf = async (asked: Asked) => cookieOf((await ask(access, asked))!)[1];
-  const secure = "Path=/; HttpOnly; SameSite=Strict; Secure";
+  const secure = "HttpOnly; SameSite=Strict; Secure";
   assertEquals(await attributesOf({ url: `https://example.com/?token=${TOKEN}` }), secure);
   for (const proto of ["https", "https, http", "HTTPS"]) {
     const headers = { "x-forwarded-proto": proto };
@@ -183,11 +183,11 @@ test("Access allows neither an open redirect nor cookie injection through the pa
     const response = await ask(access, { url: `http://localhost${path}?token=${TOKEN}` });
     return [response?.headers.get("location"), cookieOf(response!)[1].split(";")[0]];
   };
-  assertEquals(await leads("/state"), ["./state", "Path=/"]);
-  assertEquals(await leads("/a/observer"), ["./observer", "Path=/a/"]);
-  assertEquals(await leads("//evil.example"), ["./evil.example", "Path=//"]);
-  assertEquals(await leads("/javascript:alert(1)"), ["./javascript:alert(1)", "Path=/"]);
-  assertEquals(await leads("/a;Domain=evil.example/"), ["./", "Path=/"]);
+  assertEquals(await leads("/state"), ["./state", "HttpOnly"]);
+  assertEquals(await leads("/a/observer"), ["./observer", "HttpOnly"]);
+  assertEquals(await leads("//evil.example"), ["./evil.example", "HttpOnly"]);
+  assertEquals(await leads("/javascript:alert(1)"), ["./javascript:alert(1)", "HttpOnly"]);
+  assertEquals(await leads("/a;Domain=evil.example/"), ["./", "HttpOnly"]);
 });
 
 test(
