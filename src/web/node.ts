@@ -167,6 +167,8 @@ export function nodeHandlers(
       const isShared = ((raw as UpgradeSocket).server?.listenerCount("upgrade") ?? 1) > 1;
       if (isShared && !(isAtPath(incoming) && offered.includes(SUBPROTOCOL))) return refuseIfUnclaimed(raw);
       if (!isAtPath(incoming)) return refuse(raw, 404);
+      // Any other upgrade, such as `h2c`, would be served as a plain call, but without its body and its response.
+      if (`${incoming.headers["upgrade"]}`.toLowerCase() !== "websocket") return refuse(raw, 400);
       const answer = async () => {
         let isUpgraded = false;
         const response = await api.fetch(requestOf(incoming), (_, listener) => {

@@ -22,13 +22,19 @@ async function open() {
   const system = stack.use(new ActorSystem());
   const entities = stack.use(await Entities.open(system, { store: new MemoryStore() }));
   entities.host(Echoes, (input) => Promise.resolve(input));
+  let requests = 0;
   const api = stack.use(gateway(entities, {
     origins: [],
-    authenticate: () => ({ id: "ada" }),
+    authenticate() {
+      requests++;
+      return { id: "ada" };
+    },
     kinds: ({ expose, accept }) => ({ echo: expose(Echoes, { allow: () => true, start: accept(schema(() => true)) }) }),
   }));
   let count = 0;
   return {
+    /** How many requests have reached the gateway. */
+    requests: () => requests,
     handlers: (options?: NodeOptions, name = "gateway") =>
       nodeHandlers(api, { handleUpgrade: (_, socket) => take(socket, name) }, options),
     async listen(server: Server): Promise<number> {
@@ -163,6 +169,15 @@ Deno.test("a gateway leaves foreign WebSocket upgrades to other listeners, and r
     ["101 before", "101 after", "101 gateway"],
   );
   assertEquals(await handshake(await site.listen(createServer().on("upgrade", upgrade)), "/", "chat"), "400 Refused");
+});
+
+Deno.test("an upgrade to another protocol than WebSocket is refused before it has an effect", async () => {
+  await using site = await open();
+  const port = await site.listen(createServer().on("upgrade", site.handlers().upgrade));
+  const socket = connect(port, "127.0.0.1");
+  socket.write("DELETE /echo/1 HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: h2c\r\n\r\n");
+  const [status] = `${Buffer.concat(await Array.fromAsync(socket))}`.split("\r\n");
+  assertEquals({ status, requests: site.requests() }, { status: "HTTP/1.1 400 Refused", requests: 0 });
 });
 
 Deno.test("with the path option, a gateway handles only requests at or below that path", async () => {
