@@ -85,3 +85,36 @@ test("a least-busy pool skips a group's actor or a received address on a member 
   const received = await burst(sim, pool(addresses, { routing: "least-busy" }));
   assertEquals({ group, received }, { group: ["/a", "/a", "/a", "/a"], received: ["/a", "/a", "/a", "/a"] });
 });
+
+test("a least-busy pool keeps using a server that restarts within the outageTimeout", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { serve, workers } = await startServers(sim);
+  sim.crash("b");
+  await sim.advance(200);
+  const asked = Promise.all(Array.from({ length: 4 }, () => ask(workers).who()));
+  await serve("b");
+  assertEquals((await sim.run(asked)).sort(), ["/a", "/a", "/b", "/b"]);
+});
+
+test("a least-busy pool of vanished servers fails its messages immediately, and recovers by itself", async () => {
+  using _log = recordLog();
+  const sim = new Simulation({ seed: 1 });
+  const { serve, workers } = await startServers(sim);
+  for (const host of ["a", "b"]) sim.crash(host, { isFast: false });
+  await sim.advance(60_000);
+  const asked = await ask(workers).who().catch((error: Error) => error.name);
+  const told = await workers.doSend({ type: "who" });
+  assertEquals({ asked, told }, { asked: "ConnectionLostError", told: "closed" });
+  await serve("a");
+  await sim.advance(60_000);
+  assertEquals(await burst(sim, workers), ["/a", "/a", "/a", "/a"]);
+});
+
+test("a round-robin pool keeps the turn of a server that is down", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { clients } = await startServers(sim);
+  sim.crash("b");
+  await sim.advance(6_000);
+  const workers = pool(clients.map((client) => client.remoteAddr("worker", Working)));
+  assertEquals(await burst(sim, workers), ["/a", "/a", "ConnectionLostError", "ConnectionLostError"]);
+});

@@ -1,0 +1,72 @@
+// Least-busy pools whose workers are pools. A nested pool counts as idle, which these programs rely on.
+
+import { assertEquals } from "@std/assert";
+import { type ActorRef, ActorSystem, ask, type ContextOf, MethodActor, pool, SupervisorStrategy } from "../../mod.ts";
+import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
+import { protocol } from "../../remote/mod.ts";
+import { test } from "../support/pure.ts";
+
+class Worker extends MethodActor {
+  work(_: object, ctx: ContextOf<Worker>): Promise<void> {
+    return ctx.sleep(1_000);
+  }
+  fail(): void {
+    throw new Error("The connection to the database was reset");
+  }
+}
+const Working = protocol(Worker, ["work"]);
+const LEAST_BUSY = { routing: "least-busy" } as const;
+
+/** Starts a node that adds one local pool of `length` workers to the group. */
+function startNode(sim: Simulation, host: string, length: number) {
+  return sim.start(host, async (process) => {
+    const system = new ActorSystem({ ...process, onUnobservedFailure() {} });
+    const node = new ClusterNode(host, process.addr, process);
+    const strategy = SupervisorStrategy.restart(5, 60_000, { backoff: 200 });
+    const own = Array.from({ length }, () => system.spawn(() => new Worker(), { strategy }));
+    node.register("workers", pool(own), Working, { group: true });
+    await node.join(["a:7000"]);
+    return { node, own, client: new ClusterClient(node) };
+  });
+}
+
+async function failuresOf(sim: Simulation, workers: ActorRef<{ type: "work" }>, length: number): Promise<number> {
+  const results = await sim.run(Promise.allSettled(Array.from({ length }, () => workers.send({ type: "work" }))));
+  return results.filter(({ status }) => status === "rejected").length;
+}
+
+test("a large local pool takes most of a batch beside a small node, even while its workers restart", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { own, client } = await startNode(sim, "a", 8);
+  await startNode(sim, "b", 2);
+  await sim.advance(2_000);
+  const workers = client.pool("workers", Working, LEAST_BUSY);
+  assertEquals(await failuresOf(sim, workers, 32), 0);
+  await sim.run(Promise.allSettled(own.map((worker) => ask(worker).fail())));
+  assertEquals(await failuresOf(sim, workers, 32), 0);
+});
+
+test("a large pool takes most of a batch beside a single worker", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { own } = await startNode(sim, "a", 9);
+  assertEquals(await failuresOf(sim, pool([pool(own.slice(1)), own[0]!], LEAST_BUSY), 32), 0);
+});
+
+test("a pool whose workers restart is preferred to a name that no actor has", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { own, client } = await startNode(sim, "a", 2);
+  await sim.run(Promise.allSettled(own.map((worker) => ask(worker).fail())));
+  const workers: ActorRef<{ type: "work" }>[] = [pool(own), client.remoteAddr("absent", Working)];
+  assertEquals(await failuresOf(sim, pool(workers, LEAST_BUSY), 4), 0);
+});
+
+test("two groups that contain each other's pools answer all asks", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { node, own, client } = await startNode(sim, "a", 2);
+  for (const [name, other] of [["east", "west"], ["west", "east"]] as const) {
+    node.register(name, own.pop()!, Working, { group: true });
+    node.register(name, client.pool(other, Working), Working, { group: true });
+  }
+  assertEquals(await failuresOf(sim, client.pool("east", Working, LEAST_BUSY), 4), 0);
+});
