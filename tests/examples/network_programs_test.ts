@@ -39,14 +39,14 @@ recipeTest("the protocol from the manual's .proto file carries asks and replies"
 });
 
 recipeTest("the manual's echo server ends the actor of each socket, and closes the rest at its stop", async (test) => {
-  const code = await blockOf("actors/streams", "class Connection", "system.spawn");
+  const code = await blockOf("actors/streams", "class Connection", "const server");
   const counting = code.replace(
     "class Server extends MethodActor {",
     "$& count(_, ctx) { return ctx.children.length; }",
   );
-  const [server, listener] = await test.run(counting, "[system.spawn(() => new Server()), listener]");
-  const idle = await Deno.connect(listener.addr);
-  const talker = await Deno.connect(listener.addr);
+  const [server, port] = await test.run(counting, "[system.spawn(() => new Server()), await port.promise]");
+  const idle = await Deno.connect({ port });
+  const talker = await Deno.connect({ port });
   const text = "Hello".repeat(100_000);
   const [echo] = await Promise.all([
     new Response(talker.readable).text(),
