@@ -89,6 +89,7 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/membership/swim_faults_",
   "tests/cluster/testing/simulated_entities_",
   "tests/cluster/wire/hostile_",
+  "tests/examples/actor_faults_",
   "tests/examples/bad_days_",
   "tests/examples/quota_",
   "tests/remote/wire/fuzz_",

@@ -3,7 +3,15 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
-import { ActorSystem, ask, type ContextOf, MethodActor, type Terminated } from "../../../mod.ts";
+import {
+  ActorSystem,
+  ask,
+  type ContextOf,
+  MethodActor,
+  Rejection,
+  SupervisorStrategy,
+  type Terminated,
+} from "../../../mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
@@ -82,4 +90,77 @@ test("a least-busy pool loses few asks to a silent node, where round-robin loses
   const inTurn = await failuresOf("round-robin");
   assertGreater(inTurn, 20);
   assertLess(await failuresOf("least-busy"), inTurn / 5);
+});
+
+test("a least-busy pool sends few asks to a worker in back-off, and most to one that rejects them", async () => {
+  using _log = recordLog();
+  const failuresOf = async (error: Error) => {
+    class Sleeper extends MethodActor {
+      async work(_: object, ctx: ContextOf<Sleeper>): Promise<void> {
+        if (ctx.id === "/broken") throw error;
+        await ctx.sleep(100);
+      }
+    }
+    const sim = new Simulation({ seed: 1 });
+    const { node } = await startCluster(sim, []);
+    await sim.start("workers", async (process) => {
+      const other = new ClusterNode(process.host, process.addr, process);
+      const system = new ActorSystem({ ...process, onUnobservedFailure() {} });
+      const strategy = SupervisorStrategy.restart(Infinity, 60_000, { backoff: 2_000 });
+      for (const name of ["one", "two", "broken"]) {
+        other.register("workers", system.spawn(() => new Sleeper(), { name, strategy }), Working, { group: true });
+      }
+      await other.join(["caller:7000"]);
+    });
+    await sim.run(node.waitForActor("workers", { count: 3 }));
+    const workers = ask(new ClusterClient(node).pool("workers", Working, { routing: "least-busy" }));
+    let left = 120;
+    let failures = 0;
+    const call = async () => {
+      while (left-- > 0) await workers.work().catch(() => failures++);
+    };
+    await sim.run(Promise.all(Array.from({ length: 6 }, call)));
+    return failures;
+  };
+  assertGreater(await failuresOf(new Rejection("There is no database")), 100);
+  assertLess(await failuresOf(new Error("There is no database")), 10);
+});
+
+test("the task of a leaving node runs once if its boss waits for the ask instead of the watch", async () => {
+  using _log = recordLog();
+  const runsOf = async (trigger: "watch" | "ask") => {
+    let runs = 0;
+    class Builder extends MethodActor {
+      async work(_: object, ctx: ContextOf<Builder>): Promise<void> {
+        await ctx.sleep(4_000);
+        runs++;
+      }
+    }
+    const sim = new Simulation({ seed: 1 });
+    const { node, system } = await startCluster(sim, []);
+    const leaving = await sim.start("leaving", async (process) => {
+      const other = new ClusterNode(process.host, process.addr, process);
+      other.register("builder", new ActorSystem(process).spawn(() => new Builder()), Working);
+      await other.join(["caller:7000"]);
+      return other;
+    });
+    await sim.run(node.waitForActor("builder"));
+    const reassign = () => system.spawn(() => new Builder()).trySend({ type: "work" });
+    class Boss extends MethodActor {
+      override started(ctx: ContextOf<Boss>): void {
+        const builder = new ClusterClient(node).remoteAddr("builder", Working);
+        if (trigger === "watch") ctx.watch(builder);
+        ask(builder).work().catch(reassign);
+      }
+      override terminated(): void {
+        reassign();
+      }
+    }
+    system.spawn(() => new Boss());
+    await sim.advance(500);
+    await sim.run(leaving.leave());
+    await sim.advance(10_000);
+    return runs;
+  };
+  assertEquals({ watch: await runsOf("watch"), ask: await runsOf("ask") }, { watch: 2, ask: 1 });
 });

@@ -11,6 +11,7 @@ import {
   entity,
   workflow,
 } from "../../../src/durable/mod.ts";
+import { ignore } from "../../../src/internal/waiting/ignore.ts";
 import { test } from "../../support/pure.ts";
 import { replicaStarter } from "../../support/simulated_replicas.ts";
 
@@ -225,6 +226,53 @@ test("a replica that shares only another kind with a worker loses no view if its
   };
   assertLess(await savedViews({ replicas: ["a"] }, closeBesideWorker(false)), 20);
   assertEquals(await savedViews({ replicas: ["a"] }, closeBesideWorker(true)), 20);
+});
+
+test("a replica with a queue loses no view beside another service's queue if its counters save first", async () => {
+  const closeBesideQueue = (savesFirst: boolean) => async ([web]: Entities[], sim: Simulation, open: Open) => {
+    const options = { queue: { limit: 5 } };
+    web!.host(workflow("report", () => Promise.resolve()), options);
+    (await open("worker")).host(workflow("mail", () => Promise.resolve()), options);
+    await sim.advance(2_000);
+    await sim.run(savesFirst ? saveAndClose(web!) : web!.close());
+  };
+  assertLess(await savedViews({ replicas: ["a"] }, closeBesideQueue(false)), 20);
+  assertEquals(await savedViews({ replicas: ["a"] }, closeBesideQueue(true)), 20);
+});
+
+/** A loop pays orders while its own replica closes. Returns how many cards are charged for an order that fails. */
+async function chargesWithoutOrder({ stopsFirst }: { stopsFirst: boolean }): Promise<number> {
+  const sim = new Simulation();
+  const last = await replicaStarter(sim, 1)("a");
+  let charges = 0;
+  class Room extends MethodActor {
+    announce(): void {}
+    override stopped(): Promise<void> {
+      return new Promise((resolve) => last.system.clock.schedule(500, resolve));
+    }
+  }
+  const Rooms = entity<Room>("room");
+  class Order extends DurableMethodActor<object> {
+    async pay(): Promise<void> {
+      charges++;
+      await tell(last.at(Rooms, "sales")).announce();
+    }
+  }
+  const Orders = entity<Order>("order");
+  last.host(Orders, () => new Order({}));
+  last.hostInMemory(Rooms, () => new Room());
+  const pay = (key: string) =>
+    ask(last.at(Orders, key)).pay().then(() => charges--, ignore("The charge stays counted"));
+  const timers = Array.from({ length: 10 }, (_, n) => last.system.clock.schedule(100 * n, () => pay(`${n}`)));
+  await sim.advance(550);
+  if (stopsFirst) timers.forEach((timer) => timer.cancel());
+  await sim.run(last.close());
+  return charges;
+}
+
+test("no handler misses its room if the callers in the last replica stop before its close", async () => {
+  assertGreater(await chargesWithoutOrder({ stopsFirst: false }), 0);
+  assertEquals(await chargesWithoutOrder({ stopsFirst: true }), 0);
 });
 
 /** A durable importer tells itself of each of 600 rows, while its replica closes. */

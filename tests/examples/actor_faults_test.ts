@@ -1,0 +1,299 @@
+// The manual's programs for ordinary actors under a throw, a slow dependency, a burst or a shutdown, in virtual time.
+
+import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
+import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
+import { ActorFailedError, ask, AskTimeoutError, LateReply, MethodActor, Rejection } from "../../mod.ts";
+import { protocol } from "../../remote/mod.ts";
+import { entity } from "../../src/durable/mod.ts";
+import { needs } from "../support/permissions.ts";
+import { recordLog } from "../support/recorded_log.ts";
+import { act, boom, Scripted } from "../support/scripted.ts";
+import { replicaStarter } from "../support/simulated_replicas.ts";
+import { edited } from "./edited.ts";
+import { blockOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
+
+needs("read");
+
+const range = (length: number): number[] => Array.from({ length }, (_, n) => n);
+
+/** Spawns the service of "Children", whose parts connect with the statement `connect`. Each poll of a part fails. */
+async function startService({ run }: RecipeContext, connect: string): Promise<{ service: Untyped; lines: string[] }> {
+  const block = await blockOf("actors/actors", "class Service", "await using");
+  const code = edited(block.slice(block.indexOf("class Part")), {
+    "await ctx.sleep(10);": connect,
+    "ping()": "async poll() { await new Promise((resolve) => clock.schedule(100, resolve)); boom(); } $&",
+    "pause(": "poll() { tell(this.#poller).poll(); } $&",
+  });
+  const lines: string[] = [];
+  const console = { log: (...parts: unknown[]) => lines.push(parts.join(" ")) };
+  const service = await run(code, 'system.spawn(() => new Service(), { name: "service" })', { console, boom });
+  return { service, lines };
+}
+
+recipeTest("the service starts its children in order although each takes 20 s to connect", async (test) => {
+  const { lines } = await startService(test, "await ctx.sleep(20_000);");
+  await test.clock.advance(40_000);
+  assertEquals(lines, ["/service/database is up", "/service/poller is up"]);
+});
+
+recipeTest("the service fails if a child never connects, and a stop does not wait for that", async (test) => {
+  const { service: stopped } = await startService(test, "await ctx.sleep(1e9);");
+  await test.clock.advance(1_000);
+  await test.system.stop(stopped);
+  const { service: waiting } = await startService(test, "await ctx.sleep(1e9);");
+  await test.clock.advance(70_000);
+  assertEquals(waiting.isAlive, false);
+});
+
+recipeTest("the service prints the error of a paused child's last poll, and keeps running", async (test) => {
+  const { service, lines } = await startService(test, "");
+  await service.send({ type: "poll" });
+  await test.clock.advance(10);
+  await service.send({ type: "pause" });
+  await test.clock.advance(1_000);
+  assertEquals(
+    { line: lines.at(-1), isAlive: service.isAlive },
+    { line: "/service/poller failed Error: boom", isAlive: true },
+  );
+});
+
+/** A `fetch` that answers with its URL, except that the URL "hang" waits for its signal, and "fail" fails. */
+function fakeFetch(aborted: string[] = []): (url: string, options: { signal: AbortSignal }) => Promise<unknown> {
+  return (url, { signal }) =>
+    new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      if (url === "fail") boom();
+      if (url !== "hang") return resolve({ text: () => url });
+      signal.addEventListener("abort", () => {
+        aborted.push(url);
+        reject(signal.reason);
+      });
+    });
+}
+
+recipeTest("the pool of loaders recovers from a hung request on each worker", async ({ run, clock }) => {
+  const code = await blockOf("actors/actors", "class Loader", "const pages");
+  const loaders = await run(code, "ask(loaders)", { fetch: fakeFetch() });
+  const load = (url: string) => loaders.load({ url }).catch(() => "failed");
+  await Promise.all([load("hang"), load("hang"), clock.advance(6_000)]);
+  const [pages] = await Promise.all([Promise.all(["a", "fail", "b"].map(load)), clock.advance(6_000)]);
+  assertEquals(pages, ["a", "failed", "b"]);
+});
+
+recipeTest("the downloader aborts a fetch at its ask's timeout or abort, and survives errors", async (test) => {
+  const aborted: string[] = [];
+  const code = await blockOf("actors/actors", "class Downloader", "console.log");
+  const [downloader, controller] = await test.run(code, "[downloader, controller]", { fetch: fakeFetch(aborted) });
+  const timedOut = assertRejects(() => downloader.download({ url: "hang" }), AskTimeoutError);
+  const cancelled = assertRejects(() => downloader.download({ url: "hang" }, { signal: controller.signal }));
+  await assertRejects(() => downloader.download({ url: "fail" }), ActorFailedError);
+  controller.abort();
+  await cancelled;
+  assertEquals(aborted.length, 1);
+  await Promise.all([timedOut, test.clock.advance(6_000)]);
+  assertEquals(aborted.length, 2);
+  assertEquals(await downloader.download({ url: "a" }), "a");
+});
+
+recipeTest("the shelf looks at each of 500 takers only a few times", async ({ run }) => {
+  let looks = 0;
+  class CountingReply extends LateReply<string> {
+    override get isWanted(): boolean {
+      looks++;
+      return super.isWanted;
+    }
+  }
+  const code = await blockOf("actors/actors", "class Shelf", "const taken");
+  const shelf = await run(code, "shelf", { LateReply: CountingReply });
+  const taken = range(500).map(() => shelf.take());
+  for (const item of range(500)) await shelf.put({ item });
+  assertEquals(await Promise.all(taken), range(500));
+  assertLess(looks, 5_000);
+});
+
+recipeTest("the stops of a slow pipeline lose no row, even if the writer's mailbox is full", async (test) => {
+  let written = 0;
+  const write = act((ctx) => ctx.sleep(6_000).then(() => written++));
+  const writer = test.system.spawn(() => new Scripted(), { capacity: 4 });
+  const parser = test.system.spawn(() => new Scripted());
+  for (const _ of range(20)) parser.trySend(act(() => writer.doSend(write)));
+  const code = await blockOf("actors/actors", "system.stop(parser");
+  const stop = await test.run(`async function stop() {\n${code}}`, "stop", { parser, writer });
+  await Promise.all([stop(), test.clock.advance(200_000)]);
+  assertEquals(written, 20);
+});
+
+recipeTest("the loop of saves continues after a failed one, and closes the entities", async ({ run, entities }) => {
+  let saves = 0;
+  let stops = 0;
+  class Counter extends MethodActor {
+    view(): void {}
+    save(): void {
+      if (++saves === 2) boom();
+    }
+    override stopped(): void {
+      stops++;
+    }
+  }
+  const Counters = entity<Counter>("counter");
+  entities.hostInMemory(Counters, () => new Counter());
+  for (const n of range(10)) await ask(entities.at(Counters, `${n}`)).view();
+  const errors: unknown[] = [];
+  const console = { error: (error: unknown) => errors.push(error) };
+  await run(await blockOf("actors/actors_by_key", ".save()"), "undefined", { Counters, console });
+  assertEquals({ saves, stops, errors: errors.length }, { saves: 10, stops: 10, errors: 1 });
+});
+
+recipeTest("an upload whose write fails is not confirmed", async ({ run }) => {
+  const block = await blockOf("actors/streams", "class Upload");
+  const code = edited(block, { "this.#size += bytes.byteLength;": "boom();" });
+  let isConfirmed = false;
+  await assertRejects(() => run(code, "undefined", { boom, assertEquals: () => isConfirmed = true }), Error, "Upload");
+  assertEquals(isConfirmed, false);
+});
+
+recipeTest("a fast reader of the news gets a whole burst", async ({ run, system }) => {
+  const news = await run(await blockOf("actors/streams", "class News", "const slow"), "news");
+  const read = Array.fromAsync(await news.subscribe()).catch(String);
+  await Promise.all(range(1_000).map((headline) => news.publish({ headline })));
+  await system.shutdown();
+  assertEquals(await read, range(1_000));
+});
+
+recipeTest("a bad query each minute delays no other query if the database rejects it", async ({ run, clock }) => {
+  const code = edited(await blockOf("actors/supervision", "class Database", "const rows"), {
+    "query(): string {": "query({ error }) { if (error) throw error;",
+  });
+  const lostQueries = async (error: Error) => {
+    const database = await run(code, "ask(database)");
+    let lost = 0;
+    for (const _ of range(10)) {
+      const bad = assertRejects(() => database.query({ error }));
+      await Promise.all([bad, database.query().catch(() => lost++), clock.advance(60_000)]);
+    }
+    return lost;
+  };
+  assert(await lostQueries(new Error("Duplicate key")) > 0);
+  assertEquals(await lostQueries(new Rejection("Duplicate key")), 0);
+});
+
+recipeTest("a thread's checker survives the retries of a bad job", async ({ run, system }) => {
+  const threadModule = (_url: string, setUp: unknown) => setUp;
+  const setUp = await run(await blockOf("actors/threads", "class Checker"), "Checkers", { protocol, threadModule });
+  let checker: Untyped;
+  setUp({ system, node: { register: (_name: string, addr: Untyped) => checker = ask(addr) } });
+  for (const _ of range(10)) await assertRejects(() => checker.isPrime({ n: 91n }), ActorFailedError);
+  assertEquals(await checker.isPrime({ n: 7 }), true);
+});
+
+recipeTest("rejections neither open the circuit nor keep it closed", async ({ run }) => {
+  const breaker = await run(await blockOf("recipes/actors", "class Breaker"), "ask(system.spawn(() => new Breaker()))");
+  const request = (error: Error) => breaker.request({ run: () => Promise.reject(error) });
+  for (const _ of range(3)) {
+    for (const _ of range(4)) await assertRejects(() => request(new Rejection("Sold out")), Rejection, "Sold out");
+    await assertRejects(() => request(new Error("503")), Rejection, "503");
+  }
+  await assertRejects(() => request(new Error("503")), Rejection, "The circuit is open");
+});
+
+recipeTest("a viewer gets a whole burst beside a stuck viewer, whose lost lines are logged", async (test) => {
+  const { run, clock, system } = test;
+  using log = recordLog();
+  const code = edited(await blockOf("recipes/actors", "class Viewer", "await ask(entities.system"), {
+    "show({ line }: { line: string }): void {": "async show({ line }, ctx) { await ctx.sleep(delays[ctx.id]);",
+  });
+  const seen: number[] = [];
+  const scope = { console: { log: (line: number) => seen.push(line) }, delays: { "/stuck": 1e9, "/quick": 1 } };
+  const result = "[lobby, (name) => ask(system.spawn(() => new Viewer(), { name })).enter()]";
+  const [lobby, enter] = await run(code, result, scope);
+  for (const name of ["stuck", "quick"]) await enter(name);
+  await Promise.all(range(600).map((line) => lobby.say({ line })));
+  await clock.advance(3_000);
+  assertEquals(seen, range(600));
+  assert(log.records.some(({ code, message }) => code === "tells-dropped" && message.includes("/stuck")));
+  await system.shutdown();
+});
+
+recipeTest("a silent peer ends after the timeout that its first packet has set, within bounds", async (test) => {
+  const spawn = await test.run(await blockOf("recipes/actors", "class Peer"), "() => system.spawn(() => new Peer())");
+  /** Sends a packet every 2 s, and returns for how long the peer lives. */
+  const lifeOf = async (...keepAlives: (number | undefined)[]) => {
+    const peer = spawn();
+    const start = test.clock.now();
+    const life = peer.closed.then(() => test.clock.now() - start);
+    for (const keepAliveMs of keepAlives) {
+      await peer.send({ type: "receive", keepAliveMs });
+      await test.clock.advance(2_000);
+    }
+    await test.clock.advance(3_600_000);
+    return await life;
+  };
+  assertEquals({
+    silent: await lifeOf(),
+    regular: await lifeOf(2_000, undefined, 50_000),
+    invalid: await lifeOf(NaN),
+    endless: await lifeOf(Infinity),
+  }, { silent: 10_000, regular: 7_000, invalid: 60_000, endless: 3_600_000 });
+});
+
+recipeTest(
+  "the later session of a user wins, also in a burst and after the user's actor has moved",
+  async ({ run }) => {
+    const code = await blockOf("recipes/actors", "class Session", "const first");
+    const logIn = '() => entities.system.spawn(() => new Session("ada"))';
+    const program = await run(`function program(entities) {\n${code}\nreturn ${logIn}; }`, "program", {
+      console: { warn() {} },
+    });
+    const sim = new Simulation({ seed: 1 });
+    const start = replicaStarter(sim, 1);
+    const fronts: Untyped[] = [];
+    for (const name of ["a", "b"]) {
+      const front = await start(name);
+      front.hostInMemory = () => {}; // A front has only sessions, so they outlive the host.
+      fronts.push(program(front));
+    }
+    const host = await start("host");
+    program(host);
+    await sim.advance(2_000);
+    const sessions = range(6).map((n) => fronts[n % 2]());
+    const living = () => sessions.filter(({ isAlive }) => isAlive);
+    await sim.advance(1_000);
+    assertEquals(living().length, 1);
+    sessions.push(fronts[0]());
+    await sim.advance(21_000);
+    assertEquals(living(), [sessions.at(-1)]);
+    program(await start("next"));
+    await sim.run(host.close());
+    sessions.push(fronts[1]());
+    await sim.advance(21_000);
+    assertEquals(living(), [sessions.at(-1)]);
+  },
+);
+
+recipeTest("replicas reach each other's members of a group through entities.node", async ({ run, entities }) => {
+  const used = new Set<Mailer>();
+  class Mailer extends MethodActor {
+    mail(): void {
+      used.add(this);
+    }
+  }
+  const code = await blockOf("production/replicas", "instanceof ClusterNode");
+  const scope = { ClusterClient, ClusterNode, Mailer, MailerProtocol: protocol(Mailer, ["mail"]) };
+  await assertRejects(() => run(code, "mailers", { ...scope, entities }), Error, "not a replica");
+  const sim = new Simulation({ seed: 1 });
+  const start = replicaStarter(sim, 1);
+  await run(code, "mailers", { ...scope, entities: await start("a") });
+  const mailers = await run(code, "ask(mailers)", { ...scope, entities: await start("b") });
+  await sim.advance(2_000);
+  await sim.run(Promise.all([mailers.mail(), mailers.mail()]));
+  assertEquals(used.size, 2);
+});
+
+recipeTest("the loop over a kind's keys lists the cart of its page", async ({ run }) => {
+  const page = "durable_actors/indexes";
+  const code = await blockOf(page, "class Cart", "const ofAda") + await blockOf(page, "entities.keys");
+  const keys: string[] = [];
+  await run(code, "undefined", { console: { log: (key: string) => keys.push(key) } });
+  assertEquals(keys, ["c1"]);
+});
