@@ -119,8 +119,13 @@ recipeTest("the stops of a slow pipeline lose no row, even if the writer's mailb
   const parser = test.system.spawn(() => new Scripted());
   for (const _ of range(20)) parser.trySend(act(() => writer.doSend(write)));
   const code = await blockOf("actors/actors", "system.stop(parser");
-  const stop = await test.run(`async function stop() {\n${code}}`, "stop", { parser, writer });
-  await Promise.all([stop(), test.clock.advance(200_000)]);
+  const drain = await test.run(code, "drain", { parser, writer });
+  // The listener of SIGTERM calls it twice, during the first call or after it.
+  await Promise.all([
+    drain(),
+    test.clock.advance(2_000).then(() => Promise.all([drain(), test.clock.advance(200_000)])),
+  ]);
+  await drain();
   assertEquals(written, 20);
 });
 
