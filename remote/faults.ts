@@ -43,7 +43,7 @@ const CAUSES_MAX = 16;
 export function faultOf(error: unknown): FaultReason {
   if (error instanceof Rejection) return rejected(error);
   if (error instanceof ActorFailedError) return failed(error.cause);
-  if (error instanceof MailboxClosedError) return describe("closed", error);
+  if (error instanceof MailboxClosedError) return describe("closed", error.cause ?? error);
   if (error instanceof MailboxFullError) return describe("full", error);
   if (error instanceof UnhandledMessageError) return describe("unhandled", error);
   if (error instanceof MessageRefusedError) return describe("refused", error.cause ?? error);
@@ -84,8 +84,11 @@ export function errorOf(fault: Fault, about: MessageErrorOptions, timeoutMs: num
   if (code === "rejected") return rejection(fault, about);
   const cause = withCause(new RemoteFailure(message, fault.name), fault.cause);
   switch (code) {
-    case "closed":
-      return new MailboxClosedError(`Cannot send ${what}: the actor has ended or is stopping`, about);
+    case "closed": {
+      // A fault has the name of another error only if that one has ended the actor.
+      const options = fault.name === "" || fault.name === "MailboxClosedError" ? about : { ...about, cause };
+      return new MailboxClosedError(`Cannot send ${what}: the actor has ended or is stopping`, options);
+    }
     case "full":
     case "busy":
       return new MailboxFullError(`Cannot send ${what}: ${message}`, about);

@@ -30,6 +30,12 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
    * @ignore
    */
   readonly "~message"?: object | undefined;
+  /**
+   * The node that was asked, if the target does not show it.
+   *
+   * @ignore
+   */
+  readonly "~node"?: string;
 }
 
 /**
@@ -80,7 +86,7 @@ export class AskTimeoutError extends MessageError {
     const { target, messageType, timeoutMs, started, queued, busyMs } = options;
     const { outcome = started === false ? "not-delivered" : "unknown" } = options;
     const why = options.why ?? (started === undefined ? remoteStateOf(outcome, queued) : localStateOf(options));
-    const hint = optionHintOf(options);
+    const hint = (options["~node"] ? `. It was addressed to the node ${options["~node"]}` : "") + optionHintOf(options);
     super(`Cannot get a reply to "${messageType}" from ${target} within ${timeoutMs} ms: ${why}${hint}`, options);
     this.outcome = outcome;
     this.timeoutMs = timeoutMs;
@@ -90,11 +96,11 @@ export class AskTimeoutError extends MessageError {
   }
 }
 
-/** Describes what an actor of this process was doing when the time ran out. */
-export function localStateOf({ started, queued = 0, busyMs }: AskTimeoutErrorOptions): string {
+/** Describes what an actor of this process was doing when the time ran out. A durable one gives its own `activity`. */
+export function localStateOf({ started, queued = 0, busyMs }: AskTimeoutErrorOptions, activity?: string): string {
   // A handler that has started and is not running can only have returned a late reply.
   const idle = started ? "its LateReply is still open" : "no handler is running";
-  const activity = busyMs === undefined ? idle : `a handler has run for ${Math.round(busyMs)} ms`;
+  activity ??= busyMs === undefined ? idle : `a handler has run for ${Math.round(busyMs)} ms`;
   return `its handler had ${started ? "" : "not "}started, ${messagesAre(queued)} queued, ${activity}`;
 }
 

@@ -214,7 +214,7 @@ export class PendingAsk extends PendingSend {
   }
 
   protected override aborted(reason: unknown): void {
-    this.#abandon(true);
+    if (this.#abandon(true) === "not-delivered") this.outgoing.abortedUnsent?.();
     this.#fail(reason);
   }
 

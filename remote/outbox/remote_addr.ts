@@ -239,7 +239,7 @@ export class ClientAddr implements Loaded {
   #encode(
     message: AnyMessage,
     traceparent: string | undefined,
-    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout }: KeyedSendOptions,
+    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout, abortedUnsent }: KeyedSendOptions,
     largeBytes: number = LARGE_BYTES,
   ): OutgoingMessage | MessageRefusedError {
     noteSend();
@@ -282,6 +282,7 @@ export class ClientAddr implements Loaded {
         key,
         about,
         wholeTimeout,
+        abortedUnsent,
         kept: streamed ?? message,
       };
     } catch (cause) {

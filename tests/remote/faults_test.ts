@@ -117,3 +117,12 @@ Deno.test("faultOfResult() maps each failed send result to a fault code", () => 
     ],
   );
 });
+
+Deno.test("a closed mailbox has a cause only if a failure has ended its actor", () => {
+  const causeOf = (fault: ReturnType<typeof faultOf>) => errorOf({ ...fault, sequence: 0 }, here, 1).cause;
+  assertEquals(causeOf(faultOf(new MailboxClosedError("closed", about))), undefined);
+  assertEquals(causeOf(faultOfResult("closed")), undefined);
+  const cause = causeOf(faultOf(new MailboxClosedError("closed", { ...about, cause: new RangeError("Full") })));
+  assertInstanceOf(cause, RemoteFailure);
+  assertEquals([cause.remoteName, cause.message], ["RangeError", "Full"]);
+});

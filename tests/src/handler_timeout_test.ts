@@ -1,6 +1,6 @@
-import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
+import { assertEquals, assertInstanceOf, assertRejects, assertStringIncludes } from "@std/assert";
 import { ActorFailedError, type Context, HandlerTimeoutError, LateReply, SupervisorStrategy } from "../../mod.ts";
-import { act, boom, type Do, hang, Stage } from "../support/scripted.ts";
+import { act, boom, type Do, hang, type Script, Scripted, Stage } from "../support/scripted.ts";
 
 /** What heeds the signal of its actor, as `fetch` does. */
 const heeding = ({ signal }: Context<Do>) =>
@@ -90,5 +90,28 @@ Deno.test("the error of a late reply is reported even if its handler had timed o
     reply.reject(new Error("Too late"));
     await clock.settle();
     assertEquals(unobserved.length, before + 1);
+  }
+});
+
+Deno.test("the error of a hook or a stream's callback that takes too long says which one it is", async () => {
+  const scripts: Record<string, Script> = {
+    "the started hook": { started: hang },
+    "the stopped hook": { stopped: hang },
+    "the terminated hook": {
+      started: (ctx) => void ctx.spawnChild(() => new Scripted({ started: (ctx) => ctx.stop() })),
+      terminated: hang,
+    },
+    "a callback of addStream": { started: (ctx) => void ctx.addStream(ReadableStream.from([1]), { item: hang }) },
+  };
+  for (const [code, script] of Object.entries(scripts)) {
+    for (const handlerTimeout of [Infinity, 100]) {
+      await using stage = new Stage();
+      const addr = await stage.spawn("a", script, { handlerTimeout });
+      await stage.clock.advance(1_000);
+      await Promise.all([stage.system.stop(addr), stage.clock.runUntilIdle()]);
+      const error = stage.unobserved[0]!.error as HandlerTimeoutError;
+      for (const text of [error.message, error.stack!]) assertStringIncludes(text, `. That handler is ${code}`);
+      assertEquals(error.messageType, "(hook or stream)");
+    }
   }
 });

@@ -1,10 +1,10 @@
 // What a program is told when it meets the commonest trouble in one process.
 
 import { assert, assertEquals, assertMatch, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
-import { ActorSystem, LateReply, MailboxClosedError, Rejection, SupervisorStrategy } from "../../mod.ts";
+import { ActorSystem, type Addr, LateReply, MailboxClosedError, Rejection, SupervisorStrategy } from "../../mod.ts";
 import { Entities, workflow } from "../../src/durable/mod.ts";
 import { recordLog } from "../support/recorded_log.ts";
-import { act, Scripted, Stage } from "../support/scripted.ts";
+import { act, type Do, hang, Scripted, Stage } from "../support/scripted.ts";
 
 const error = new Error("Down");
 const failing = act(() => Promise.reject(error));
@@ -96,4 +96,25 @@ Deno.test("a LateReply error with no caller is a failed event, or is logged afte
   assertEquals((await events).filter(({ kind }) => kind === "failed"), [{ kind: "failed", addr, error }]);
   assertEquals(log.records.map(({ message }) => message), ["Actor /a failed: Error: Later"]);
   assertEquals(stage.unobserved, []);
+});
+
+Deno.test("an ask that times out names the handler that is ahead of it, and the senders that wait for room", async () => {
+  await using stage = new Stage();
+  const timeOut = async (addr: Addr<Do>, message = nothing): Promise<string> => {
+    const failure = addr.send(message, { timeout: 100 }).catch(({ message }) => message);
+    await stage.clock.advance(100);
+    return await failure as string;
+  };
+  const slow = await stage.spawn("slow", {}, { capacity: 1 });
+  assertMatch(await timeOut(slow, act(hang)), /a handler has run for 100 ms$/);
+  assertMatch(await timeOut(slow), /200 ms\. The running handler is that of "do"$/);
+  assertMatch(await timeOut(slow), /"do"\. 1 sender waits for room in its mailbox$/);
+  const reader = await stage.spawn("reader", {
+    started: (ctx) => void ctx.addStream(ReadableStream.from([1]), { item: hang }),
+  });
+  assertMatch(await timeOut(reader), /100 ms\. The running handler is a callback of addStream$/);
+  assertMatch(
+    await timeOut(await stage.spawn("new", { started: hang })),
+    /100 ms\. Its started hook has not finished$/,
+  );
 });

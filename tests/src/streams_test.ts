@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import {
   ActorSystem,
   type Addr,
@@ -9,7 +9,8 @@ import {
   SupervisorStrategy,
 } from "../../mod.ts";
 import { recordEvents } from "../support/record.ts";
-import { act, boom, type Do, hang, Stage } from "../support/scripted.ts";
+import { recordLog } from "../support/recorded_log.ts";
+import { act, boom, type Do, hang, Scripted, Stage } from "../support/scripted.ts";
 
 /** A source that counts what is pulled from it and notes that it was cancelled. */
 class Source {
@@ -381,4 +382,13 @@ Deno.test("disposing of an attached stream reports no failure if the stream has 
   for (const handle of [finished, open, open]) handle[Symbol.dispose]();
   await stage.clock.settle();
   assertEquals(stage.unobserved, []);
+});
+
+Deno.test("the log says that an error came from cancelling a stream, since failed did not get it", async () => {
+  using log = recordLog();
+  const system = new ActorSystem();
+  const addr = system.spawn(() => new Scripted(), { name: "a" });
+  await addr.send(act((ctx) => void ctx.addStream(new ReadableStream({ cancel: boom }), { item() {}, failed() {} })));
+  await system.shutdown();
+  assertMatch(log.records[0]!.message, /^Actor \/a failed: Error: boom\. This error came from cancelling a stream/);
 });

@@ -13,13 +13,15 @@ export function causeOfDrop(cell: Cell, reason: Exclude<DeadLetterReason, "faile
   switch (reason) {
     case "closed":
       return "the actor had ended or was stopping. Stop senders before their receivers: a shutdown begins with the " +
-        `actor that was spawned last${disposalHint(cell.runtime)}`;
+        `actor that was spawned last${childrenHint(cell)}${disposalHint(cell.runtime)}`;
     case "full":
       return "the mailbox was full and no more senders could wait. Await each doSend, or raise capacity or maxWaiting";
     case "timeout":
       return "the mailbox stayed full until the timeout of doSend";
     case "aborted":
-      return "the signal of doSend aborted before the mailbox had room";
+      return cell.mailbox.desiredSize > 0
+        ? "the signal of doSend aborted before the message could be sent"
+        : "the signal of doSend aborted before the mailbox had room";
     case "refused":
       return "the actor refused the message";
     case "unhandled":
@@ -31,6 +33,13 @@ export function causeOfDrop(cell: Cell, reason: Exclude<DeadLetterReason, "faile
     case "stopped":
       return causeOfEnd(cell);
   }
+}
+
+/** What to append for a stopping parent: no order of spawning lets it receive the last tells of its children. */
+function childrenHint({ childrenIfAny }: Cell): string {
+  if (!childrenIfAny?.size) return "";
+  return ". But a parent refuses messages before its children stop. Let it ask a child for a result, or let the child " +
+    "tell an older sibling of the parent";
 }
 
 /**
@@ -53,11 +62,16 @@ function causeOfEnd(cell: Cell): string {
   const { loop: { stop }, terminated, runtime } = cell;
   if (terminated === undefined) return "the actor restarted first";
   if (isFailure(terminated.reason)) {
-    const restart = stop?.wasDraining ? ", and an actor does not restart during a drain" : "";
-    return `the actor ended with a failure (${terminated.reason})${restart}`;
+    const failure = `the actor ended with a failure (${terminated.reason})`;
+    if (!stop?.wasDraining) return failure;
+    return `${failure}, and an actor does not restart during a drain. If a handler threw, catch the error there, or ` +
+      "use SupervisorStrategy.resume";
   }
   // A drain that nothing has cut short leaves messages only if there is no instance to handle them.
-  if (stop?.drain) return "the actor was waiting for its restart, and an actor does not restart during a drain";
+  if (stop?.drain) {
+    return "the actor was waiting for its restart, and an actor does not restart during a drain. Before you stop it, " +
+      "await an ask to it, with a timeout that covers the backoff and the queue";
+  }
   switch (originOfAbort(cell)) {
     case "failure":
       return "an ancestor of the actor failed or restarted, which stops its children without a drain";

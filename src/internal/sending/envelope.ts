@@ -21,12 +21,20 @@ export function typeOf(message: unknown): string {
 export interface Turn {
   /** Does the work; if it throws, the actor fails. */
   run(incarnation: Incarnation): unknown;
+  /** The hook that the turn calls, if any. */
+  readonly hook?: "started" | "stopped" | "terminated";
   /** Whether the turn must be skipped, as for the tick of a cancelled timer. */
   readonly isVoid?: boolean;
   /** Whether the turn is a timer tick, which does not reset the actor's idle timeout. */
   readonly isTick?: boolean;
   /** Called instead of `run` if the actor ends first. */
   readonly discarded?: (() => void) | undefined;
+}
+
+/** Says which code of the program a turn runs. One with neither a message nor a hook belongs to a stream. */
+export function codeIn({ message, turn }: Pick<Wrapper, "message" | "turn">): string {
+  if (message !== undefined) return `that of "${typeOf(message)}"`;
+  return turn?.hook === undefined ? "a callback of addStream" : `the ${turn.hook} hook`;
 }
 
 /**

@@ -110,6 +110,19 @@ Deno.test("after outageTimeout, sends fail as not delivered until the client rec
   assertEquals(office.notes, []);
 });
 
+Deno.test("during an outage, a send fails with the cause of the latest attempt to connect", async () => {
+  await using office = await Office.open();
+  const client = await office.connect({ outageTimeout: 50 });
+  const desk = client.remoteAddr("desk", DeskProtocol);
+  const lost = next(client, "disconnected");
+  await office.server.shutdown({ timeout: 0 });
+  await lost;
+  await assertRejects(() => desk.send({ type: "echo", text: "" }, { timeout: 60_000 }), ConnectionLostError);
+  const attempt = await next(client, "disconnected");
+  const error = await assertRejects(() => desk.send({ type: "echo", text: "" }), ConnectionLostError);
+  assert(error.cause === attempt.error);
+});
+
 Deno.test("sends beyond maxWaiting fail as full while the client is disconnected", async () => {
   await using office = await Office.open();
   const client = await office.connect({ maxWaiting: 2 });

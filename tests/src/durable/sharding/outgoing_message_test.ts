@@ -1,11 +1,14 @@
 // The order and the fate of messages to other nodes, however they are sent. In virtual time.
 
-import { assertEquals, assertRejects } from "@std/assert";
-import { Actor, MailboxClosedError, type Message } from "../../../../mod.ts";
+import { assertEquals, assertRejects, assertStrictEquals, assertStringIncludes } from "@std/assert";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Actor, AskTimeoutError, MailboxClosedError, type Message } from "../../../../mod.ts";
 import { type Entities, entity } from "../../../../src/durable/mod.ts";
 import { TRIED_KEPT_MS } from "../../../../src/durable/common/limits.ts";
 import { TRIED_MAX } from "../../../../src/durable/sharding/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { replicaStarter } from "../../../support/simulated_replicas.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Note extends Message {
@@ -99,4 +102,79 @@ Deno.test("a node of a release without version announcements gets messages witho
   await nodes.start("old", hosting(notes));
   await nodes.run((await nodes.start("sender", () => {})).at(Logs, "ada").send(note(1)));
   assertEquals(notes, [1]);
+});
+
+Deno.test("an ask that has waited for its shard times out with its caller's timeout, not with the rest of it", async () => {
+  for (const asker of ["a", "sender"]) {
+    await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
+    const ready = Promise.withResolvers<void>();
+    const a = await nodes.start("a", () => {});
+    const log = (asker === "a" ? a : await nodes.start(asker, () => {})).at(Logs, "ada");
+    const failure = assertRejects(() => log.send(note(0), { timeout: 3_000 }), AskTimeoutError);
+    await nodes.clock.advance(700);
+    hosting([], ready.promise)(a);
+    const { message, outcome, timeoutMs } = await nodes.run(failure);
+    ready.resolve();
+    assertEquals([outcome, timeoutMs], ["unknown", 3_000]);
+    assertStringIncludes(message, " within 3000 ms: ");
+  }
+});
+
+Deno.test("an ask that times out on another node names that node", async () => {
+  await using nodes = new Nodes(null);
+  const ready = Promise.withResolvers<void>();
+  const a = await nodes.start("a", hosting([], ready.promise));
+  const sender = await nodes.start("sender", () => {});
+  const timeOut = (from: Entities) =>
+    nodes.run(assertRejects(() => from.at(Logs, "ada").send(note(0), { timeout: 500 }), AskTimeoutError));
+  const errors = [await timeOut(sender), await timeOut(a)];
+  ready.resolve();
+  assertEquals(errors.map(({ message }) => message.endsWith(". It was addressed to the node a")), [true, false]);
+});
+
+Deno.test("a timeout that is the reason of a signal reaches the asker unchanged", async () => {
+  await using nodes = new Nodes(null);
+  const ready = Promise.withResolvers<void>();
+  const a = await nodes.start("a", hosting([], ready.promise));
+  for (const from of [await nodes.start("sender", () => {}), a]) {
+    const log = from.at(Logs, "ada");
+    const rest = new AbortController();
+    const cancelled = log.send(note(0), { signal: rest.signal }).catch((reason) => reason);
+    const first = await nodes.run(assertRejects(() => log.send(note(1), { timeout: 500 }), AskTimeoutError));
+    rest.abort(Object.freeze(first));
+    assertStrictEquals(await nodes.run(cancelled), first);
+  }
+  ready.resolve();
+});
+
+Deno.test("a tell that times out or aborts before it has left its node is logged there, and grouped", async () => {
+  // It waits for a host, at the owner's mailbox, or for room on the connection. The owner reports the second.
+  for (const [ahead, expected] of [[undefined, 2], [3, 0], [400, 2]] as const) {
+    for (const result of ["timeout", "aborted"]) {
+      using log = recordLog();
+      const sim = new Simulation();
+      const start = replicaStarter(sim, 1);
+      const a = await start("a");
+      if (ahead !== undefined) hosting([], new Promise(() => {}))(a);
+      const to = (await start("sender")).at(Logs, "ada");
+      for (const n of upTo(ahead ?? 0)) to.doSend(note(n));
+      await sim.advance(1_000);
+      const stop = new AbortController();
+      const options = result === "timeout" ? { timeout: 100 } : { signal: stop.signal };
+      const results = Promise.all(upTo(10).map((n) => to.doSend(note(n), options)));
+      const asked = assertRejects(() => to.send(note(0), options));
+      await sim.advance(200);
+      stop.abort();
+      assertEquals(await sim.run(results), upTo(10).map(() => result));
+      await sim.run(asked);
+      await sim.advance(2_000);
+      const lines = log.records.filter(({ code }) => code === "tells-dropped").map(({ message }) => message);
+      sim.crash("a");
+      sim.crash("sender");
+      assertEquals(lines.length, expected);
+      if (expected === 0) continue;
+      assertStringIncludes(lines[0]!, 'Actor /log/ada lost messages: CinemaError: 1 tell ("note") was dropped');
+      assertStringIncludes(lines[1]!, "[9 more like this, 10 in all]");
+    }
+  }
 });

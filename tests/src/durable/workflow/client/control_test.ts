@@ -1,11 +1,12 @@
 // result, cancel, retry, skip, again and close, combined with each other and with a store that fails.
 
-import { assert, assertEquals, assertRejects } from "@std/assert";
-import { Rejection } from "../../../../../mod.ts";
-import { MemoryStore } from "../../../../../src/durable/mod.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { AskTimeoutError, Rejection } from "../../../../../mod.ts";
+import { MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
 import { FaultyStore } from "../../faulty_store.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { at, type Code, hang, live, type Note } from "../jobs.ts";
 
 const note = (text: string): Note => ({ type: "note", text });
@@ -303,4 +304,15 @@ test("a step that exhausted its attempts just before a restart does not fail the
   await live(code, (job, clock) => job.start(1).then(() => clock.advance(1)), world);
   world.store.fault = () => undefined;
   await live(code, async (job) => assertEquals(await job.result(), "done"), world);
+});
+
+test("a result() that times out says so if no node hosts the workflow", async () => {
+  const Orders = workflow<void, void>("order");
+  await using nodes = new Nodes();
+  const order = (await nodes.start("sender", () => {})).at(Orders, "1");
+  const timeOut = () => nodes.run(assertRejects(() => order.result({ timeout: 500 }), AskTimeoutError));
+  assertMatch((await timeOut()).message, /see its status\(\)\. It cannot be reached now, .* No node hosts "order"$/);
+  await nodes.start("a", (entities) => entities.host(Orders, () => Promise.resolve()));
+  await nodes.clock.advance(1_000);
+  assertMatch((await timeOut()).message, /see its status\(\)$/);
 });
