@@ -12,6 +12,7 @@ import {
 import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { Nodes } from "../sharding/nodes.ts";
 
@@ -234,7 +235,43 @@ Deno.test("in-memory actors that hang with 10,000 stored tells delay no tell to 
 });
 
 longTest("a handlerTimeout keeps in-memory actors with even more tells from blocking others for good", async () => {
+  using _ = recordLog();
   assertLess(await bookedBesideHungActors(13_000, {}), 130);
   const remedy = { handlerTimeout: 100, strategy: SupervisorStrategy.restart(1_000, 1_000) };
   assertEquals(await bookedBesideHungActors(13_000, remedy), 130);
 });
+
+/** Stores 2,000 large tells for as many in-memory actors, which each need `ms`. Returns the log of the next minute. */
+async function logOfLargeTells(kind: string, ms: number): Promise<{ code: string; subject: string }[]> {
+  using log = recordLog();
+  await using system = new VirtualSystem();
+  const entities = await Entities.open(system, { store: new AuditedStore() });
+  const Mailers = entity<Add & { readonly html?: string }>(kind);
+  class Mailer extends Actor<Add> {
+    async add(_: Add, ctx: Context<Add>): Promise<string> {
+      await ctx.sleep(ms);
+      return "";
+    }
+  }
+  class Campaign extends DurableActor<Add, object> {
+    add({ n }: Add, ctx: DurableContext<Add>): string {
+      for (let key = 0; key < 100; key++) ctx.tell(Mailers, `${n}.${key}`, { ...add(n), html: "x".repeat(20_000) });
+      return "";
+    }
+  }
+  entities.host(Senders, () => new Campaign({}));
+  entities.hostInMemory(Mailers, () => new Mailer());
+  for (let n = 0; n < 20; n++) await entities.at(Senders, "a").send(add(n));
+  await system.clock.advance(65_000);
+  const records = log.records.map(({ code, subject }) => ({ code, subject }));
+  await Promise.all([entities.close(), system.clock.advance(60_000)]);
+  return records;
+}
+
+longTest(
+  "in-memory actors whose stored tells hold up all others for 30 s are logged, once for their kind",
+  async () => {
+    assertEquals(await logOfLargeTells("slow", 70_000), [{ code: "tells-stuck", subject: "/slow" }]);
+    assertEquals(await logOfLargeTells("quick", 20_000), []);
+  },
+);
