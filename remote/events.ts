@@ -17,7 +17,7 @@ import type { Address } from "./transport/transport.ts";
  *   failed ask is reported only if its rejection is unhandled. If an actor sent that ask, its system emits a `failed`
  *   event instead;
  * - `"stray-reply"`: a reply was dropped because its ask is no longer open;
- * - `"missed"`: this subscriber was too slow, and the oldest `count` events it had not read are lost.
+ * - `"missed"`: this subscriber was too slow, and has lost `count` events at this point in the stream.
  */
 export type ClientEvent =
   | { readonly kind: "connected"; readonly node: string }
@@ -41,7 +41,7 @@ export type ClientEvent =
  * - `"refused"`: a connection was rejected, or its handshake failed, with `error`;
  * - `"dead-letter"`: a message could not be delivered to an actor because of `error`. The sender was notified if
  *   possible. Cinema-rs peers cannot be notified, so their failed asks are reported here too;
- * - `"missed"`: this subscriber was too slow, and the oldest `count` events it had not read are lost.
+ * - `"missed"`: this subscriber was too slow, and has lost `count` events at this point in the stream.
  */
 export type ServerEvent =
   | { readonly kind: "connected"; readonly node: string; readonly remote: Address }

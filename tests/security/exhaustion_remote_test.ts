@@ -69,7 +69,7 @@ Deno.test("a server's unread event stream stays bounded under a flood of bad mes
   await office.server.shutdown({ timeout: 0 });
   const kept = await Array.fromAsync(events);
   const missed = kept.filter((event) => event.kind === "missed");
-  assertLessOrEqual(kept.length - missed.length, EVENT_BUFFER);
+  assertLessOrEqual(kept.filter(({ kind }) => kind === "dead-letter").length, EVENT_BUFFER);
   assertGreaterOrEqual(missed.reduce((sum, { count }) => sum + count, 0), 9_000 - EVENT_BUFFER);
   // Rare events as these are not pushed out by what comes in thousands.
   assertEquals(kept.filter(({ kind }) => kind === "connected").length, 3);

@@ -126,6 +126,45 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a flood of one kind evicts no event of another kind, and keeps their order",
+  permissions: "none",
+  async fn() {
+    const events = new Events<{ kind: "down" | "unregistered" | "up" }>();
+    const readable = events.subscribe();
+    events.emit({ kind: "down" });
+    for (let n = 0; n < 2_000; n++) events.emit({ kind: "unregistered" });
+    events.emit({ kind: "up" });
+    events.close();
+    const kept = Array.from({ length: 1_024 }, () => ({ kind: "unregistered" as const }));
+    const expected = [{ kind: "down" }, { kind: "missed", count: 976 }, ...kept, { kind: "up" }];
+    assertEquals<unknown>(await Array.fromAsync(readable), expected);
+  },
+});
+
+Deno.test({
+  name: "a reader that gets an event does not miss the one that undid it",
+  permissions: "none",
+  async fn() {
+    const topics = [
+      ["started", "restarted", "stopped"],
+      ["connected", "disconnected"],
+      ["registered", "unregistered"],
+      ["up", "suspect", "down", "left"],
+      ["shard-taken", "shard-given-up", "shard-lost"],
+    ];
+    for (const kinds of topics) {
+      const events = new Events<{ kind: string }>();
+      const readable = events.subscribe();
+      for (const kind of kinds) events.emit({ kind });
+      const flood = Array.from({ length: 1_024 }, () => ({ kind: kinds.at(-1)! }));
+      for (const event of flood) events.emit(event);
+      events.close();
+      assertEquals<unknown>(await Array.fromAsync(readable), [{ kind: "missed", count: kinds.length }, ...flood]);
+    }
+  },
+});
+
+Deno.test({
   name: "a slow event reader does not delay a fast one",
   permissions: "none",
   async fn() {

@@ -103,7 +103,7 @@ Deno.test("a burst of other events neither evicts a failure from the event buffe
   // Each gap says how many events were lost in it, so that all are accounted for: 2,001 starts and ends, and the rest.
   const missed = seen.reduce((sum, event) => sum + (event.kind === "missed" ? event.count : 0), 0);
   const known = seen.filter(({ kind }) => kind !== "missed").length;
-  assertEquals(known, 1_024);
+  assertEquals(known, 2 * 1_024 + failed.length);
   assertEquals(missed + known, 2 * 2_001 + 2 * 2 + 2_000 + 1);
   assertEquals(seen.findIndex(({ kind }) => kind === "failed"), 1);
 });
@@ -117,5 +117,5 @@ Deno.test("an event buffer that holds only failures evicts the oldest", async ()
   await stage.system.shutdown();
   const errors: unknown[] = [];
   for await (const event of events) if (event.kind === "failed") errors.push(event.error);
-  assertEquals([errors.length, errors.at(-1)], [1_023, 2_999]);
+  assertEquals([errors.length, errors.at(-1)], [1_024, 2_999]);
 });

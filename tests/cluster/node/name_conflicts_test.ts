@@ -55,3 +55,24 @@ Deno.test("a lost name conflict is logged once, and a shared group name is not",
   await cluster.run(second.leave());
   assertEquals(log.records.map(({ code, subject }) => [code, subject]), [["name-lost", "leader"]]);
 });
+
+Deno.test(
+  "a reader gets a name-lost event for each of 2,000 names that are lost at once",
+  { permissions: "none" },
+  async () => {
+    await using cluster = new Cluster();
+    const [first] = await cluster.start("first");
+    const second = cluster.node("second");
+    const names = Array.from({ length: 2_000 }, (_, i) => `session-${i}`);
+    for (const node of [first!, second]) {
+      for (const name of names) node.registerActor(name, "Session");
+      await cluster.clock.advance(20);
+    }
+    const unread = second.events;
+    await cluster.run(second.join([first!.addr]));
+    await cluster.clock.advance(10_000);
+    await cluster.run(second.leave());
+    const lost = (await Array.fromAsync(unread)).flatMap((event) => event.kind === "name-lost" ? event.name : []);
+    assertEquals(lost.toSorted(), names.toSorted());
+  },
+);

@@ -1,12 +1,13 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { observer, type ObserverState } from "../../../cluster/observer/mod.ts";
-import type { ClusterNode } from "../../../cluster/mod.ts";
+import { ClusterNode } from "../../../cluster/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import { runtimeOf } from "../../../src/system.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
 import { get, HERE, stateOf } from "../../support/observer.ts";
 import { needs } from "../../support/permissions.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 import { act, boom, hang, Stage } from "../../support/scripted.ts";
 
 needs("net");
@@ -303,4 +304,22 @@ Deno.test("a browser reaches the observer and its sign-in form without a trailin
     assertEquals((await (await open("/ops/index.html")).text()).includes(part), true);
     assertEquals((await open("/ops/state")).headers.get("location"), null);
   }
+});
+
+Deno.test("a node with an observer still logs a lost name and a dropped tell", async () => {
+  using log = recordLog();
+  await using cluster = new Cluster();
+  const { clock } = cluster;
+  const [first] = await cluster.start("first");
+  const second = new ClusterNode("second", "second:7000", { clock, transport: cluster.hosts.of("second") });
+  using _page = observer(cluster.system, { cluster: second, clock });
+  for (const node of [first!, second]) {
+    node.registerActor("leader", "Leader");
+    await clock.advance(20);
+  }
+  await cluster.run(second.join([first!.addr]));
+  await clock.advance(10_000);
+  await cluster.run(cluster.at(second, "nobody").doSend({ type: "note", n: 1 }));
+  await cluster.run(second.leave());
+  assertEquals(log.records.map(({ code }) => code), ["name-lost", "tells-dropped"]);
 });
