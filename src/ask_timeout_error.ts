@@ -31,11 +31,11 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
    */
   readonly "~message"?: object | undefined;
   /**
-   * The node that was asked, if the target does not show it.
+   * Sentences to end the text with, such as the node that was asked.
    *
    * @ignore
    */
-  readonly "~node"?: string;
+  readonly "~note"?: string;
 }
 
 /**
@@ -86,7 +86,7 @@ export class AskTimeoutError extends MessageError {
     const { target, messageType, timeoutMs, started, queued, busyMs } = options;
     const { outcome = started === false ? "not-delivered" : "unknown" } = options;
     const why = options.why ?? (started === undefined ? remoteStateOf(outcome, queued) : localStateOf(options));
-    const hint = (options["~node"] ? `. It was addressed to the node ${options["~node"]}` : "") + optionHintOf(options);
+    const hint = optionHintOf(options) + (options["~note"] ? `. ${options["~note"]}` : "");
     super(`Cannot get a reply to "${messageType}" from ${target} within ${timeoutMs} ms: ${why}${hint}`, options);
     this.outcome = outcome;
     this.timeoutMs = timeoutMs;

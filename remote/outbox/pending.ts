@@ -4,7 +4,7 @@
  */
 
 import { AskTimeoutError, type AskTimeoutErrorOptions, type SendResult } from "../../mod.ts";
-import { type Cell, Deadline, onAbort, warnOnce } from "../../src/spi.ts";
+import { type AskFate, type Cell, Deadline, onAbort, warnOnce } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
 import { errorOf, withoutValues } from "../faults.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
@@ -214,7 +214,7 @@ export class PendingAsk extends PendingSend {
   }
 
   protected override aborted(reason: unknown): void {
-    if (this.#abandon(true) === "not-delivered") this.outgoing.abortedUnsent?.();
+    this.#abandon(true);
     this.#fail(reason);
   }
 
@@ -222,13 +222,35 @@ export class PendingAsk extends PendingSend {
   #abandon(isCancelled: boolean): LostOutcome {
     const session = this.#session;
     this.#session = undefined;
-    if (session === undefined) return "not-delivered";
+    const { onAbandoned } = this.outgoing;
+    if (session === undefined) {
+      onAbandoned?.({ kind: "unsent" });
+      return "not-delivered";
+    }
+    if (onAbandoned !== undefined) this.#follow(session, onAbandoned);
     // Later messages must not overtake an ask that has timed out. But a sender that cancels expects to go on at once.
     const { order } = this.outgoing.target;
     if (order.waitsForAbandonedAsk(isCancelled, session)) this.#window!.askTimedOut(this.#sequence);
     session.abandon(this.#correlation, isCancelled);
     this.outgoing.target.askAbandoned();
     return "unknown";
+  }
+
+  /** Reports a late answer to this ask, or the loss of its connection before the peer has acknowledged it. */
+  #follow(session: OutgoingSession, report: (fate: AskFate) => void): void {
+    session.abandoned.add(this.#correlation, {
+      isAccepted: () => this.#window!.accepted >= this.#sequence,
+      answered: (answer) => report({ kind: "answered", reply: this.#lateReplyIn(answer) }),
+      lost: (cause) => report({ kind: "lost", cause }),
+    });
+  }
+
+  #lateReplyIn({ fault, payload }: WireEnvelope): unknown {
+    try {
+      return fault === undefined ? this.outgoing.codecs.decodeReply(payload) : undefined;
+    } catch {
+      return undefined;
+    }
   }
 
   #fail(error: unknown): void {

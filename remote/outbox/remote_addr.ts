@@ -239,7 +239,7 @@ export class ClientAddr implements Loaded {
   #encode(
     message: AnyMessage,
     traceparent: string | undefined,
-    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout, abortedUnsent }: KeyedSendOptions,
+    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout, onAbandoned }: KeyedSendOptions,
     largeBytes: number = LARGE_BYTES,
   ): OutgoingMessage | MessageRefusedError {
     noteSend();
@@ -282,7 +282,7 @@ export class ClientAddr implements Loaded {
         key,
         about,
         wholeTimeout,
-        abortedUnsent,
+        onAbandoned,
         kept: streamed ?? message,
       };
     } catch (cause) {

@@ -151,6 +151,7 @@ Deno.test({
       ["registered", "unregistered"],
       ["up", "suspect", "down", "left"],
       ["shard-taken", "shard-given-up", "shard-lost"],
+      ["store-silent", "store-answers"],
     ];
     for (const kinds of topics) {
       const events = new Events<{ kind: string }>();

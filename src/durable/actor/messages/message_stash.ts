@@ -100,6 +100,11 @@ export class MessageStash {
     reject(this.#host, this.#stream, message, error);
   }
 
+  /** Whether a forwarded message has no answer yet. */
+  get isForwarding(): boolean {
+    return (this.#forwarded?.size ?? 0) > 0;
+  }
+
   /** Sends a message to the actor's successor, on this node or another. */
   forward(message: Unanswered): void {
     const { late, received } = message;

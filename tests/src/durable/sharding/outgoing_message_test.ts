@@ -1,14 +1,11 @@
 // The order and the fate of messages to other nodes, however they are sent. In virtual time.
 
 import { assertEquals, assertRejects, assertStrictEquals, assertStringIncludes } from "@std/assert";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
-import { Actor, AskTimeoutError, MailboxClosedError, type Message } from "../../../../mod.ts";
+import { Actor, AskTimeoutError, MailboxClosedError, type Message, SupervisorStrategy } from "../../../../mod.ts";
 import { type Entities, entity } from "../../../../src/durable/mod.ts";
 import { TRIED_KEPT_MS } from "../../../../src/durable/common/limits.ts";
 import { TRIED_MAX } from "../../../../src/durable/sharding/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
-import { recordLog } from "../../../support/recorded_log.ts";
-import { replicaStarter } from "../../../support/simulated_replicas.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Note extends Message {
@@ -147,34 +144,23 @@ Deno.test("a timeout that is the reason of a signal reaches the asker unchanged"
   ready.resolve();
 });
 
-Deno.test("a tell that times out or aborts before it has left its node is logged there, and grouped", async () => {
-  // It waits for a host, at the owner's mailbox, or for room on the connection. The owner reports the second.
-  for (const [ahead, expected] of [[undefined, 2], [3, 0], [400, 2]] as const) {
-    for (const result of ["timeout", "aborted"]) {
-      using log = recordLog();
-      const sim = new Simulation();
-      const start = replicaStarter(sim, 1);
-      const a = await start("a");
-      if (ahead !== undefined) hosting([], new Promise(() => {}))(a);
-      const to = (await start("sender")).at(Logs, "ada");
-      for (const n of upTo(ahead ?? 0)) to.doSend(note(n));
-      await sim.advance(1_000);
-      const stop = new AbortController();
-      const options = result === "timeout" ? { timeout: 100 } : { signal: stop.signal };
-      const results = Promise.all(upTo(10).map((n) => to.doSend(note(n), options)));
-      const asked = assertRejects(() => to.send(note(0), options));
-      await sim.advance(200);
-      stop.abort();
-      assertEquals(await sim.run(results), upTo(10).map(() => result));
-      await sim.run(asked);
-      await sim.advance(2_000);
-      const lines = log.records.filter(({ code }) => code === "tells-dropped").map(({ message }) => message);
-      sim.crash("a");
-      sim.crash("sender");
-      assertEquals(lines.length, expected);
-      if (expected === 0) continue;
-      assertStringIncludes(lines[0]!, 'Actor /log/ada lost messages: CinemaError: 1 tell ("note") was dropped');
-      assertStringIncludes(lines[1]!, "[9 more like this, 10 in all]");
+Deno.test("the timeout of a handler's own ask is named to other nodes, and never changed", async () => {
+  const store = Object.assign(new AuditedStore({ shards: 1 }), { trouble: () => new Error("The store is congested") });
+  await using nodes = new Nodes(store);
+  const facts = { messageType: "print", timeoutMs: 100, started: true, queued: 0, busyMs: 100 };
+  const inner = Object.freeze(new AskTimeoutError({ ...facts, target: "/printer" }));
+  class Log extends Actor<Note> {
+    note(): void {
+      throw inner;
     }
   }
+  const options = { strategy: SupervisorStrategy.resume };
+  const a = await nodes.start("a", (entities) => entities.hostInMemory(Logs, () => new Log(), options));
+  assertStrictEquals(await nodes.run(assertRejects(() => a.at(Logs, "ada").send(note(0)))), inner);
+  const log = (await nodes.start("sender", () => {})).at(Logs, "ada");
+  await nodes.run(assertRejects(() => log.send(note(0)), AskTimeoutError, inner.message));
+
+  const reason = Object.freeze(new AskTimeoutError({ ...facts, target: "/log/ada" }));
+  const aborted = assertRejects(() => a.at(Logs, "ada").send(note(0), { signal: AbortSignal.abort(reason) }));
+  assertStrictEquals(await nodes.run(aborted), reason);
 });

@@ -311,7 +311,7 @@ test("a result() that times out says so if no node hosts the workflow", async ()
   await using nodes = new Nodes();
   const order = (await nodes.start("sender", () => {})).at(Orders, "1");
   const timeOut = () => nodes.run(assertRejects(() => order.result({ timeout: 500 }), AskTimeoutError));
-  assertMatch((await timeOut()).message, /see its status\(\)\. It cannot be reached now, .* No node hosts "order"$/);
+  assertMatch((await timeOut()).message, /see its status\(\)\. It may also have ended, .* No node hosts "order"$/);
   await nodes.start("a", (entities) => entities.host(Orders, () => Promise.resolve()));
   await nodes.clock.advance(1_000);
   assertMatch((await timeOut()).message, /see its status\(\)$/);

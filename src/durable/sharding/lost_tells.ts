@@ -1,0 +1,35 @@
+/**
+ * Logs the tells by key that reach no mailbox. Once a tell is at its mailbox, the actor's own node reports a drop.
+ * @module
+ */
+
+import type { Reports } from "../../internal/reporting/reports.ts";
+import { OwnerLostError } from "../common/errors.ts";
+import { resultOf, type ShardTask } from "./shard_task.ts";
+
+/** By reason, the end of the sentence "The tell was dropped, because ...". */
+const EXPLANATIONS = {
+  timeout: "there was no room or no way to the actor until the timeout of doSend",
+  aborted: "the signal of doSend aborted before the message could be sent",
+  full: "no more senders could wait. Await each doSend",
+  refused: "the message was refused",
+  closed: "the entities were closed before it could be delivered",
+  failed: "its delivery failed",
+  abandoned: "the connection was lost. Messages that were in flight may have arrived",
+} as const;
+
+/** Why a tell has reached no mailbox, or may not have. */
+export type LossReason = keyof typeof EXPLANATIONS;
+
+/** Logs a lost tell. It is not passed to `onUnobservedFailure`, which may end the process. */
+export function logLostTell(reports: Reports, task: ShardTask, reason: LossReason, cause: unknown): void {
+  const { stream, messageType } = task;
+  reports.logDrop(`/${stream}`, { reason, messageType, because: EXPLANATIONS[reason], cause });
+}
+
+/** Logs a tell whose attempt has thrown. A timeout is left out, because the tell may still arrive. */
+export function logFailedTell(reports: Reports, task: ShardTask, error: unknown): void {
+  if (error instanceof OwnerLostError) return logLostTell(reports, task, "abandoned", error);
+  const result = resultOf(error, undefined);
+  if (result !== "timeout") logLostTell(reports, task, result === "sent" ? "failed" : result, error);
+}
