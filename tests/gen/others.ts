@@ -25,6 +25,7 @@ await import("../tidy/lint_plugin_test.ts");
 await import("../tools/gate_test.ts");
 await import("../tools/std_test.ts");
 await import("../transparency/deployments_test.ts");
+await import("../transparency/error_texts_test.ts");
 await import("../transparency/lost_connections_test.ts");
 await import("../transparency/moving_shards_test.ts");
 await import("../transparency/simulated_test.ts");

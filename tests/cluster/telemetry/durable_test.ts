@@ -4,7 +4,7 @@ import { SpanStatusCode } from "@opentelemetry/api";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { observer } from "../../../cluster/observer/mod.ts";
 import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
-import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
+import { ActorSystem, type Message, MethodActor, Rejection, tell } from "../../../mod.ts";
 import {
   DurableActor,
   type DurableContext,
@@ -20,6 +20,7 @@ import { add, live, Plain } from "../../src/durable/accounts.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
 import { get } from "../../support/observer.ts";
 import { MemoryTelemetry } from "../../support/otel.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 
 const Orders: Workflow<number, unknown> = workflow<number, unknown>("order");
 
@@ -293,4 +294,26 @@ Deno.test("both metric exporters report the earliest next run of a schedule that
   const scraped = /^cinema_schedule_next_run\S+ (\S+)/m.exec(await (await get(page, "/metrics")).text())![1];
   const observed = Object.values(await otel.awaitedMetric("cinema.schedule.next_run")).flat();
   assertEquals([Number(scraped), ...observed], [times[0], times[0]]);
+});
+
+Deno.test("the telemetry and the observer silence neither the log of a system nor that of its entities", async () => {
+  using log = recordLog();
+  using _otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  using page = observer(system, { clock });
+  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  await (await get(page, "state")).text();
+  class Worker extends MethodActor {
+    work(): void {
+      throw new Error("A bug");
+    }
+  }
+  const worker = tell(system.spawn(() => new Worker()));
+  await Promise.all([worker.work(), worker.work()]);
+  entities.host(Orders, () => Promise.reject(new Error("A bug")));
+  await entities.at(Orders, "1").start(1);
+  await clock.advance(2_000);
+  assertEquals(log.records.map(({ code }) => code).sort(), ["actor-ended", "entities.held", "tells-dropped"]);
 });
