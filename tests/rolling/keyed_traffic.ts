@@ -18,7 +18,7 @@ import { until } from "../support/patience.ts";
 import { toLines } from "../support/to_lines.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
-const COMMIT = "5c11644e";
+const COMMIT = "6085af3a";
 const PROGRAM = "tests/rolling/keyed_traffic.ts";
 const ROOMS = 40;
 const CALL_EVERY_MS = 20;
@@ -192,9 +192,8 @@ async function check(): Promise<void> {
     assertGreater(storedTells.sent, 0);
     assertEquals(storedTells.lost, 0, "A stored tell is lost");
     assertEquals(tells.doubled, 0, "A tell is doubled");
-    // A kill loses mailboxes and unsaved counts. The released commit drops mailboxes, and deletes no stored tell.
-    if (end === "close") assertEquals(unsaved.today, 0, "A save is lost");
-    if (from === "released" || to === "released") continue;
+    // A kill loses mailboxes and unsaved counts.
+    if (end === "close") assertEquals(unsaved, { released: 0, today: 0 }, "A save is lost");
     if (end === "close") assertEquals(tells.lost, 0, "A tell is lost");
     assertLess(storedTells.doubled, storedTells.sent / 4, "Only the stored tells that were in flight may come again");
   }
