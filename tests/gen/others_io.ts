@@ -13,6 +13,7 @@ await import("../examples/manual_programs_test.ts");
 await import("../examples/network_programs_test.ts");
 await import("../examples/poller_test.ts");
 await import("../examples/readme_test.ts");
+await import("../examples/recipe_faults_test.ts");
 await import("../examples/recipes_test.ts");
 await import("../examples/remedies/children_test.ts");
 await import("../examples/remedies/pages_test.ts");

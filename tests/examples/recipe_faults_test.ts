@@ -1,0 +1,126 @@
+// The programs of the manual for clusters, pipelines, durable actors and workflows, each under a fault.
+
+import { assertEquals, assertRejects } from "@std/assert";
+import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
+import { Keyring } from "../../examples/encryption/keyring.ts";
+import { Actor, ActorFailedError, type Context, MailboxClosedError, type Message } from "../../mod.ts";
+import { MemoryNetwork, protocol } from "../../remote/mod.ts";
+import { needs } from "../support/permissions.ts";
+import { blockOf, type RecipeContext, recipeTest } from "./recipes.ts";
+
+needs("read");
+
+recipeTest("the program that reads a stream throws if its stream fails", async ({ run }) => {
+  const code = (await blockOf("actors/streams", "class Sales")).replace("yield*", 'throw new Error("No file"); yield*');
+  await assertRejects(() => run(code, "undefined", { assertEquals }), MailboxClosedError);
+});
+
+recipeTest("the group of visits keeps its counts if one user's visits keep failing", async ({ run, clock }) => {
+  await using node = new ClusterNode("node-1", "127.0.0.1:0", { clock, transport: new MemoryNetwork() });
+  const code = (await blockOf("actors/clusters", "class Visits"))
+    .replace("const count", 'if (user === "bad") throw new Error("A bad user"); const count');
+  const visits = await run(code, "ask(visits)", { node, ClusterClient, protocol, assertEquals });
+  for (let attempt = 0; attempt < 4; attempt++) {
+    await assertRejects(() => visits.visit({ user: "bad" }), ActorFailedError);
+    await clock.settle();
+  }
+  assertEquals(await visits.visit({ user: "ann" }), 3);
+});
+
+recipeTest("a drain loses no line of a filter that was spawned after its receiver", async ({ run, clock, system }) => {
+  type Line = Message & { type: "line"; text: string };
+  let written = 0;
+  class Writer extends Actor<Line> {
+    async line(_: Line, ctx: Context<Line>): Promise<void> {
+      await ctx.sleep(1);
+      written++;
+    }
+  }
+  const next = system.spawn(() => new Writer(), { capacity: 2 });
+  const code = await blockOf("actors/typed_messages", "class Filter");
+  const filter = await run(code, "system.spawn(() => new Filter())", { next });
+  for (let line = 0; line < 20; line++) await filter.doSend({ type: "line", text: "Hello" });
+  await Promise.all([system.shutdown({ drain: true }), clock.advance(1_000)]);
+  assertEquals(written, 20);
+});
+
+recipeTest("the field that caches rows has more words than one read returns", async ({ run }) => {
+  const code = `${await blockOf("recipes/durable_actors", "class Filter")}
+    class BulkFilter extends Filter {
+      banMany({ prefix }) {
+        for (let n = 0; n < 1_000; n++) this.ban({ word: prefix + n });
+      }
+    }
+    const Filters = entity("filter");
+    entities.host(Filters, () => new BulkFilter({}));`;
+  const filter = await run(code, 'ask(entities.at(Filters, "lobby"))');
+  for (const prefix of "abcdefghijk") await filter.banMany({ prefix });
+  assertEquals(await filter.allows({ text: "k0" }), false);
+  assertEquals(await filter.allows({ text: "tea" }), true);
+});
+
+recipeTest("the encrypted payout pays once if the bank's reply is lost", async ({ run, clock }) => {
+  const payments = new Set<string>();
+  let requests = 0;
+  function pay(_account: string, options?: { idempotencyKey: string }): string {
+    requests++;
+    payments.add(options?.idempotencyKey ?? crypto.randomUUID());
+    if (requests === 1) throw new Error("The connection was reset");
+    return "receipt";
+  }
+  const scope = { Keyring, FIRST_KEY: "1".repeat(64), SECOND_KEY: "2".repeat(64), pay };
+  await run(await blockOf("recipes/workflows", "Keyring"), "undefined", scope);
+  await clock.advance(10_000);
+  assertEquals({ requests, payments: payments.size }, { requests: 2, payments: 1 });
+});
+
+/** An error with the shape of got's. */
+class HTTPError extends Error {
+  readonly response: { statusCode: number };
+
+  constructor(statusCode: number) {
+    super(`Status ${statusCode}`);
+    this.response = { statusCode };
+  }
+}
+
+/** Runs the step of the HTTP client with a fault in its first request, and returns the status after a minute. */
+async function statusAfter(
+  { run, clock }: RecipeContext,
+  firstRequest: (signal: AbortSignal | undefined) => Promise<never>,
+): Promise<string> {
+  let requests = 0;
+  const client = {
+    get: (_url: string, options?: { signal: AbortSignal }) => ({
+      json: () => ++requests === 1 ? firstRequest(options?.signal) : Promise.resolve({ name: "Ada" }),
+    }),
+  };
+  const code = `const Lookups = workflow("lookup", async (url, { step }) => {
+    ${await blockOf("recipes/workflows", "HTTPError")}
+  });
+  entities.host(Lookups);`;
+  const lookup = await run(code, 'entities.at(Lookups, "ada")', { client, HTTPError });
+  await lookup.start("/customers/ada");
+  await clock.advance(60_000);
+  return (await lookup.status()).kind;
+}
+
+recipeTest("the step of an HTTP client aborts and retries a request that hangs", async (context) => {
+  let isAborted = false;
+  const status = await statusAfter(context, (signal) =>
+    new Promise((_, reject) => {
+      signal?.addEventListener("abort", () => {
+        isAborted = true;
+        reject(signal.reason);
+      });
+    }));
+  assertEquals({ status, isAborted }, { status: "done", isAborted: true });
+});
+
+recipeTest("the step of an HTTP client retries after the status 408", async (context) => {
+  assertEquals(await statusAfter(context, () => Promise.reject(new HTTPError(408))), "done");
+});
+
+recipeTest("the step of an HTTP client gives up after the status 404", async (context) => {
+  assertEquals(await statusAfter(context, () => Promise.reject(new HTTPError(404))), "undone");
+});
