@@ -3,6 +3,9 @@
  * tell to that shard waits for the move. So an actor must not wait for its own shard, nor shards of a node in a cycle.
  *
  * All other tells keep waiting: that slows their senders down, and keeps them ahead of those of the key's next actor.
+ *
+ * A move cannot see whether a handler awaits its tell. So one long handler that sends tells without awaiting them can
+ * look like a part of a cycle.
  * @module
  */
 

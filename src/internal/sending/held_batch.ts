@@ -1,5 +1,9 @@
 /**
  * Postpones the release of a batch of tells during a restart; see `restart_waits.ts`.
+ *
+ * A receiver that is not restarting itself may send to an actor that is. A large batch of concurrent tells to that
+ * receiver keeps its back-pressure until the receiver has taken no message for 100 ms, or until a stopping sender has
+ * used half of its `stopTimeout`. The restart waits meanwhile.
  * @module
  */
 

@@ -4,6 +4,8 @@
  * The throttle is enabled only after an ask has timed out between its handler and its commit. Until then, an overload
  * cannot be distinguished from a burst that will finish in time. An actor takes only one place in each queue, however
  * many messages it has, so a hot key cannot starve other keys.
+ *
+ * A sudden overload makes all asks fail for a while, because the turns that have already run must be stored first.
  * @module
  */
 
