@@ -17,6 +17,7 @@ import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
+import { PROXY_CHECKS } from "./checks_proxy.ts";
 import { QUICK_START_CHECKS } from "./checks_quick_start.ts";
 import { REPAIR_CHECKS } from "./checks_repair.ts";
 import { SERVICE_CHECKS } from "./checks_service.ts";
@@ -41,6 +42,7 @@ const checks = [
   REPAIR_CHECKS,
   ADMIN_CHECKS,
   OPERATOR_CHECKS,
+  PROXY_CHECKS,
   LOAD_CHECKS,
   GATEWAY_CHECKS,
   QUICK_START_CHECKS,
