@@ -32,6 +32,14 @@ export const BENCHMARKS: Choices = {
     description: "How the cost of durable actors grows up to 1,000,000 events, as a table, in a few minutes",
     commands: ["run --allow-read --allow-write bench/durable/durable_growth.ts"],
   },
+  "groups": {
+    description: "A request to a group of 5 and of 500 members, while other names come and go; in ten seconds",
+    commands: ["run bench/network/group_growth.ts"],
+  },
+  "keys": {
+    description: "The cost of listing 20,000 and 200,000 in-memory actors, and its longest pause; in a minute",
+    commands: ["run bench/durable/keys_growth.ts"],
+  },
   "children": {
     description: "The memory of 10,000 workflows that wait for children, and the cost of a child, in two minutes",
     commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/durable/children.ts"],
