@@ -5,7 +5,7 @@ import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { ActorFailedError, ask, AskTimeoutError, LateReply, MethodActor, Rejection } from "../../mod.ts";
 import { protocol } from "../../remote/mod.ts";
-import { entity } from "../../src/durable/mod.ts";
+import { type Entities, entity } from "../../src/durable/mod.ts";
 import { needs } from "../support/permissions.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { act, boom, Scripted } from "../support/scripted.ts";
@@ -242,44 +242,77 @@ recipeTest("a silent peer ends after the timeout that its first packet has set, 
   }, { silent: 10_000, regular: 7_000, invalid: 60_000, endless: 3_600_000 });
 });
 
-recipeTest(
-  "the later session of a user wins, also in a burst and after the user's actor has moved",
-  async ({ run }) => {
-    const code = await blockOf("recipes/actors", "class Session", "const first");
-    const logIn = '() => entities.system.spawn(() => new Session("ada"))';
-    const program = await run(`function program(entities) {\n${code}\nreturn ${logIn}; }`, "program", {
-      console: { warn() {} },
-    });
-    const sim = new Simulation({ seed: 1 });
-    const start = replicaStarter(sim, 1);
-    const fronts: Untyped[] = [];
-    for (const name of ["a", "b"]) {
-      const front = await start(name);
-      front.hostInMemory = () => {}; // A front has only sessions, so they outlive the host.
-      fronts.push(program(front));
-    }
-    const host = await start("host");
+recipeTest("with a handlerTimeout, a silent peer ends although a write to it hangs", async ({ run, clock }) => {
+  const code = edited(await blockOf("recipes/actors", "class Peer"), {
+    "this.#timer = ctx": "ctx.addStream(packets, { item: (packet) => (this.receive(packet, ctx), write) }); $&",
+  });
+  const packets = new ReadableStream({ start: (controller) => controller.enqueue({ keepAliveMs: 1_000 }) });
+  const scope = { packets, write: new Promise(() => {}) };
+  const peer = await run(code, "system.spawn(() => new Peer(), { handlerTimeout: 30_000 })", scope);
+  await clock.advance(20_000);
+  assertEquals(peer.isAlive, true);
+  await clock.advance(20_000);
+  assertEquals(peer.isAlive, false);
+});
+
+/** Runs the takeover recipe on two fronts, each of which is a function that logs in, and on a node named "host". */
+async function startSessions({ run }: RecipeContext) {
+  const sim = new Simulation({ seed: 1 });
+  const code = await blockOf("recipes/actors", "class Session", "const first");
+  const logIn = '() => entities.system.spawn(() => new Session("ada"))';
+  const program = await run(`function program(entities) {\n${code}\nreturn ${logIn}; }`, "program", {
+    console: { warn() {} },
+    Date: { now: () => sim.now },
+  });
+  const start = replicaStarter(sim, 1);
+  const fronts: Untyped[] = [];
+  for (const name of ["a", "b"]) {
+    const front = await start(name);
+    front.hostInMemory = () => {}; // A front has only sessions, so they outlive the host.
+    fronts.push(program(front));
+  }
+  async function startHost(name: string): Promise<Entities> {
+    const host = await start(name);
     program(host);
-    await sim.advance(2_000);
-    const sessions = range(6).map((n) => fronts[n % 2]());
-    const living = () => sessions.filter(({ isAlive }) => isAlive);
     await sim.advance(1_000);
-    assertEquals(living().length, 1);
-    sessions.push(fronts[0]());
-    await sim.advance(21_000);
-    assertEquals(living(), [sessions.at(-1)]);
-    program(await start("next"));
-    await sim.run(host.close());
-    sessions.push(fronts[1]());
-    await sim.advance(21_000);
-    assertEquals(living(), [sessions.at(-1)]);
-  },
-);
+    return host;
+  }
+  return { sim, fronts, startHost, host: await startHost("host") };
+}
+
+recipeTest("the later session of a user wins, also in a burst and directly after its host's crash", async (test) => {
+  const { sim, fronts, startHost } = await startSessions(test);
+  const sessions = range(6).map((n) => fronts[n % 2]());
+  const living = () => sessions.filter(({ isAlive }) => isAlive);
+  await sim.advance(2_000);
+  assertEquals(living().length, 1);
+  sessions.push(fronts[0]());
+  await sim.advance(21_000);
+  assertEquals(living(), [sessions.at(-1)]);
+  await startHost("next");
+  sim.crash("host");
+  sessions.push(fronts[1]());
+  await sim.advance(21_000);
+  assertEquals(living(), [sessions.at(-1)]);
+});
+
+recipeTest("the later session wins if it begins between two moves of its user's actor", async (test) => {
+  const { sim, fronts, startHost, host } = await startSessions(test);
+  const earlier = fronts[0]();
+  const second = await startHost("second");
+  await sim.run(host.close());
+  const later = fronts[1]();
+  await startHost("third");
+  await sim.run(second.close());
+  await sim.advance(21_000);
+  assertEquals([earlier.isAlive, later.isAlive], [false, true]);
+});
 
 recipeTest("replicas reach each other's members of a group through entities.node", async ({ run, entities }) => {
   const used = new Set<Mailer>();
   class Mailer extends MethodActor {
-    mail(): void {
+    mail({ isBad }: { isBad?: boolean }): void {
+      if (isBad) boom();
       used.add(this);
     }
   }
@@ -291,7 +324,8 @@ recipeTest("replicas reach each other's members of a group through entities.node
   await run(code, "mailers", { ...scope, entities: await start("a") });
   const mailers = await run(code, "ask(mailers)", { ...scope, entities: await start("b") });
   await sim.advance(2_000);
-  await sim.run(Promise.all([mailers.mail(), mailers.mail()]));
+  await assertRejects(() => sim.run(mailers.mail({ isBad: true })), ActorFailedError);
+  await sim.run(Promise.all([mailers.mail({}), mailers.mail({})]));
   assertEquals(used.size, 2);
 });
 

@@ -1,11 +1,12 @@
 // The programs of the manual for clusters, pipelines, durable actors and workflows, each under a fault.
 
-import { assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { Keyring } from "../../examples/encryption/keyring.ts";
 import { Actor, ActorFailedError, type Context, MailboxClosedError, type Message } from "../../mod.ts";
-import { MemoryNetwork, protocol } from "../../remote/mod.ts";
+import { MemoryNetwork, NoRouteError, protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import { needs } from "../support/permissions.ts";
+import { edited } from "./edited.ts";
 import { blockOf, type RecipeContext, recipeTest } from "./recipes.ts";
 
 needs("read");
@@ -123,4 +124,72 @@ recipeTest("the step of an HTTP client retries after the status 408", async (con
 
 recipeTest("the step of an HTTP client gives up after the status 404", async (context) => {
   assertEquals(await statusAfter(context, () => Promise.reject(new HTTPError(404))), "undone");
+});
+
+recipeTest("a hook repeats its idempotency key after a lost reply and a 404, and ends at a 410", async (test) => {
+  const keys: (string | null)[] = [];
+  function fetch(_url: string, { headers }: RequestInit): Response {
+    keys.push(new Headers(headers).get("idempotency-key"));
+    if (keys.length === 1) throw new Error("The connection was reset");
+    return new Response(null, { status: keys.length === 2 ? 404 : 410 });
+  }
+  const hook = await test.run(await blockOf("recipes/workflows", "Throttled"), 'entities.at(Hooks, "注文")', { fetch });
+  await hook.start("/hook");
+  await test.clock.advance(60_000);
+  assertEquals((await hook.status()).kind, "undone");
+  assert(keys[0]);
+  assertEquals(keys, [keys[0], keys[0], keys[0]]);
+});
+
+recipeTest("the tutorial's stuck.ts survives a cancel of its order", async ({ run, clock }) => {
+  const files = await Promise.all(["stock", "orders", "stuck"].map((name) => blockOf("tutorial", `// ${name}.ts`)));
+  const code = edited(files.join(""), {
+    'const entities = await Entities.open("data/shop.db");': "",
+    "await order.start(3);": `await ask(entities.at(Stocks, "tea")).add({ count: 10 }); $&
+      await clock.advance(10_000);
+      await order.cancel();`,
+  });
+  const tea = await run(code, 'ask(entities.at(Stocks, "tea"))', { serveObserver() {}, console: { log() {} } });
+  await clock.settle();
+  assertEquals(await tea.left(), 10);
+});
+
+recipeTest("a member's rooms are right only if work that fails has a tell of its own", async ({ run, clock }) => {
+  async function roomsWith(name: string, edits: Record<string, string>): Promise<string[]> {
+    const block = edited(await blockOf("recipes/durable_actors", "class Member"), {
+      '"member"': `"${name}-member"`,
+      "rooms(): string[]": 'greet() { if (greetings++ === 0) throw new Error("No mail server"); } $&',
+      ...edits,
+    });
+    const code = `${block}
+      const Rooms = entity("${name}-room");
+      entities.host(Members, () => new Member({ rooms: new Set() }));
+      entities.host(Rooms, () => new Room({ members: new Set() }));
+      for (const isMember of [true, false]) await ask(entities.at(Rooms, "lobby")).setMember({ user: "ada", isMember });`;
+    const member = await run(code, 'ask(entities.at(Members, "ada"))', { greetings: 0 });
+    await clock.advance(10_000);
+    return await member.rooms();
+  }
+  assertEquals(await roomsWith("inline", { "if (isMember) this.state.rooms": "this.greet(); $&" }), ["lobby"]);
+  assertEquals(await roomsWith("apart", { "ctx.tell(": 'ctx.tell(Members, user, { type: "greet" }); $&' }), []);
+});
+
+recipeTest("the remote calculator answers after a throw only if it has a strategy", async ({ run, clock }) => {
+  async function addAfterThrow(spawnOptions: string): Promise<number> {
+    const options = { clock, transport: new MemoryNetwork({ clock }) };
+    await using server = await RemoteServer.bind("127.0.0.1:7000", options);
+    await using client = await RemoteClient.connect("127.0.0.1:7000", options);
+    const code = edited(await blockOf("actors/remote_actors", "class Calculator"), {
+      "return this.#value": 'if (n < 0) throw new Error("Negative"); $&',
+      "new Calculator()": `$&, ${spawnOptions}`,
+    });
+    const calculator = await run(code, "ask(calculator)", { server, client, protocol, assertEquals });
+    await assertRejects(() => calculator.add({ n: -1 }), ActorFailedError);
+    await clock.settle();
+    const sum = calculator.add({ n: 1 });
+    await Promise.allSettled([sum, clock.advance(5_000)]);
+    return await sum;
+  }
+  await assertRejects(() => addAfterThrow("{}"), NoRouteError);
+  assertEquals(await addAfterThrow("{ strategy: SupervisorStrategy.resume }"), 6);
 });
