@@ -10,7 +10,7 @@ import { resultOf, type ShardTask } from "./shard_task.ts";
 /** By reason, the end of the sentence "The tell was dropped, because ...". */
 const EXPLANATIONS = {
   timeout: "there was no room or no way to the actor until the timeout of doSend",
-  aborted: "the signal of doSend aborted before the message could be sent",
+  aborted: "the signal of doSend aborted before the message could be delivered",
   full: "no more senders could wait. Await each doSend",
   refused: "the message was refused",
   closed: "the entities were closed before it could be delivered",

@@ -225,6 +225,25 @@ export const FAILURES: Record<string, Failure> = {
       await Promise.all([scene.call(), scene.call(SECOND, 1)]);
     },
   },
+  "a slow commit while the next handler runs": {
+    paths: ["durable"],
+    cause: /"pay".*store to commit/,
+    innocent: /"audit"/,
+    async play(scene) {
+      await scene.warmUp();
+      scene.slowDownStore();
+      await Promise.all([scene.call(SECOND), scene.target.doSend({ type: "audit" })]);
+    },
+  },
+  "a slow claim of a shard": {
+    paths: ["in memory", "durable", "start"],
+    hasNode: true,
+    cause: /claiming.*store/,
+    async play(scene) {
+      scene.slowDownStore();
+      await Promise.all([scene.call(SECOND), scene.tell(SECOND)]);
+    },
+  },
   "a hung handler behind a commit": {
     paths: DURABLE,
     farCause: NODE,

@@ -137,6 +137,11 @@ class DurableTill extends DurableMethodActor<{ paid: number }> {
     this.state.paid++;
   }
 
+  /** Unlike an `async` handler, this one starts before earlier turns are stored. */
+  audit(): Promise<void> {
+    return this.#scene.sleep(9_000);
+  }
+
   writeRow(): void {
     this.rows.set(1, 1);
   }

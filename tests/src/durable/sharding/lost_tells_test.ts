@@ -144,6 +144,24 @@ test("a tell by key that its former owner sends back after its timeout is logged
   assertEquals(await chat.outcome(), TEN_LOGGED);
 });
 
+for (const end of ENDS) {
+  test(`a tell by key that ends as "${end}" while its node waits for the store is logged once`, async () => {
+    using chat = await Chat.start("quick");
+    chat.sim.partition(["owner"], ["store"]);
+    await chat.sim.advance(20_000);
+    await chat.sayUntil(end, 1);
+    const { handled, logged } = await chat.outcome();
+    assertEquals({ handled, logged }, { handled: 0, logged: 1 });
+  });
+}
+
+test("a tell by key that is too large for its connection is logged", async () => {
+  using chat = await Chat.start("quick");
+  const large = { ...SAY, text: "€".repeat(8_000_000) };
+  assertEquals(await chat.sim.run(chat.sender.at(Rooms, "lobby").doSend(large)), "refused");
+  assertEquals(await chat.outcome(), ONE_LOGGED);
+});
+
 test("a tell by key without a timeout is logged with its node when its connection is lost", async () => {
   using chat = await Chat.start("quick");
   chat.sim.partition(["owner"], ["sender"]);
