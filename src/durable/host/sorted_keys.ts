@@ -1,23 +1,35 @@
 /**
- * Lists the keys of in-memory actors. The first listing sorts them in short steps, and from then on they are kept in
- * order. So a page shows the actors of that moment without looking at all of them.
+ * Lists the keys of in-memory actors. If there are many, the first listing sorts them in short steps, and from then on
+ * they are kept in order. So a page shows the actors of that moment without looking at all of them.
  * @module
  */
 
 import type { Clock } from "../../clock.ts";
-import { compareText, FirstKeys } from "../store/key_range.ts";
+import { compareText, FirstKeys, keysIn } from "../store/key_range.ts";
 import type { KeyRange } from "../store/store.ts";
 
+/** Up to this many keys, scanning all of them for each page is cheaper than keeping them in order. */
+const SCANNED_KEYS_MAX = 10_000;
 /** The number of keys that are sorted between two yields to the event loop. */
 const SORTS_AT_A_TIME = 1_000;
 /** A larger chunk is split, so that an insertion moves few keys. */
 const CHUNK_KEYS_MAX = 512;
 
-/** Returns one page of the keys of several sets. `current` is called again after each yield, since shards may move. */
-export async function pageOfKeys(current: () => SortedKeys[], range: KeyRange, clock: Clock): Promise<string[]> {
-  while (!sortSome(current())) await clock.yield();
+/** The actors of one kind, or of one of its shards. */
+interface KeySource {
+  readonly size: number;
+  keys(): string[];
+  sortedKeys(): SortedKeys;
+}
+
+/** Returns one page of the keys of some actors. `current` is called again after each yield, since shards may move. */
+export async function pageOfKeys(current: () => KeySource[], range: KeyRange, clock: Clock): Promise<string[]> {
+  const size = current().reduce((sum, source) => sum + source.size, 0);
+  if (size <= SCANNED_KEYS_MAX) return keysIn(current().flatMap((source) => source.keys()), range);
+  const sets = () => current().map((source) => source.sortedKeys());
+  while (!sortSome(sets())) await clock.yield();
   const page = new FirstKeys(range.limit);
-  for (const keys of current()) {
+  for (const keys of sets()) {
     for (const key of keys.within(range)) if (!page.offer(key)) break;
   }
   return page.sorted();
