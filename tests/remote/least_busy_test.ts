@@ -1,7 +1,16 @@
 // How a least-busy pool treats workers whose connection is down, in virtual time.
 
 import { assertEquals } from "@std/assert";
-import { type ActorRef, ActorSystem, type AddrOf, ask, type ContextOf, MethodActor, pool } from "../../mod.ts";
+import {
+  type ActorRef,
+  ActorSystem,
+  type AddrOf,
+  ask,
+  type ContextOf,
+  MethodActor,
+  pool,
+  SupervisorStrategy,
+} from "../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
@@ -117,4 +126,22 @@ test("a round-robin pool keeps the turn of a server that is down", async () => {
   await sim.advance(6_000);
   const workers = pool(clients.map((client) => client.remoteAddr("worker", Working)));
   assertEquals(await burst(sim, workers), ["/a", "/a", "ConnectionLostError", "ConnectionLostError"]);
+});
+
+test("a least-busy pool prefers a local worker that restarts to a server that is down", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { clients } = await startServers(sim);
+  sim.crash("b");
+  await sim.advance(6_000);
+  let starts = 0;
+  const local = await sim.start("local", (process) => {
+    const system = new ActorSystem({ ...process, onUnobservedFailure() {} });
+    return system.spawn(() => {
+      if (starts++ === 0) throw new Error("Not yet");
+      return new Worker();
+    }, { name: "local", strategy: SupervisorStrategy.restart(3, 10_000, { backoff: 1_000 }) });
+  });
+  await sim.advance(100);
+  const workers = pool<{ type: "who" }>([clients[1]!.remoteAddr("worker", Working), local], { routing: "least-busy" });
+  assertEquals(new Set(await burst(sim, workers)), new Set(["/local"]));
 });
