@@ -49,7 +49,6 @@ for (const isSharded of [false, true]) {
     await using entities = await Entities.open(system, isSharded ? { node } : {});
     entities.hostInMemory(Sessions, () => new Session(), { idleTimeout: Infinity });
     for (let n = 0; n < count; n++) await ask(entities.at(Sessions, crypto.randomUUID())).touch();
-    console.log(`${count} actors ${isSharded ? "in shards" : "without a cluster"}`);
-    for (const listing of ["first", "second"]) console.log(`  ${listing} listing: ${await list(entities, count)}`);
+    console.log(`${count} actors ${isSharded ? "in shards" : "without a cluster"}: ${await list(entities, count)}`);
   }
 }

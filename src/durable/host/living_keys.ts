@@ -1,0 +1,72 @@
+/**
+ * Lists the keys of in-memory actors in order, without blocking the event loop: it sorts them in short runs, and merges
+ * those. Nothing is kept between listings, which would make every start and stop of an actor cost more.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { Heap } from "../../internal/data/heap.ts";
+import { PAGE_ROWS } from "../common/limits.ts";
+import { compareText } from "../store/key_range.ts";
+import type { KeyRange } from "../store/store.ts";
+import { keyOf } from "../store/turn.ts";
+import type { LivingActors } from "./living_actors.ts";
+
+/** The number of keys that are sorted or listed between two yields to the event loop. */
+const KEYS_AT_A_TIME = 4_000;
+
+/** How often a long listing scans all actors, to find those that have started meanwhile. */
+const SCANS = 4;
+
+/** Some actors of one shard, sorted. They are of one kind, so their ids have the order of their keys. */
+interface SortedRun {
+  readonly actors: LivingActors;
+  readonly ids: readonly string[];
+  /** The index of the next id to list. */
+  next: number;
+}
+
+/** Yields the keys of a range whose actors have not ended by then. `shards` is called for each scan, as shards move. */
+export async function* livingKeys(
+  shards: () => readonly LivingActors[],
+  { prefix, after, limit }: KeyRange,
+  clock: Clock,
+): AsyncIterableIterator<string> {
+  const isWanted = (key: string) => key.startsWith(prefix) && (after === undefined || compareText(key, after) > 0);
+  let sinceYield = 0;
+  const yieldNow = () => {
+    sinceYield = 0;
+    return clock.yield();
+  };
+  while (limit >= 1) {
+    const runs = new Heap<SortedRun>((a, b) => compareText(a.ids[a.next]!, b.ids[b.next]!) < 0);
+    let scanned = 0;
+    for (const actors of shards()) {
+      const all = actors.ids();
+      scanned += all.length;
+      for (let from = 0; from < all.length; from += KEYS_AT_A_TIME) {
+        if (sinceYield >= KEYS_AT_A_TIME) await yieldNow();
+        const batch = all.slice(from, from + KEYS_AT_A_TIME);
+        sinceYield += batch.length;
+        const ids = sortText(batch.filter((id) => isWanted(keyOf(id))));
+        if (ids.length > 0) runs.push({ actors, ids, next: 0 });
+      }
+    }
+    for (let left = Math.max(PAGE_ROWS, scanned / SCANS); left > 0 && limit >= 1; left--) {
+      if (sinceYield++ >= KEYS_AT_A_TIME) await yieldNow();
+      const run = runs.pop();
+      if (run === undefined) return;
+      const id = run.ids[run.next++]!;
+      if (run.next < run.ids.length) runs.push(run);
+      after = keyOf(id);
+      if (!run.actors.isLoaded(id)) continue;
+      limit--;
+      yield after;
+    }
+  }
+}
+
+/** Sorts by code point. Without surrogates, that is the native order, which is faster. */
+function sortText(texts: string[]): string[] {
+  return texts.sort(/[\ud800-\udfff]/.test(texts.join("")) ? compareText : undefined);
+}
