@@ -15,7 +15,7 @@ import type { LivingActors } from "./living_actors.ts";
 /** The number of keys that are sorted or listed between two yields to the event loop. */
 const KEYS_AT_A_TIME = 4_000;
 
-/** How often a long listing scans all actors, to find those that have started meanwhile. */
+/** About how often a long listing scans all actors, to find those that have started meanwhile. */
 const SCANS = 4;
 
 /** Some actors of one shard, sorted. They are of one kind, so their ids have the order of their keys. */
@@ -26,7 +26,7 @@ interface SortedRun {
   next: number;
 }
 
-/** Yields the keys of a range whose actors have not ended by then. `shards` is called for each scan, as shards move. */
+/** Yields the keys of a range, a page at a time. `shards` is called for each scan, because shards may move. */
 export async function* livingKeys(
   shards: () => readonly LivingActors[],
   { prefix, after, limit }: KeyRange,
@@ -41,6 +41,7 @@ export async function* livingKeys(
   while (limit >= 1) {
     const runs = new Heap<SortedRun>((a, b) => compareText(a.ids[a.next]!, b.ids[b.next]!) < 0);
     let scanned = 0;
+    let found = 0;
     for (const actors of shards()) {
       const all = actors.ids();
       scanned += all.length;
@@ -49,21 +50,32 @@ export async function* livingKeys(
         const batch = all.slice(from, from + KEYS_AT_A_TIME);
         sinceYield += batch.length;
         const ids = sortText(batch.filter((id) => isWanted(keyOf(id))));
+        found += ids.length;
         if (ids.length > 0) runs.push({ actors, ids, next: 0 });
       }
     }
-    for (let left = Math.max(PAGE_ROWS, scanned / SCANS); left > 0 && limit >= 1; left--) {
-      if (sinceYield++ >= KEYS_AT_A_TIME) await yieldNow();
-      const run = runs.pop();
-      if (run === undefined) return;
-      const id = run.ids[run.next++]!;
-      if (run.next < run.ids.length) runs.push(run);
-      after = keyOf(id);
-      if (!run.actors.isLoaded(id)) continue;
-      limit--;
-      yield after;
+    for (let left = scanned / SCANS; left > 0 && runs.size > 0 && limit >= 1; left -= PAGE_ROWS) {
+      if (sinceYield >= KEYS_AT_A_TIME) await yieldNow();
+      sinceYield += PAGE_ROWS;
+      const page = takePage(runs, Math.floor(limit));
+      limit -= page.length;
+      after = page.at(-1) ?? after;
+      yield* page;
     }
+    if (found < PAGE_ROWS) return;
   }
+}
+
+/** Merges the next page out of the runs, and returns at most `limit` keys, without the actors that have ended. */
+function takePage(runs: Heap<SortedRun>, limit: number): string[] {
+  const page: string[] = [];
+  for (let taken = 0; taken < PAGE_ROWS && page.length < limit && runs.size > 0; taken++) {
+    const run = runs.pop()!;
+    const id = run.ids[run.next++]!;
+    if (run.next < run.ids.length) runs.push(run);
+    if (run.actors.isLoaded(id)) page.push(keyOf(id));
+  }
+  return page;
 }
 
 /** Sorts by code point. Without surrogates, that is the native order, which is faster. */

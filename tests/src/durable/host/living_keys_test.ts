@@ -63,10 +63,10 @@ test("a long listing has the actors that have started meanwhile, and not those t
   await using entities = await startRooms(clock);
   const listing = entities.keys(Rooms);
   await listing.next();
-  for (const key of SORTED.slice(10, 2_400)) await ask(entities.at(Rooms, key)).end();
+  for (const key of SORTED.slice(1_000, 2_400)) await ask(entities.at(Rooms, key)).end();
   await openRooms(entities, ["😁"]);
   await clock.settle();
-  assertEquals(await Array.fromAsync(listing), [...SORTED.slice(1, 10), ...SORTED.slice(2_400), "😁"]);
+  assertEquals(await Array.fromAsync(listing), [...SORTED.slice(1, 1_000), ...SORTED.slice(2_400), "😁"]);
 });
 
 test("keys() yields to the event loop while it scans and while it lists, unless there are few actors", async () => {
@@ -86,4 +86,23 @@ test("keys() yields to the event loop while it scans and while it lists, unless 
   assertGreater((await yieldsOf("none")).length, 0);
   const yields = await yieldsOf("");
   assertGreater(5_000, Math.max(...yields.map((listed, n) => listed - (yields[n - 1] ?? 0))));
+});
+
+test("a page of keys() omits the actors that have ended since they were sorted", async () => {
+  const clock = new ManualClock();
+  const keys = Array.from({ length: 6_000 }, (_, n) => `${1_000 + n}`);
+  await using entities = await startRooms(clock, keys);
+  const listing = entities.keys(Rooms);
+  await listing.next();
+  await ask(entities.at(Rooms, "2500")).end();
+  await clock.settle();
+  assertEquals(await Array.fromAsync(listing), keys.slice(1).filter((key) => key !== "2500"));
+});
+
+test("a listing of one page is complete although the entities close meanwhile", async () => {
+  const entities = await startRooms(new ManualClock(), ["a", "b", "c"]);
+  const listing = entities.keys(Rooms);
+  await listing.next();
+  await entities.close();
+  assertEquals(await Array.fromAsync(listing), ["b", "c"]);
 });
