@@ -3,7 +3,7 @@ import { type Addr, SupervisorStrategy, type SystemEvent } from "../../mod.ts";
 import { Events, type TroubleEvent } from "../../src/events.ts";
 import { runtimeOf } from "../../src/system.ts";
 import { recordEvents } from "../support/record.ts";
-import { act, boom, hang, parentOf, Stage } from "../support/scripted.ts";
+import { act, boom, hang, parentOf, Scripted, Stage } from "../support/scripted.ts";
 
 const SOME = { id: "/some" } as Addr<never>;
 
@@ -311,4 +311,45 @@ Deno.test("a listenForTroubles() listener gets each problem event without markin
   const failures = stage.unobserved.filter(({ dropped }) => dropped === undefined);
   assertEquals(failures.map(({ addr: { id }, reason }) => `${id} ${reason}`), ["/a failed", "/b failed"]);
   assertEquals(failures.map(({ isFatal }) => isFatal), [false, undefined]);
+});
+
+const { resume } = SupervisorStrategy;
+
+Deno.test("a burst of other events neither evicts a failure from the event buffer nor reorders it", async () => {
+  const stage = new Stage();
+  const { events } = stage.system;
+  const bank = await stage.spawn("bank", {}, { strategy: resume });
+  bank.doSend(act(boom));
+  await stage.clock.settle();
+  for (let i = 0; i < 2_000; i++) stage.system.spawn(() => new Scripted());
+  await stage.clock.settle();
+  bank.doSend(act(boom));
+  bank.doSend(act(hang));
+  await stage.clock.settle();
+  for (let i = 0; i < 2_000; i++) bank.doSend({ type: "none" } as never, { timeout: 0 });
+  const shutdown = stage.system.shutdown();
+  await stage.clock.runUntilIdle();
+  await shutdown;
+  const seen: SystemEvent[] = [];
+  for await (const event of events) seen.push(event);
+  const failed = seen.filter(({ kind }) => kind === "failed");
+  assertEquals(failed.length, 2);
+  // Each gap says how many events were lost in it, so that all are accounted for: 2,001 starts and ends, and the rest.
+  const missed = seen.reduce((sum, event) => sum + (event.kind === "missed" ? event.count : 0), 0);
+  const known = seen.filter(({ kind }) => kind !== "missed").length;
+  assertEquals(known, 2 * 1_024 + failed.length);
+  assertEquals(missed + known, 2 * 2_001 + 2 * 2 + 2_000 + 1);
+  assertEquals(seen.findIndex(({ kind }) => kind === "failed"), 1);
+});
+
+Deno.test("an event buffer that holds only failures evicts the oldest", async () => {
+  const stage = new Stage();
+  const addr = await stage.spawn("a", {}, { strategy: resume, capacity: Infinity });
+  const { events } = stage.system;
+  for (let n = 0; n < 3_000; n++) addr.doSend(act(() => Promise.reject(n)));
+  await stage.clock.settle();
+  await stage.system.shutdown();
+  const errors: unknown[] = [];
+  for await (const event of events) if (event.kind === "failed") errors.push(event.error);
+  assertEquals([errors.length, errors.at(-1)], [1_024, 2_999]);
 });

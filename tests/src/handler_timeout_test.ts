@@ -115,3 +115,47 @@ Deno.test("the error of a hook or a stream's callback that takes too long says w
     }
   }
 });
+
+const { resume } = SupervisorStrategy;
+
+Deno.test("with resume, a handlerTimeout aborts only the late handler, and the actor goes on", async () => {
+  await using stage = new Stage();
+  const signals: AbortSignal[] = [];
+  const keep = act(({ signal }) => signals.push(signal));
+  const options = { strategy: resume, handlerTimeout: 100, stopTimeout: 200 };
+  const addr = await stage.spawn("a", { started: ({ signal }) => signals.push(signal) }, options);
+  await addr.send(keep);
+  const late = act((ctx) => (signals.push(ctx.signal), ctx.sleep(1_000)));
+  const asked = assertRejects(() => addr.send(late), ActorFailedError);
+  await stage.clock.advance(1_000);
+  await asked;
+  await addr.send(keep);
+  assertEquals(signals.map(({ aborted }) => aborted), [false, false, true, false]);
+  // The time that the late handler had for its end is no limit for later ones.
+  const next = addr.send(act((ctx) => ctx.sleep(50).then(() => "done")));
+  await stage.clock.advance(50);
+  assertEquals([await next, stage.unobserved], ["done", []]);
+  await stage.system.stop(addr);
+  assertEquals(signals.map(({ aborted }) => aborted), [true, true, true, true]);
+});
+
+Deno.test("with resume and a handlerTimeout, a later turn can remove an abort listener, or add it again", async () => {
+  await using stage = new Stage();
+  const heard: string[] = [];
+  const [kept, removed] = [() => heard.push("kept"), () => heard.push("removed")];
+  const addr = await stage.spawn("a", {}, { strategy: resume, handlerTimeout: 100 });
+  for (const listener of [kept, removed, kept]) {
+    await addr.send(act(({ signal }) => signal.addEventListener("abort", listener)));
+  }
+  await addr.send(act(({ signal }) => signal.removeEventListener("abort", removed)));
+  await stage.system.stop(addr);
+  assertEquals(heard, ["kept"]);
+});
+
+Deno.test("with resume, a late handler that never settles ends the actor, so that no two handlers overlap", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { strategy: resume, handlerTimeout: 100 });
+  addr.trySend(act(hang));
+  await stage.clock.advance(5_100);
+  assertEquals((await addr.closed).reason, "failed");
+});

@@ -13,6 +13,7 @@ import {
 import { type Instrument, setInstrument } from "../../src/internal/reporting/instrument.ts";
 import { deadLetters, recordEvents } from "../support/record.ts";
 import { act, boom, hang, Scripted, Stage } from "../support/scripted.ts";
+import { recordLog } from "../support/recorded_log.ts";
 
 const answer = (reply: LateReply<unknown>) => act(() => reply);
 
@@ -354,4 +355,23 @@ Deno.test("an ask waiting on LateReply.resolve(promise) rejects on a timeout, a 
   await stage.clock.settle();
   await stage.system.stop(addr);
   await unanswered;
+});
+
+const error = new Error("Down");
+
+Deno.test("a LateReply error with no caller is a failed event, or is logged after shutdown", async () => {
+  using log = recordLog();
+  const stage = new Stage();
+  const events = Array.fromAsync(stage.system.events);
+  const addr = await stage.spawn("a");
+  const [early, late] = [new LateReply(), new LateReply()];
+  for (const reply of [early, late]) await addr.doSend(act(() => reply));
+  await stage.clock.settle();
+  early.reject(error);
+  await stage.system.shutdown();
+  late.reject(new Error("Later"));
+  await stage.clock.settle();
+  assertEquals((await events).filter(({ kind }) => kind === "failed"), [{ kind: "failed", addr, error }]);
+  assertEquals(log.records.map(({ message }) => message), ["Actor /a failed: Error: Later"]);
+  assertEquals(stage.unobserved, []);
 });

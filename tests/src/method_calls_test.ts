@@ -1,7 +1,7 @@
 // One class is called by its methods wherever its actor runs.
 
-import { assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, ask } from "@cinema/cinema";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ActorSystem, ask, MethodActor, tell } from "@cinema/cinema";
 import { ask as askFromPage, connect } from "@cinema/cinema/client";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import {
@@ -18,6 +18,7 @@ import { Threads } from "@cinema/cinema/threads";
 import { gateway, type StandardSchema } from "@cinema/cinema/web";
 import { Adding, Counter, Counters } from "../support/method_counter.ts";
 import { needs } from "../support/permissions.ts";
+import { recordLog } from "../support/recorded_log.ts";
 
 needs("net", "read");
 
@@ -94,4 +95,35 @@ Deno.test("a page calls the methods that the gateway lists", async () => {
   } finally {
     client.close();
   }
+});
+
+class Idle extends MethodActor {}
+class Room extends DurableMethodActor<object> {
+  say(): void {}
+}
+
+Deno.test("passing options to ask() or tell() logs a warning, but the index from map() does not", async () => {
+  using log = recordLog();
+  await using system = new ActorSystem();
+  const idle = system.spawn(() => new Idle());
+  [idle, idle].map(ask);
+  ask(idle, { timeout: 5 } as never);
+  tell(idle, { signal: AbortSignal.abort() } as never);
+  await system.stop(idle);
+  assertEquals(log.records.length, 2);
+  assertStringIncludes(log.records[0]!.message, "use ask(address).method(fields, { timeout })");
+  assertStringIncludes(log.records[1]!.message, "use tell(address).method(fields, { signal })");
+});
+
+Deno.test("calling a library operation as an actor method throws an error that names the right API", async () => {
+  using _log = recordLog();
+  await using system = new ActorSystem();
+  await using entities = await Entities.open();
+  const [Rooms, Orders] = [entity<Room>("room"), workflow("order", (_, { sleep }) => sleep(1))];
+  entities.host(Rooms, () => new Room({}));
+  entities.host(Orders);
+  const [idle, room] = [system.spawn(() => new Idle()), entities.at(Rooms, "a")];
+  await assertRejects(() => idle.send({ type: "stop" } as never), Error, "system.stop(address)");
+  await assertRejects(() => room.send({ type: "subscribe" } as never), Error, "entities.subscribe(Kind, key)");
+  await assertRejects(() => entities.at(Orders, "a").send("paid" as never), TypeError, '{ type: "paid", ...fields }');
 });

@@ -1,7 +1,16 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { ActorSystem, MailboxClosedError, MailboxFullError, MessageRefusedError, pool, Rejection } from "../../mod.ts";
+import {
+  ActorSystem,
+  MailboxClosedError,
+  MailboxFullError,
+  MessageRefusedError,
+  pool,
+  Rejection,
+  SupervisorStrategy,
+} from "../../mod.ts";
 import { hash, rendezvous } from "../../src/internal/data/rendezvous.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
+import { runtimeOf } from "../../src/system.ts";
 import { Desk, type DeskMessage, Gates, type Note } from "../support/desk.ts";
 import { act, boom, Stage } from "../support/scripted.ts";
 
@@ -150,4 +159,38 @@ Deno.test("a write to a pool rejects if the worker's mailbox is full and no send
   await stage.clock.settle();
   await writer.write(slow);
   await assertRejects(() => writer.write(slow), MailboxFullError);
+});
+
+const { restart } = SupervisorStrategy;
+const who = act(({ id }) => id);
+
+for (const routing of ["round-robin", "least-busy"] as const) {
+  Deno.test(`a ${routing} pool skips a worker that waits for its restart, unless all do`, async () => {
+    await using stage = new Stage();
+    const options = { strategy: restart(5, 60_000, { backoff: 1_000 }) };
+    const [a, b] = [await stage.spawn("a", {}, options), await stage.spawn("b", {}, options)];
+    const workers = pool([a, b], { routing });
+    await assertRejects(() => a.send(act(boom)));
+    assertEquals(await Promise.all([1, 2, 3].map(() => workers.send(who))), ["/b", "/b", "/b"]);
+    await assertRejects(() => b.send(act(boom)));
+    const waiting = Promise.all([1, 2].map(() => workers.send(who)));
+    await stage.clock.advance(1_000);
+    assertEquals((await waiting).toSorted(), ["/a", "/b"]);
+  });
+}
+
+Deno.test("a pool skips a failed worker whose restart is delayed by a scheduler yield", async () => {
+  await using stage = new Stage();
+  const options = { strategy: restart(5, 60_000, { backoff: 1_000 }) };
+  const [a, b] = [await stage.spawn("a", {}, options), await stage.spawn("b", {}, options)];
+  const { scheduler } = runtimeOf(stage.system);
+  await assertRejects(() =>
+    a.send(act(() => {
+      while (scheduler.spend());
+      boom();
+    }))
+  );
+  const asked = pool([a, b]).send(who);
+  await stage.clock.advance(1_000);
+  assertEquals(await asked, "/b");
 });

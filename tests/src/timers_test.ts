@@ -263,3 +263,16 @@ Deno.test("concurrent ctx.sleep() calls scale linearly, and a stop cancels them 
   await system.stop(addr);
   assertEquals((await addr.closed).reason, "stopped");
 });
+
+const { restart } = SupervisorStrategy;
+
+Deno.test("a negative delay is due immediately for a timer, a sleep and a backoff", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { strategy: restart(1, 1_000, { backoff: () => -5 }) });
+  const done: string[] = [];
+  addr.trySend(act(boom));
+  addr.trySend(act((ctx) => ctx.runLater(-5, act(() => done.push("timer")))));
+  addr.trySend(act((ctx) => ctx.sleep(-5).then(() => done.push("sleep"))));
+  await stage.clock.advance(0);
+  assertEquals(done.toSorted(), ["sleep", "timer"]);
+});

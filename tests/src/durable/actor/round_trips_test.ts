@@ -4,10 +4,12 @@ import { assertEquals, assertLess } from "@std/assert";
 import { ask } from "../../../../mod.ts";
 import { DurableMethodActor, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { at, type Code, Jobs, live } from "../workflow/jobs.ts";
+import { Process } from "../scripted.ts";
 
 const oneStep: Code = (_, { step }) => step("work", () => {});
 
@@ -56,4 +58,18 @@ test("a queue slot passes to the next job in three commits, and a backlog is rea
   }, world);
   assertEquals(Math.round(commits / count), 3);
   assertLess(reads, count / 5);
+});
+
+Deno.test("an actor is loaded with one call to the store once the releases of its kind are known", async () => {
+  const calls: string[] = [];
+  await using process = await Process.start(interceptedStore(new MemoryStore(), {
+    call(call, method) {
+      calls.push(method);
+      return call();
+    },
+  }));
+  await process.notes("a");
+  calls.length = 0;
+  await process.notes("b");
+  assertEquals(calls, ["load"]);
 });

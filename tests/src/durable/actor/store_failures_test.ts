@@ -1,14 +1,19 @@
 // What an actor does when its store fails a read, or its shard is lost.
 
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { Gate, ShardLostError } from "../../../../src/durable/actor/gate.ts";
-import { ask, DurableMethodActor, entity, NotStoredError } from "../../../../src/durable/mod.ts";
+import { ask, DurableMethodActor, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
+import { AskTimeoutError, Rejection } from "../../../../mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { replicaStarter } from "../../../support/simulated_replicas.ts";
+import { test } from "../../../support/pure.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { Process } from "../scripted.ts";
 import { Nodes } from "../sharding/nodes.ts";
+import { add, live, Plain } from "../accounts.ts";
+import { hostLog, Logs } from "./scripted_log.ts";
 
 Deno.test("an actor is not listed as held if the store fails to read it", async () => {
   const store = new FaultyStore(new AuditedStore());
@@ -84,4 +89,62 @@ Deno.test("an ask that times out on a slow store names the store, and neither a 
   const [, early] = await sim.run(Promise.all([at("ada").pay({}, soon), at("ada").promise({}, soon)].map(textOf)));
   assertMatch(early!, /a handler has run for 500 ms$/);
   sim.crash("a");
+});
+
+const NO_JITTER = { next: () => 0, bytes: (length: number) => new Uint8Array(length) };
+
+Deno.test("while the store hangs for a minute, senders get an unknown outcome and no change is lost or duplicated", async () => {
+  const clock = new ManualClock();
+  const store = new FaultyStore(new MemoryStore({ forgets: false }), clock, new SeededRandom(1));
+  await live(store, async (entities) => {
+    const visits = (id: number) => entities.at(Plain, "visits", { idempotencyKey: `${id}` });
+    const first = visits(0).send(add(1));
+    await clock.advance(100);
+    assertEquals(await first, 1);
+    store.pauseMs = 60_000;
+    const asked = Array.from({ length: 500 }, (_, at) => visits(at + 1).send(add(1)));
+    const told = Promise.allSettled(asked);
+    await clock.advance(40_000);
+    for (const answer of await told) {
+      assert(answer.status === "rejected" && answer.reason instanceof AskTimeoutError);
+      assertEquals(answer.reason.outcome, "unknown");
+    }
+    store.pauseMs = 0;
+    await clock.advance(100_000);
+    // With its key each can ask again, and the actor, which has rested since, looks once for each answer.
+    const again = Promise.all(asked.map((_, at) => visits(at + 1).send(add(1))));
+    await clock.advance(4_000);
+    assertEquals((await again).toSorted((a, b) => a - b), asked.map((_, at) => at + 2));
+    const list = entities.at(Plain, "visits").send({ type: "list" });
+    await clock.advance(100);
+    assertEquals((await list).length, 501);
+  }, clock);
+});
+
+test("an actor keeps its acknowledged changes if it reloads while another actor's commit fails", async () => {
+  const clock = new ManualClock();
+  const store = new FaultyStore(new AuditedStore(), clock, NO_JITTER);
+  await live(store, async (entities) => {
+    const ada = hostLog(entities, {
+      a: (_, write) => write("a"),
+      b: (_, write) => {
+        write("b");
+        throw new Rejection("No");
+      },
+    });
+    const [bob, eve] = [entities.at(Logs, "bob"), entities.at(Plain, "eve")];
+    for (const log of [ada, bob]) log.trySend({ type: "read" });
+    eve.trySend(add(0));
+    await clock.advance(10);
+    store.pauseMs = 10;
+    store.fault = ({ actors }) => actors.has("log/bob") ? "full" : undefined;
+    eve.trySend(add(1));
+    await clock.advance(5);
+    // The rejection makes each actor reload, for which it waits behind its own change.
+    for (const type of ["a", "b", "read"] as const) bob.trySend({ type });
+    await clock.advance(10);
+    const replies = Promise.allSettled((["a", "b", "read"] as const).map((type) => ada.send({ type })));
+    await clock.advance(100);
+    assertEquals((await replies).map((reply) => reply.status === "fulfilled" && reply.value), [["a"], false, ["a"]]);
+  }, clock);
 });

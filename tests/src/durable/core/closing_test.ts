@@ -1,12 +1,23 @@
 // What the timeout of `close` means for the program's code, and for a store or a node that is slow or silent.
 
-import { assert, assertEquals } from "@std/assert";
-import { ActorSystem, ask, type ContextOf, MethodActor, tell } from "../../../../mod.ts";
-import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import {
+  ActorSystem,
+  ask,
+  type ContextOf,
+  MailboxClosedError,
+  MessageError,
+  MethodActor,
+  tell,
+} from "../../../../mod.ts";
+import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";
+import { add, Kept, KeptAccount, live, Plain, PlainAccount } from "../accounts.ts";
+import { FaultyStore } from "../faulty_store.ts";
 
 class Mailer extends DurableMethodActor<{ sent: number[] }> {
   readonly #send: (ms: number) => Promise<unknown>;
@@ -139,4 +150,62 @@ longTest("a handler that outlasts the timeout of close does not use up the stop 
   await entities.close({ timeout: 1 });
   assert(isWritten);
   await sent;
+});
+
+Deno.test("a call to disposed Entities rejects with an error that mentions `await using`", async () => {
+  const Jobs = workflow("job", (_: void) => Promise.resolve());
+  const entities = await Entities.open();
+  entities.host(Jobs);
+  await entities[Symbol.asyncDispose]();
+  await assertRejects(() => entities.at(Jobs, "a").start(), MailboxClosedError, "await using");
+});
+
+Deno.test("close() under load acknowledges or rejects every change, and stores all acknowledged ones", async () => {
+  for (let moment = 0; moment < 25; moment++) {
+    const clock = new ManualClock();
+    const memory = new AuditedStore();
+    const store = new FaultyStore(memory, clock, new SeededRandom(moment));
+    const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+    const entities = await Entities.open(system, { store });
+    for (const [kind, make] of [[Plain, () => new PlainAccount()], [Kept, () => new KeptAccount()]] as const) {
+      entities.host(kind, make);
+    }
+    let answered = 0;
+    const clients = [Plain, Kept].flatMap((kind) =>
+      Array.from({ length: 5 }, async () => {
+        for (;;) {
+          try {
+            await entities.at(kind, "ada").send({ type: "pay", to: "bob", n: 1 });
+            answered++;
+          } catch (error) {
+            return error;
+          }
+        }
+      })
+    );
+    await clock.advance(moment * 3);
+    const closed = entities.close();
+    await clock.advance(1_000);
+    await closed;
+    for (const error of await Promise.all(clients)) {
+      assert(error instanceof MessageError, `${error}`);
+      assertEquals(error.outcome, "not-delivered", `${error}`);
+    }
+    await system.shutdown();
+    const after = new ManualClock();
+    await live(memory, async (entities) => {
+      await after.advance(100);
+      for (const key of ["ada", "bob"]) {
+        const lists = [Plain, Kept].map((kind) => entities.at(kind, key).send({ type: "list" }));
+        assertEquals((await Promise.all(lists)).flat().length, answered, `${key}, closed after ${moment * 3} ms`);
+      }
+    }, after);
+  }
+  // What comes later is refused as well.
+  const system = new ActorSystem({ clock: new ManualClock() });
+  const entities = await Entities.open(system, { store: new AuditedStore() });
+  entities.host(Plain, () => new PlainAccount());
+  await entities.close();
+  await assertRejects(() => entities.at(Plain, "ada").send(add(1)), MessageError, "are closed");
+  await system.shutdown();
 });

@@ -1,9 +1,9 @@
 // A kind of workflow that runs any code in virtual time.
 
-import { AuditedStore } from "../../../support/audited.ts";
 import { ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
 import {
   DurableActor,
+  type DurableEvent,
   Entities,
   type Entity,
   entity,
@@ -16,6 +16,7 @@ import {
   type WorkflowRef,
 } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 
 export interface Note extends Message {
   readonly type: "note";
@@ -103,3 +104,32 @@ export const delay = (clock: ManualClock, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.schedule(ms, resolve));
 export const at = (entities: Entities, key = "a"): Job => entities.at(Jobs, key);
 export const hang = (): Promise<never> => new Promise<never>(() => {});
+
+export const statuses = async (job: Job): Promise<string[]> =>
+  (await job.history())!.entries.map(({ name, status }) => `${name}: ${status}`);
+
+/** The repairs that are reported from now on. */
+export function repairsOf(entities: Entities): string[] {
+  const repairs: string[] = [];
+  (async () => {
+    for await (const event of entities.events as ReadableStream<DurableEvent>) {
+      if (event.kind === "repaired") repairs.push([event.action, event.key, ...Object.values(event.details)].join(" "));
+    }
+  })();
+  return repairs;
+}
+
+/** How a workflow of this code ends, or why it is held. */
+export async function endOf(code: Code, forgets = true): Promise<string> {
+  return await live(code, async (job, clock) => {
+    await job.start(1);
+    for (let minute = 0; minute < 10; minute++) {
+      await clock.advance(60_000);
+      await new Promise((resolve) => setTimeout(resolve, 1)); // for code that waits for real time, which it may not
+    }
+    const { kind, error } = await job.status();
+    if (kind === "held") return `held: ${error}`;
+    if (kind !== "done") return `${kind}: ${error}`;
+    return `done: ${JSON.stringify(await job.result())}`;
+  }, { store: new AuditedStore({ forgets }) });
+}

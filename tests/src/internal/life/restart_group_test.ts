@@ -1,5 +1,14 @@
-import { assert, assertEquals } from "@std/assert";
-import { type Addr, type ChildrenPolicy, SupervisorStrategy } from "../../../../mod.ts";
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import {
+  Actor,
+  ActorFailedError,
+  ActorSystem,
+  type Addr,
+  type ChildrenPolicy,
+  type Context,
+  type Message,
+  SupervisorStrategy,
+} from "../../../../mod.ts";
 import { deadLetters, recordEvents } from "../../../support/record.ts";
 import {
   act,
@@ -250,4 +259,32 @@ Deno.test("a factory that fails in a group restart is a failure of that member",
   first.doSend(act(boom));
   await stage.clock.settle();
   assertEquals([calls, stage.take()], [3, ["-first", "-late", "+first", "+late"]]);
+});
+
+interface Go extends Message<string> {
+  type: "go";
+}
+
+Deno.test("a hook defined as a throwing getter does not block a group restart", async () => {
+  class Trap extends Actor {}
+  Object.defineProperty(Trap.prototype, "stopped", { get: () => assert(false, "trap") });
+  class Crash extends Actor<Go> {
+    go(_: Go, ctx: Context<Go>): string {
+      if (ctx.restarts === 0) throw new Error("crash");
+      return "gone";
+    }
+  }
+  const child = Promise.withResolvers<Addr<Go>>();
+  class Parent extends Actor {
+    override started(ctx: Context<never>): void {
+      const strategy = SupervisorStrategy.restart(1, 1_000);
+      child.resolve(ctx.spawnChild(() => new Crash(), { strategy }));
+      ctx.spawnChild(() => new Trap(), { strategy });
+    }
+  }
+  await using system = new ActorSystem({ askTimeout: 1_000 });
+  system.spawn(() => new Parent(), { children: "one-for-all" });
+  const addr = await child.promise;
+  await assertRejects(() => addr.send({ type: "go" }), ActorFailedError);
+  assertEquals(await addr.send({ type: "go" }), "gone");
 });

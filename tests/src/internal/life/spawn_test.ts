@@ -1,5 +1,14 @@
-import { assertEquals, assertThrows } from "@std/assert";
-import { type ChildrenPolicy, NameTakenError, type SpawnOptions, type SupervisorStrategy } from "../../../../mod.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import {
+  Actor,
+  ActorSystem,
+  type ChildrenPolicy,
+  type Context,
+  type Message,
+  NameTakenError,
+  type SpawnOptions,
+  type SupervisorStrategy,
+} from "../../../../mod.ts";
 import { act, boom, type Do, Scripted, Stage } from "../../../support/scripted.ts";
 
 Deno.test("spawn() throws an error that names the invalid option, and spawns nothing", async () => {
@@ -85,4 +94,56 @@ Deno.test("a message sent before started() finishes is handled afterwards", asyn
   assertEquals(stage.take(), []);
   gate.resolve();
   assertEquals(await reply, 1);
+});
+
+interface Go extends Message<string> {
+  type: "go";
+}
+
+class Goer extends Actor<Go> {
+  go(): string {
+    return "gone";
+  }
+}
+
+Deno.test("an endless chain of spawns does not starve timers", async () => {
+  const system = new ActorSystem();
+  let spawned = 0;
+  class Link extends Actor {
+    override started(ctx: Context<never>): void {
+      if (spawned++ < 1_000_000) ctx.system.spawn(() => new Link());
+      ctx.stop();
+    }
+  }
+  system.spawn(() => new Link());
+  await new Promise((resolve) => setTimeout(resolve, 10));
+  assert(spawned < 1_000_000, `the timer fired only after ${spawned} actors`);
+  await system.shutdown();
+});
+
+Deno.test("an actor's name is already reserved while its factory runs, and the factory can call shutdown()", async () => {
+  const system = new ActorSystem();
+  const addr = system.spawn(() => {
+    assertThrows(() => system.spawn(() => new Goer(), { name: "x" }), NameTakenError);
+    system.shutdown();
+    return new Goer();
+  }, { name: "x" });
+  assertEquals([addr.isAlive, system.actors.map(({ id }) => id)], [false, ["/x"]]);
+  await system.shutdown();
+  assertEquals([(await addr.closed).reason, system.actors.length], ["shutdown", 0]);
+});
+
+Deno.test("an actor gets the id Actor-N if its class name is invalid or throws", async () => {
+  await using system = new ActorSystem();
+  const throwing = {
+    get(): never {
+      throw new Error("no");
+    },
+  };
+  for (const name of [{ value: () => "a/b" }, { value: Symbol("name") }, { value: 5 }, throwing]) {
+    const kind = Object.defineProperty(class extends Goer {}, "name", name);
+    const addr = system.spawn(() => new kind());
+    assertMatch(addr.id, /^\/Actor-\d+$/);
+    assertEquals(await addr.send({ type: "go" }), "gone");
+  }
 });

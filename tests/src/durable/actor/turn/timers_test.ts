@@ -1,15 +1,18 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { ActorFailedError } from "../../../../../mod.ts";
+import { ActorFailedError, ActorSystem } from "../../../../../mod.ts";
 import { DueTimers } from "../../../../../src/durable/host/due_timers.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts";
 import { ActorTimers } from "../../../../../src/durable/actor/turn/timers.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
-import { ActorHeldError, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
+import { ActorHeldError, Entities, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { test } from "../../../../support/pure.ts";
 import { engineOf, turn, Writer } from "../../engines.ts";
 import { act, note, Process, Scripts } from "../../scripted.ts";
+import { add, Kept, KeptAccount, live, Plain } from "../../accounts.ts";
+import { hostLog, type Script } from "../scripted_log.ts";
 
 const HOUR = 3_600_000;
 
@@ -244,3 +247,64 @@ Deno.test("a queued message keeps its noted time of arrival when further timers 
   assertEquals(timers.arrivalIn(mailbox(3, 4))?.sentAt, 100);
   assertEquals(timers.arrivalIn(mailbox(4, 3)), undefined);
 });
+
+Deno.test("setting the wall clock back leaves timers unchanged, and setting it forward makes them due", async () => {
+  const { now } = Date;
+  const hours = (n: number) => n * 3_600_000;
+  try {
+    await using system = new ActorSystem();
+    await using entities = await Entities.open(system, { store: new AuditedStore() });
+    entities.host(Kept, () => new KeptAccount());
+    const [ada, bob] = [entities.at(Kept, "ada"), entities.at(Kept, "bob")];
+    await ada.send({ type: "later", ms: 30, n: 1 });
+    await bob.send({ type: "later", ms: hours(1), n: 1 });
+    for (const jump of [hours(-24), hours(24)]) {
+      Date.now = () => now() + jump;
+      const { length } = await ada.send({ type: "list" });
+      await ada.send({ type: "later", ms: 30, n: 1 });
+      while ((await ada.send({ type: "list" })).length === length) await system.clock.yield();
+      assertEquals(await bob.send({ type: "list" }), jump < 0 ? [] : [1]);
+    }
+  } finally {
+    Date.now = now;
+  }
+});
+
+test("a timer whose handler fails is retried later and does not block other messages", async () => {
+  const clock = new ManualClock();
+  await live(new AuditedStore(), async (entities) => {
+    for (const kind of [Plain, Kept]) {
+      const ada = entities.at(kind, "ada");
+      await ada.send({ type: "later", ms: 10, n: 666 });
+      await clock.advance(5_000);
+      assertEquals(await ada.send(add(1)), 1);
+      await ada.send({ type: "cancel" });
+      await clock.advance(100_000);
+      assertEquals(await ada.send(add(1)), 2);
+    }
+  }, clock);
+});
+
+for (
+  const [what, b, expected] of [
+    ["cancels", (ctx) => ctx.cancelLater("c"), []],
+    ["deletes", (ctx) => ctx.delete(), []],
+    ["postpones", (ctx) => ctx.runLater(50, { type: "c" }), ["at 150"]],
+  ] satisfies [string, Script, string[]][]
+) {
+  test(`an overdue timer does not fire if an earlier one ${what} it`, async () => {
+    const [store, clock] = [new AuditedStore(), new ManualClock()];
+    const a: Script = (ctx) => {
+      ctx.runLater(10, { type: "b" });
+      ctx.runLater(20, { type: "c" });
+    };
+    await live(store, (entities) => hostLog(entities, { a }).send({ type: "a" }), clock);
+    await clock.advance(100);
+    await live(store, async (entities) => {
+      const log = hostLog(entities, { b, c: (ctx, write) => write(`at ${ctx.now}`) });
+      assertEquals(await log.send({ type: "read" }), []);
+      await clock.advance(100);
+      assertEquals(await log.send({ type: "read" }), expected);
+    }, clock);
+  });
+}

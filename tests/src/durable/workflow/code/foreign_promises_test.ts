@@ -1,10 +1,12 @@
 // Code that awaits or races promises which are not those of its context.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
+import { Rejection } from "../../../../../mod.ts";
+import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { test } from "../../../../support/pure.ts";
-import { at, type Code, Counters, type Job, live } from "../jobs.ts";
+import { at, type Code, Counters, endOf, type Job, live } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const start = (job: Job, clock: ManualClock) => job.start(1).then(() => clock.settle());
@@ -56,4 +58,50 @@ test("code that awaits a durable actor or a workflow between steps is held, howe
       }, { store: new AuditedStore({ forgets }) });
     }
   }
+});
+
+const nothing = () => {};
+
+test("even a brief await of a foreign promise between steps holds the workflow, which can then be cancelled", async () => {
+  let undone = 0;
+  const digests: Promise<unknown>[] = [];
+  await live(async (_, { step }) => {
+    await step("a", nothing, { undo: () => undone++ });
+    digests.push(crypto.subtle.digest("SHA-256", new Uint8Array(1)));
+    await digests.at(-1);
+    await step("b", nothing);
+  }, async (_, clock, entities) => {
+    for (let n = 0; n < 20; n++) {
+      await at(entities, `${n}`).start(1);
+      await clock.settle();
+      assertEquals((await at(entities, `${n}`).status()).kind, "held");
+      await at(entities, `${n}`).cancel();
+      await assertRejects(() => at(entities, `${n}`).result(), Rejection);
+    }
+    assertEquals(undone, 20);
+    // They run on another thread, which may take longer than the test.
+    await Promise.all(digests);
+  }, { store: new MemoryStore({ forgets: false }) });
+});
+
+test("code that waits for anything but a step is held before it does anything more", async () => {
+  const wait = () => new Promise((resolve) => setTimeout(resolve, 2));
+  const done: string[] = [];
+  const outside = await endOf(async (_, { step }) => {
+    await step("a", () => 1);
+    await wait();
+    return await step("b", () => done.push("b"));
+  });
+  assertEquals(
+    outside,
+    "held: its code awaits a promise outside step(), sleep() and receive(): move that call into a step",
+  );
+  const within = await endOf(async (_, { step }) => {
+    await step("a", async () => {
+      await wait();
+      await step("b", () => done.push("b"));
+    });
+  }, false);
+  assertEquals(within.startsWith("held: ") || within.startsWith("running: "), true, within);
+  assertEquals(done, []);
 });

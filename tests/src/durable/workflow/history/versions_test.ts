@@ -2,8 +2,10 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
-import { at, type Code, live, newWorld } from "../jobs.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
+import { at, type Code, Jobs, live, newWorld } from "../jobs.ts";
 
 const undone: string[] = [];
 const codeOf = (name: string, result = name): Code => async (_, { step, receive }) => {
@@ -105,4 +107,27 @@ test("a second cancel undoes a workflow that matches no code version, unless an 
       assertEquals([(await job.status()).kind, effects], hasUndo ? ["held", []] : ["undone", ["unlocked"]]);
     }, world);
   }
+});
+
+test("an undefined entry in `older` retires a version without renumbering the others", async () => {
+  const world = { store: new AuditedStore(), clock: new ManualClock() };
+  const codeOf = (name: string): Code => async (_, { sleep, step }) => {
+    await sleep(1_000);
+    return await step(name, () => name);
+  };
+  const [first, second, third] = ["first", "second", "third"].map(codeOf);
+  const begin = (key: string, code: Code, older: Code[]) =>
+    live(code, async (_, clock, entities) => {
+      await at(entities, key).start(1);
+      await clock.advance(1);
+    }, { ...world, options: { older } });
+  await begin("a", first!, []);
+  await begin("b", second!, [first!]);
+  await live(third!, async (_, clock, entities) => {
+    await clock.advance(2_000);
+    assertEquals(await at(entities, "b").result(), "second");
+    const error = 'it runs version "0", but this process has only "1", "2": add that version to older, ' +
+      "or call retry({ version }) or terminate()";
+    assertEquals([...entities.held(Jobs)], [{ key: "a", error }]);
+  }, { ...world, options: { older: [second, undefined] } });
 });

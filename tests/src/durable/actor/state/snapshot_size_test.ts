@@ -1,0 +1,14 @@
+import { assertEquals, assertGreater } from "@std/assert";
+import { plainSnapshot } from "../../../../../src/durable/actor/state/snapshots.ts";
+import { VALUE_LENGTH_MAX } from "../../../../../src/durable/common/limits.ts";
+
+Deno.test("plainSnapshot() does not encode a state that is certainly too long", () => {
+  const { encoded, length } = plainSnapshot({
+    first: "x".repeat(VALUE_LENGTH_MAX),
+    get rest(): never {
+      throw new Error("The rest of the state was read");
+    },
+  });
+  assertEquals(encoded, undefined);
+  assertGreater(length, VALUE_LENGTH_MAX);
+});
