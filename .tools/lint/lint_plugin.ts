@@ -7,7 +7,17 @@
  * @module
  */
 
-import { DENO_ADAPTERS, ENTROPY_HOMES, importRefusal, isIn, LIBRARY, SANS_IO, TIME_HOMES } from "./layers.ts";
+import {
+  DENO_ADAPTERS,
+  ENTROPY_HOMES,
+  importRefusal,
+  isIn,
+  LIBRARY,
+  NARROW_TESTS,
+  SANS_IO,
+  TIME_HOMES,
+  WIDE_TESTS,
+} from "./layers.ts";
 import { fileURLToPath } from "node:url";
 
 type Context = Deno.lint.RuleContext;
@@ -47,6 +57,35 @@ const layers: Deno.lint.Rule = {
       ExportAllDeclaration: (node) => check(node, node.source),
       ExportNamedDeclaration: (node) => check(node, node.source),
       TSImportType: (node) => check(node, node.argument),
+    };
+  },
+};
+
+/** The entry points for tests. Each of them loads the tools for durable actors, and with those all durable modules. */
+const TESTING_ENTRY = /(?:\/testing\/mod\.ts|^@cinema\/cinema\/testing)$/;
+
+/** The test tools that need no durable module, and the files that define them. */
+const TOOL_FILES: ReadonlyMap<string, string> = new Map([
+  ["ManualClock", "src/testing/manual_clock.ts"],
+  ["SeededRandom", "src/testing/seeded_random.ts"],
+  ["TestProbe", "src/testing/probe.ts"],
+]);
+
+const narrowImports: Deno.lint.Rule = {
+  create(context) {
+    const file = relativePath(context.filename);
+    if (!isIn(file, NARROW_TESTS) || isIn(file, WIDE_TESTS)) return {};
+    return {
+      ImportDeclaration({ source, specifiers }) {
+        if (!TESTING_ENTRY.test(source.value)) return;
+        for (const node of specifiers) {
+          if (node.type !== "ImportSpecifier" || node.imported.type !== "Identifier") continue;
+          const { name } = node.imported;
+          const path = TOOL_FILES.get(name);
+          if (path === undefined) continue;
+          context.report({ node, message: `Import ${name} from ${path}: the entry point loads all durable modules` });
+        }
+      },
     };
   },
 };
@@ -197,6 +236,7 @@ const plugin: Deno.lint.Plugin = {
   name: "cinema",
   rules: {
     "layers": layers,
+    "narrow-imports": narrowImports,
     "deno-adapters": denoAdapters,
     "one-log": oneLog,
     "pure-core": pureCore,

@@ -6,7 +6,7 @@ import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { engineOf } from "../../cluster/node/cluster_node.ts";
 import { MemoryNetwork } from "../../remote/mod.ts";
 import { DurableActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { Cluster } from "../support/cluster_nodes.ts";
 import { Desk, DeskProtocol, Gates, Office } from "../support/desk.ts";
 

@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { ClusterClient, type ClusterNode } from "../../cluster/mod.ts";
 import { Actor, type ActorRef, type Context, type Message, type Terminated } from "../../mod.ts";
 import { json, protocol, type Transport } from "../../remote/mod.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { Cluster, isUp } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
 import { isLong, shortened } from "../support/long.ts";

@@ -1,7 +1,7 @@
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { ClusterClient, type ClusterNode } from "../../cluster/mod.ts";
 import { Actor, type ActorRef, type Addr, type Context, type Message, type Terminated } from "../../mod.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { Cluster } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
 

@@ -4,7 +4,7 @@ import "../support/dirty_buffers.ts";
 import { assert, assertEquals } from "@std/assert";
 import { Actor, type ActorRef, systemClock } from "../../mod.ts";
 import { json, MemoryNetwork, protocol } from "../../remote/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { DeskProtocol, type Echo, Office } from "../support/desk.ts";
 import { longTest } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";

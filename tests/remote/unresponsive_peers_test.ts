@@ -5,7 +5,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { AskTimeoutError } from "../../mod.ts";
 import { ConnectionLostError, MemoryNetwork } from "../../remote/mod.ts";
 import { encodeHandshake } from "../../remote/wire/handshake_codec.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { kill } from "../../examples/support/kill.ts";
 import { framesOf } from "../support/frames.ts";
 import { DeskProtocol, Office, roundTrip } from "../support/desk.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Actor, type ActorSystem, type Context, type Message, type SystemEvent } from "../../mod.ts";
-import type { ManualClock } from "../../src/testing/mod.ts";
+import type { ManualClock } from "../../src/testing/manual_clock.ts";
 import { recordEvents } from "../support/record.ts";
 import { spawnTaker, take } from "../support/taker.ts";
 import { VirtualSystem } from "../support/virtual.ts";

@@ -4,7 +4,7 @@ import { assertEquals, assertGreaterOrEqual, assertLess, assertRejects } from "@
 import { Actor, ActorSystem, AskTimeoutError, type Context, LateReply, type Message } from "../../mod.ts";
 import { type Clock, isFaked, systemClock } from "../../src/clock.ts";
 import { DEADLINE_TICK_MS, TIMER_MAX_MS } from "../../src/limits.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { needs } from "../support/permissions.ts";
 import { act, Scripted } from "../support/scripted.ts";
 

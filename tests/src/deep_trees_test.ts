@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Actor, ActorSystem, type Context } from "../../mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 
 Deno.test("ctx.id does not overflow the stack for a deeply nested actor", async () => {
   const levels = 20_000;

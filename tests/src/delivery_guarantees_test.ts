@@ -15,7 +15,7 @@ import { json, MemoryNetwork, protocol, ReplyLostError } from "../../remote/mod.
 import { Cluster } from "../support/cluster_nodes.ts";
 import { type DeskMessage, DeskProtocol, type Note, Office, roundTrip } from "../support/desk.ts";
 import { deadLetters, recordAll, recordEvents } from "../support/record.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { storm } from "../support/storm.ts";
 import { act, boom, Scripted, Stage } from "../support/scripted.ts";
 import "../support/quiet.ts";

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { type Addr, type Context, LateReply } from "../../mod.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { sampleOf } from "../support/long.ts";
 import { recordEvents } from "../support/record.ts";
 import { act, type Do, Scripted, Stage } from "../support/scripted.ts";

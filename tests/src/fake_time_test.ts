@@ -4,7 +4,7 @@ import { assertEquals, assertFalse } from "@std/assert";
 import { ActorSystem, LateReply } from "../../mod.ts";
 import { backgroundClock, currentTimers, systemClock } from "../../src/clock.ts";
 import { Entities, MemoryStore, workflow } from "../../src/durable/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { blockOf } from "../examples/recipes.ts";
 import { needs } from "../support/permissions.ts";
 import { act, Scripted } from "../support/scripted.ts";

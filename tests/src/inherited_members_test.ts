@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, ActorSystem, type Addr, type Message, UnhandledMessageError } from "../../mod.ts";
 import { DurableActor, Entities, entity } from "../../src/durable/mod.ts";
-import { TestProbe } from "../../src/testing/mod.ts";
+import { TestProbe } from "../../src/testing/probe.ts";
 import { AuditedStore } from "../support/audited.ts";
 
 /** Every name that an object has, or inherits from its classes and from `Object`. */

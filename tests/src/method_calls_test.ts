@@ -13,7 +13,8 @@ import {
   workflow,
 } from "@cinema/cinema/durable";
 import { LocalNode, MessageRouter, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
-import { given, ManualClock } from "@cinema/cinema/testing";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
+import { given } from "@cinema/cinema/testing";
 import { Threads } from "@cinema/cinema/threads";
 import { gateway, type StandardSchema } from "@cinema/cinema/web";
 import { Adding, Counter, Counters } from "../support/method_counter.ts";

@@ -12,7 +12,7 @@ import {
   tell,
   UnhandledMessageError,
 } from "../../mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 
 class Pet extends MethodActor {
   readonly #fields = { type: "dog" };

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { Actor, type ActorRef, ActorSystem, type Message, type SendResult } from "../../mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { forSeeds } from "../support/seeded.ts";
 
 interface Item extends Message {

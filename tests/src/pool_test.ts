@@ -9,7 +9,7 @@ import {
   SupervisorStrategy,
 } from "../../mod.ts";
 import { hash, rendezvous } from "../../src/internal/data/rendezvous.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { runtimeOf } from "../../src/system.ts";
 import { Desk, type DeskMessage, Gates, type Note } from "../support/desk.ts";
 import { act, boom, Stage } from "../support/scripted.ts";

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, MethodActor } from "../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { spy, stub } from "../support/std_testing.ts";
 
 class Catalog extends MethodActor {

@@ -10,7 +10,7 @@ import {
   SystemClosedError,
   type Terminated,
 } from "../../mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { recordEvents } from "../support/record.ts";
 import { act, boom, type Do, hang, noting, parentOf, Scripted, Stage } from "../support/scripted.ts";
 

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, LateReply, Rejection } from "../../mod.ts";
 import { type Database, DurableMethodActor, Entities, entity } from "../../src/durable/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { AuditedStore } from "../support/audited.ts";
 import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";

@@ -8,7 +8,7 @@ import {
   type Message,
   SupervisorStrategy,
 } from "../../mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { act, boom, type Do, parentOf, Stage } from "../support/scripted.ts";
 
 const { escalate, restart, resume } = SupervisorStrategy;

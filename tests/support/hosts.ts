@@ -6,7 +6,8 @@ import {
   type Transport,
   type TransportConnectOptions,
 } from "../../remote/mod.ts";
-import { type ManualClock, SeededRandom } from "../../src/testing/mod.ts";
+import type { ManualClock } from "../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 
 /** Blocks or allows the traffic between two hosts. */
 class Gate {

@@ -11,7 +11,7 @@ import {
 } from "../../cluster/membership/messages.ts";
 import { Swim } from "../../cluster/membership/swim.ts";
 import { View } from "../../cluster/membership/view.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 
 /** The hash of the test cluster's name. */
 export const CLUSTER: number = clusterTag("test");

@@ -1,7 +1,7 @@
 // An idempotent HTTP service that fails at random, before or after it performs the requested effect. It exits when its
 // parent closes standard input.
 
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { type Done, isRefused, type Ledger } from "./orders.ts";
 
 const random = new SeededRandom(Number(Deno.args[0]));

@@ -1,6 +1,6 @@
 import { Actor, ActorSystem, type Addr, type Context, type Message, type SpawnOptions } from "../../mod.ts";
 import type { ActorSystemOptions, Terminated, UnobservedFailure } from "../../mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 
 /** A message that says what its handler does; the reply is what `run` returns. */
 export interface Do extends Message<unknown> {

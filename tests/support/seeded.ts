@@ -1,4 +1,4 @@
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { shortened } from "./long.ts";
 
 /** A seeded random generator with methods to pick integers and items. */

@@ -1,6 +1,7 @@
 import { MessageError, type SendResult } from "../../mod.ts";
 import { MemoryNetwork } from "../../remote/mod.ts";
-import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { DeskProtocol, Office } from "./desk.ts";
 import { recordAll } from "./record.ts";
 

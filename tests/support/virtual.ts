@@ -1,6 +1,6 @@
 import { ActorSystem, type ActorSystemOptions } from "../../mod.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "../../src/limits.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 
 /**
  * An actor system in virtual time. Disposal advances the clock past the shutdown timeout, so that a failing test

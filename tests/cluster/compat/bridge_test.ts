@@ -5,7 +5,8 @@ import { CompatBridge, type CompatBridgeOptions } from "../../../cluster/compat/
 import { FORGET_MS } from "../../../cluster/compat/limits.ts";
 import { NodeDownError } from "../../../cluster/node/errors.ts";
 import { BindError, ConnectionLostError, MessageRouter } from "../../../remote/mod.ts";
-import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { toHex } from "../../support/frames.ts";
 import { readRustFrame } from "../../support/rust_node.ts";
 import { watch } from "../../support/signals.ts";

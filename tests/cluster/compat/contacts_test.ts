@@ -7,7 +7,7 @@ import {
   RETRY_MAX_MS,
   STEADY_EXCHANGES_MAX,
 } from "../../../cluster/compat/limits.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 
 const intervalMs = 100;
 

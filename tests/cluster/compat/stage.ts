@@ -3,7 +3,8 @@ import { CompatBridge, type CompatBridgeOptions } from "../../../cluster/compat/
 import type { CompatEvent } from "../../../cluster/compat/peers.ts";
 import { Actor, ActorSystem, type Message } from "../../../mod.ts";
 import { LocalNode, MemoryNetwork, MessageRouter, type Protocol, protocol } from "../../../remote/mod.ts";
-import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { type RustHandler, RustNode, type RustNodeOptions } from "../../support/rust_node.ts";
 
 /** A message of the Cinema-rs key-value store. */

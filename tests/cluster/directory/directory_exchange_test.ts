@@ -4,7 +4,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { Directory } from "../../../cluster/directory/directory.ts";
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { catchUp, knownLocations, ownLocations } from "../../support/cluster_records.ts";
 import { sampleOf } from "../../support/long.ts";
 import { forSeeds, type Seeded } from "../../support/seeded.ts";

@@ -3,7 +3,7 @@ import { Directory } from "../../../cluster/directory/directory.ts";
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { NAME_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries, REMOVALS_KEPT } from "../../../cluster/directory/own_entries.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import {
   catchUp,
   knownLocations,

@@ -5,7 +5,7 @@ import { Directory } from "../../../cluster/directory/directory.ts";
 import { winnerOf } from "../../../cluster/directory/entry.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
 import { hostOfKey } from "../../../cluster/directory/placement.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { catchUp, knownLocations, ownLocations, pageOf, present, removed } from "../../support/cluster_records.ts";
 import { forSeeds, type Seeded } from "../../support/seeded.ts";
 

@@ -3,7 +3,7 @@ import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { PAGE_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries, REMOVALS_KEPT } from "../../../cluster/directory/own_entries.ts";
 import { CinemaError } from "../../../src/errors.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 
 const permissions = "none";
 const UID = 5;

@@ -3,7 +3,7 @@ import { Directory } from "../../../cluster/directory/directory.ts";
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { HEARD_REMOVALS_MAX, PAGE_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { pageOf, present, removed } from "../../support/cluster_records.ts";
 import { sampleOf } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { ActiveTime } from "../../../cluster/membership/active_time.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { test } from "../../support/pure.ts";
 
 /** A time that starts when the clock says 1,000, with a lag of 250 ms, and what it has noticed. */

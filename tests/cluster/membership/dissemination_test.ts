@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import { Dissemination, retransmitLimit } from "../../../cluster/membership/gossip.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { test } from "../../support/pure.ts";
 
 function make(names: readonly string[], bytes = 10, max = 1_000): Dissemination<string> {

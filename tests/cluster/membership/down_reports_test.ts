@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { AntiEntropy } from "../../../cluster/membership/anti_entropy.ts";
 import type { Body } from "../../../cluster/membership/messages.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { Lone, memberOf, Seen, updateOf } from "../../support/members.ts";
 import { test } from "../../support/pure.ts";
 

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertLess, assertNotEquals } from "@std/assert";
 import { isAlive, STATUSES } from "../../../cluster/membership/member.ts";
 import { MemberList } from "../../../cluster/membership/member_list.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { memberOf } from "../../support/members.ts";
 import { test } from "../../support/pure.ts";
 

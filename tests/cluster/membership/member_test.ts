@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertFalse, assertStrictEquals } from "@std/assert";
 import { isAlive, type MemberRecord, overrides, STATUSES, withVersion } from "../../../cluster/membership/member.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { memberOf, Seen, updateOf } from "../../support/members.ts";
 import { test } from "../../support/pure.ts";
 

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { MemberList } from "../../../cluster/membership/member_list.ts";
 import { Reconnects } from "../../../cluster/membership/anti_entropy.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { memberOf } from "../../support/members.ts";
 import { test } from "../../support/pure.ts";
 

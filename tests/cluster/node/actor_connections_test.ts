@@ -18,7 +18,7 @@ import {
   RemoteServer,
 } from "../../../remote/mod.ts";
 import { Dialler, openClient } from "../../../remote/spi.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { Desk, DeskProtocol, Gates } from "../../support/desk.ts";
 import { watch } from "../../support/signals.ts";
 

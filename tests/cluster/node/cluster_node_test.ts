@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows
 import { ClusterNode, JoinError } from "../../../cluster/mod.ts";
 import { CinemaError } from "../../../mod.ts";
 import { BindError, ConnectionLostError, LocalNode, MessageRouter, type Transport } from "../../../remote/mod.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { Cluster, membersOf } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
 import { CountingSignal, watch } from "../../support/signals.ts";

@@ -4,7 +4,7 @@ import { CATCH_UP_MAX_MS } from "../../../cluster/directory/fetches.ts";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { clusterTag } from "../../../cluster/membership/messages.ts";
 import { ClusterCodec, type ClusterMessage } from "../../../cluster/wire/cluster_codec.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { test } from "../../support/pure.ts";
 
 /** Nodes whose messages arrive at once, in one order. */

@@ -2,7 +2,7 @@ import { assertEquals, unreachable } from "@std/assert";
 import { DialBack } from "../../../cluster/node/dial_back.ts";
 import { ASK_OTHERS_MS } from "../../../cluster/node/limits.ts";
 import type { Dialled } from "../../../remote/spi.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { memberOf } from "../../support/members.ts";
 
 Deno.test({

@@ -5,7 +5,7 @@ import { JOIN_RETRY_MAX_MS, OTHER_SEEDS_MS, UNREACHABLE_MS } from "../../../clus
 import { JoinError } from "../../../cluster/mod.ts";
 import { type LogRecord, setLogger } from "../../../mod.ts";
 import { ConnectError, HandshakeError, type HandshakeErrorCode } from "../../../remote/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { type Lookup, Seeds } from "../../../cluster/node/seeds.ts";
 import { CountingSignal, watch } from "../../support/signals.ts";
 

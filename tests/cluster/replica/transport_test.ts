@@ -3,7 +3,7 @@ import { newReplicaName } from "../../../cluster/replica/names.ts";
 import { ReplicaTransport } from "../../../cluster/replica/transport.ts";
 import { Tunnel } from "../../../cluster/replica/tunnel/tunnel.ts";
 import type { Leaseholder, Leases } from "../../../src/durable/store/postgres/replica_table.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { needs } from "../../support/permissions.ts";
 import { MemoryPacketTable } from "./memory_packet_table.ts";

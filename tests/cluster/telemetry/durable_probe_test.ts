@@ -15,7 +15,7 @@ import {
   workflow,
   type WorkflowCode,
 } from "../../../src/durable/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { add, live, Plain } from "../../src/durable/accounts.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
 import { get } from "../../support/observer.ts";

@@ -6,7 +6,7 @@ import { InvariantChecker, type InvariantCheckerOptions } from "../../../cluster
 import { CALM_NETWORK, SimulatedNetwork } from "../../../cluster/testing/network.ts";
 import { Population } from "../../../cluster/testing/population.ts";
 import { PRESETS } from "../../../cluster/membership/config.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 
 /** An invariant checker, three hosts, and the violations that the checker reports. */
 function court(options: Partial<InvariantCheckerOptions> = {}) {

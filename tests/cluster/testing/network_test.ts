@@ -1,6 +1,6 @@
 import { assert, assertAlmostEquals, assertEquals, assertGreater, assertLess } from "@std/assert";
 import { CALM_NETWORK, SimulatedNetwork, type SimulatedNetworkOptions } from "../../../cluster/testing/network.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 
 const A = { name: "a", index: 0 };
 const B = { name: "b", index: 1 };

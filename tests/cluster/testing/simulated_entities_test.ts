@@ -3,7 +3,8 @@
 
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { SeededRandom, type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { ActorSystem, type Message, MessageError } from "../../../mod.ts";
 import { DurableActor, Entities, entity, type EntityRef, MemoryStore } from "../../../src/durable/mod.ts";
 import { shortened } from "../../support/long.ts";

@@ -11,7 +11,8 @@ import {
   RemoteClient,
 } from "../../../remote/mod.ts";
 import { checkClient } from "../../../remote/spi.ts";
-import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { DeskProtocol, Office, roundTrip } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { Dialler } from "../../../remote/client/dialler.ts";
 import { MemoryNetwork, RemoteServer, type Transport } from "../../../remote/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import "../../support/dirty_buffers.ts";
 
 Deno.test("dial() outlasts connectTimeout over the steps of a handshake only with isTimeoutPerStep", async () => {

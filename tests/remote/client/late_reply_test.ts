@@ -20,7 +20,7 @@ import {
   RemoteServer,
 } from "../../../remote/mod.ts";
 import { DEADLINE_TICK_MS } from "../../../src/limits.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import "../../support/dirty_buffers.ts";
 
 interface Take extends Message<string> {

@@ -1,6 +1,6 @@
 import { assertEquals, assertNotStrictEquals, assertRejects, assertStrictEquals } from "@std/assert";
 import { ConnectError, ConnectionPool } from "../../../remote/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import "../../support/dirty_buffers.ts";

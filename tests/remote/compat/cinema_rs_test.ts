@@ -12,7 +12,7 @@ import {
   RemoteClient,
   RemoteServer,
 } from "../../../remote/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";

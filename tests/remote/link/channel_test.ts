@@ -6,7 +6,7 @@ import { LocalNode, MemoryNetwork, MessageRouter, RemoteClient, RemoteServer } f
 import { decodeEnvelope, type WireEnvelope } from "../../../remote/wire/envelope.ts";
 import { FrameDecoder } from "../../../remote/wire/frame.ts";
 import { ActorSystem, AskTimeoutError, CinemaError } from "../../../mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { dialledOf, FarEnd, textOf } from "../../support/cluster_nodes.ts";
 import { Desk, DeskProtocol, Gates, type Note } from "../../support/desk.ts";
 import { envelopeOf, framesOf } from "../../support/frames.ts";

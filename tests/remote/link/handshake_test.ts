@@ -7,7 +7,7 @@ import type { Connection } from "../../../remote/transport/transport.ts";
 import { decodeEnvelope } from "../../../remote/wire/envelope.ts";
 import type { FrameDecoder } from "../../../remote/wire/frame.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { asClient, asServer, CLIENT, frameOf, secret, SERVER, shakeHands } from "../../support/handshakes.ts";
 import { chopped, pipe } from "../../support/pipe.ts";
 import "../../support/dirty_buffers.ts";

@@ -5,7 +5,7 @@ import type { Connection } from "../../../remote/transport/transport.ts";
 import { borrowBytes, releaseBytes } from "../../../remote/wire/buffer_pool.ts";
 import { FrameDecoder } from "../../../remote/wire/frame.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { framesOf, readFrames } from "../../support/frames.ts";
 import "../../support/dirty_buffers.ts";
 

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import type { Connection } from "../../../remote/transport/transport.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { WriteQueue } from "../../../remote/link/write_queue.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { readFrames } from "../../support/frames.ts";
 import { test } from "../../support/pure.ts";
 import "../../support/dirty_buffers.ts";

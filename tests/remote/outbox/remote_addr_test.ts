@@ -15,7 +15,7 @@ import { Desk, DeskProtocol, Office, roundTrip, untyped } from "../../support/de
 import { needs } from "../../support/permissions.ts";
 import { recordAll } from "../../support/record.ts";
 import { CountingSignal } from "../../support/signals.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import "../../support/dirty_buffers.ts";
 
 needs("net");

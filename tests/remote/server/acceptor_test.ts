@@ -1,7 +1,7 @@
 import { assertEquals, assertGreaterOrEqual, assertLess } from "@std/assert";
 import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
 import { MemoryNetwork, RemoteClient } from "../../../remote/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { Stranger } from "../../security/stranger.ts";
 import { Office } from "../../support/desk.ts";
 import { FileService } from "../../support/file_service.ts";

@@ -11,7 +11,7 @@ import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { Seeded } from "../../support/seeded.ts";
 import { HANG_MS } from "../../support/patience.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import "../../support/dirty_buffers.ts";
 
 needs("net");

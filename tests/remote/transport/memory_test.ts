@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { MemoryNetwork } from "../../../remote/transport/memory.ts";
 import type { Faults } from "../../../remote/transport/memory_pipe.ts";
-import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { watch } from "../../support/signals.ts";
 import "../../support/dirty_buffers.ts";

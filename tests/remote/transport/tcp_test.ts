@@ -2,7 +2,7 @@ import { createServer } from "node:net";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { isPortClosed } from "../../../remote/transport/choose.ts";
 import { TcpListener, tcpTransport } from "../../../remote/transport/tcp.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { needs } from "../../support/permissions.ts";
 import { recordLog } from "../../support/recorded_log.ts";

@@ -10,7 +10,7 @@ import { Tunnel } from "../../../../cluster/replica/tunnel/tunnel.ts";
 import { setLogger } from "../../../../mod.ts";
 import type { Connection } from "../../../../remote/mod.ts";
 import { StoreError } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { MemoryPacketTable, type StoredRow } from "../memory_packet_table.ts";
 
 type Ends = readonly [client: Connection, server: Connection];

@@ -12,7 +12,7 @@ import {
   type SystemEvent,
   type Terminated,
 } from "../../../../mod.ts";
-import { TestProbe } from "../../../../src/testing/mod.ts";
+import { TestProbe } from "../../../../src/testing/probe.ts";
 import { needs } from "../../../support/permissions.ts";
 import { deadLetters, recordEvents } from "../../../support/record.ts";
 import { act, boom, type Child, type Do, parentOf, Scripted, Stage } from "../../../support/scripted.ts";

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects, assertStrictEquals } from "@std/assert";
 import { Actor, type ActorRef, type Context, type StopReason, type Terminated } from "../../../../mod.ts";
 import { setWatchable, type Watchable, watchableOf } from "../../../../src/internal/life/watchable.ts";
-import { TestProbe } from "../../../../src/testing/mod.ts";
+import { TestProbe } from "../../../../src/testing/probe.ts";
 import { type Take, take } from "../../../support/taker.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 

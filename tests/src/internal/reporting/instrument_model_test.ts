@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { type Addr, type Context, LateReply, SupervisorStrategy } from "../../../../mod.ts";
 import { type Instrument, setInstrument } from "../../../../src/internal/reporting/instrument.ts";
-import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../../src/testing/seeded_random.ts";
 import { recordEvents } from "../../../support/record.ts";
 import { act, boom, type Do, parentOf, Stage } from "../../../support/scripted.ts";
 

@@ -1,7 +1,7 @@
 import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, type Addr, ask, type Context, type Message, MethodActor, Rejection, tell } from "@cinema/cinema";
 import { AWAITED_HOPS_MAX } from "../../../../src/limits.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 
 const permissions = "none";
 

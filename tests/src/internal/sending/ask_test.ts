@@ -4,7 +4,7 @@ import { PendingAsk } from "../../../../src/internal/sending/ask.ts";
 import type { Cell } from "../../../../src/internal/life/cell.ts";
 import { Scheduler } from "../../../../src/internal/running/scheduler.ts";
 import { Deadlines } from "../../../../src/internal/waiting/deadlines.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { recordEvents } from "../../../support/record.ts";
 import { CountingSignal, watch } from "../../../support/signals.ts";
 import { spawnTaker, type Take, take } from "../../../support/taker.ts";

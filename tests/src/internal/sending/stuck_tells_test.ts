@@ -4,7 +4,7 @@ import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { ActorSystem, type Addr, type Context, type SendOptions, SupervisorStrategy } from "../../../../mod.ts";
 import { backgroundClock, type Clock } from "../../../../src/clock.ts";
 import { WAITING_MAX } from "../../../../src/limits.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../../../support/scripted.ts";

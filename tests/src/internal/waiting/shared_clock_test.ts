@@ -1,7 +1,8 @@
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { Actor, ActorSystem, type Clock, type ClockTimer, type Context, type Message } from "../../../../mod.ts";
 import { SharedClock } from "../../../../src/internal/waiting/shared_clock.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/manual_clock.ts";
+import { SeededRandom } from "../../../../src/testing/seeded_random.ts";
 
 /** Knows how many of its timers are set, and how many ever were. */
 class CountingClock implements Clock {
