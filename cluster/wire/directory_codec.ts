@@ -67,7 +67,7 @@ function bodyOf({ request, page, handovers }: cinema.DirectoryMessage): Director
 }
 
 function handoverOf({ name, node, uid, entryUid, addedIn, reason }: cinema.Handover): Handover {
-  return { name, node, uid, entryUid, addedIn, reason };
+  return { name, node, uid, entryUid, addedIn, reason } satisfies Required<Handover>;
 }
 
 function changeOf(fields: cinema.DirectoryChange): DirectoryChange {
@@ -78,6 +78,6 @@ function changeOf(fields: cinema.DirectoryChange): DirectoryChange {
   // A literal is much faster than a spread.
   const change = addedIn === 0
     ? { name, actorType, entryUid, reason: "" }
-    : { name, actorType, entryUid, reason: "", addedIn };
+    : { name, actorType, entryUid, reason: "", addedIn } satisfies Required<Omit<DirectoryChange, "predecessorReason">>;
   return predecessorReason === "" ? change : { ...change, predecessorReason };
 }

@@ -25,7 +25,7 @@ export class TunnelConnection implements Connection {
 
   /** `onPacketDue` asks for a call of {@linkcode TunnelConnection.takePacket}. The first packet is due unasked. */
   constructor({ peer, connection }: ConnectionId, onPacketDue: () => void) {
-    this.id = { peer, connection };
+    this.id = { peer, connection } satisfies Required<ConnectionId>;
     this.remote = { hostname: peer, port: 0 };
     this.#onPacketDue = onPacketDue;
   }

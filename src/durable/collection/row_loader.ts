@@ -165,7 +165,9 @@ export class RowLoader {
       await room;
     }
     const lengthMax = isLarge ? PAGE_LENGTH : SMALL_LOAD_LENGTH;
-    const rows = (await read(lengthMax)).map(({ key, version, text }) => ({ key: own(key), version, text: own(text) }));
+    const rows = (await read(lengthMax)).map(({ key, version, text }): Required<CollectionRow> => (
+      { key: own(key), version, text: own(text) }
+    ));
     return { rows, isCut: rows.reduce((length, { text }) => length + text.length, 0) >= lengthMax };
   }
 }

@@ -69,7 +69,7 @@ export function lengthOfRows(writes: ReadonlyMap<string, RowWrites>): number {
 export function mergeRows(into: Map<string, RowWrites>, later: ReadonlyMap<string, RowWrites>): void {
   for (const [name, { isCleared, rows }] of later) {
     const earlier = isCleared ? undefined : into.get(name);
-    if (earlier === undefined) into.set(name, { isCleared, rows: new Map(rows) });
+    if (earlier === undefined) into.set(name, { isCleared, rows: new Map(rows) } satisfies Required<RowWrites>);
     else for (const [key, row] of rows) earlier.rows.set(key, row);
   }
 }

@@ -26,7 +26,10 @@ export function encodeNotes({ deleted, release, isLoose, isOrigin, same, bare }:
     // The fast path, which most turns take.
     return release === undefined ? "" : `[{"release":"${release}"}]`;
   }
-  return JSON.stringify([...deleted, { release, isLoose, isOrigin, same, bare }]);
+  return JSON.stringify([
+    ...deleted,
+    { release, isLoose, isOrigin, same, bare } satisfies Record<Exclude<keyof Notes, "deleted">, unknown>,
+  ]);
 }
 
 /** Caches the last parsed notes, because consecutive rows usually have the same ones. */

@@ -25,7 +25,7 @@ export class MemoryRuns {
     const { status, version, text, tags = NO_TAGS } = row;
     const startedAt = this.#rows.get(stream)?.startedAt ?? row.startedAt ?? events[0]?.at ?? 0;
     const endedAt = isEnded(status) ? row.endedAt ?? events.at(-1)?.at ?? 0 : undefined;
-    this.#rows.set(stream, { stream, status, version, startedAt, endedAt, text, tags });
+    this.#rows.set(stream, { stream, status, version, startedAt, endedAt, text, tags } satisfies Required<FoundRun>);
   }
 
   delete(stream: string): void {

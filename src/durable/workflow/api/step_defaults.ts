@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { EveryField } from "../../common/optional.ts";
 import { checkNumber } from "../../../internal/options/check_number.ts";
 import { refuseUnknown } from "../../../internal/options/check_options.ts";
 import { OPTIONS } from "../../common/known_options.ts";
@@ -70,5 +71,5 @@ export function checkStepDefaults(kind: string, steps: StepDefaults = {}): StepD
       throw new TypeError(`Cannot host "${kind}": steps.${name} must be a function`);
     }
   }
-  return { tries, timeout, backoff, around: around?.bind(steps) };
+  return { tries, timeout, backoff, around: around?.bind(steps) } satisfies EveryField<StepDefaults>;
 }

@@ -52,7 +52,7 @@ export class StickyJobs {
     const now = this.#clock.now();
     const { leftMs = STICKY.totalMs, since = now, hasReturned = false } = known ?? {};
     const expiresAt = ms === undefined ? now + STICKY.waitMs : Infinity;
-    this.#jobs.set(key, { leftMs, since, expiresAt, hasReturned });
+    this.#jobs.set(key, { leftMs, since, expiresAt, hasReturned } satisfies Required<StickyJob>);
     if (this.#jobs.size > STICKY.jobsMax) this.forget(this.#jobs.keys().next().value!);
   }
 
