@@ -43,39 +43,39 @@ function commit(write: () => void): void {
 }
 
 /** Stores that a step has ended, and the next one begins. */
-function writeStep(stream: string, seq: number): void {
+function writeStep(entityId: string, seq: number): void {
   const asked = { kind: "step", name: `step ${seq}`, id: "00000000-0000-4000-8000-000000000000" };
   const entries = [{ settled: { name: `step ${seq - 1}`, value: "1" } }, { asked }];
-  statement("putEvent").run(++rows, stream, seq, 0, "advanced", JSON.stringify({ entries, now: 1.5e12 }), 1.5e12);
+  statement("putEvent").run(++rows, entityId, seq, 0, "advanced", JSON.stringify({ entries, now: 1.5e12 }), 1.5e12);
 }
 
 /** Reads what is stored of a workflow, and returns its events. */
-function load(stream: string): unknown[] {
-  for (const name of ["state", "snapshot"] as const) statement(name).all(stream);
-  statement("timers").all(stream, "", "", STEPS);
-  return statement("firstEvents").all(stream, 0, STEPS).map((row) => JSON.parse(row[5] as string));
+function load(entityId: string): unknown[] {
+  for (const name of ["state", "snapshot"] as const) statement(name).all(entityId);
+  statement("timers").all(entityId, "", "", STEPS);
+  return statement("firstEvents").all(entityId, 0, STEPS).map((row) => JSON.parse(row[5] as string));
 }
 
 function writeSleepers(): void {
   for (let n = 0; n < SLEEPERS; n++) {
-    const stream = `job/${runs} ${n}`;
-    statement("putState").run(stream, 0, 0, "{}", "");
-    for (const seq of [1, 2]) writeStep(stream, seq);
-    statement("putTimer").run(stream, "wake", 1 + n, "{}", 0, 0);
+    const entityId = `job/${runs} ${n}`;
+    statement("putState").run(entityId, 0, 0, "{}", "");
+    for (const seq of [1, 2]) writeStep(entityId, seq);
+    statement("putTimer").run(entityId, "wake", 1 + n, "{}", 0, 0);
   }
 }
 
 /** Two turns for each sleeper: it wakes and begins a step; the step ends, and with it the workflow. */
 function wakeSleepers(): void {
-  const turn = (stream: string, seq: number, timer: string, next: string, dueAt: number) => {
-    writeStep(stream, seq);
-    statement("deleteTimer").run(stream, timer);
-    statement("putTimer").run(stream, next, dueAt, "{}", 0, 0);
+  const turn = (entityId: string, seq: number, timer: string, next: string, dueAt: number) => {
+    writeStep(entityId, seq);
+    statement("deleteTimer").run(entityId, timer);
+    statement("putTimer").run(entityId, next, dueAt, "{}", 0, 0);
   };
   for (let done = 0; done < SLEEPERS; done += TURNS_PER_COMMIT) {
     const due = statement("dueTimers").all(SLEEPERS, 0, "", "", TURNS_PER_COMMIT).map((row) => row[1] as string);
-    commit(() => due.forEach((stream) => turn(stream, load(stream).length + 1, "wake", "resume", 0)));
-    commit(() => due.forEach((stream) => turn(stream, 4, "resume", "forget", 1.5e12)));
+    commit(() => due.forEach((entityId) => turn(entityId, load(entityId).length + 1, "wake", "resume", 0)));
+    commit(() => due.forEach((entityId) => turn(entityId, 4, "resume", "forget", 1.5e12)));
     expectHandled(due.length, Math.min(SLEEPERS, TURNS_PER_COMMIT));
   }
 }
@@ -159,8 +159,8 @@ compare({
   operations: STEPS,
   unit: "steps",
   floor: () => {
-    const stream = `job/${++runs}`;
-    for (let n = 1; n <= STEPS; n++) commit(() => writeStep(stream, n));
+    const entityId = `job/${++runs}`;
+    for (let n = 1; n <= STEPS; n++) commit(() => writeStep(entityId, n));
     return Promise.resolve();
   },
   // One open file for all runs, as the floor has: a commit takes longer while the log of a new file grows.

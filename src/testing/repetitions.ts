@@ -17,12 +17,12 @@ export class Repetitions {
 
   /** Counts a commit. */
   add({ actors }: Batch): void {
-    for (const [stream, writes] of actors) {
+    for (const [entityId, writes] of actors) {
       const what = repetitionIn(writes);
       if (what === undefined) continue;
-      const rounds = (this.#rounds.get(stream) ?? 0) + 1;
-      this.#rounds.set(stream, rounds);
-      if (rounds >= ROUNDS_MAX) this.endless ??= `/${stream} keeps ${what}`;
+      const rounds = (this.#rounds.get(entityId) ?? 0) + 1;
+      this.#rounds.set(entityId, rounds);
+      if (rounds >= ROUNDS_MAX) this.endless ??= `/${entityId} keeps ${what}`;
     }
   }
 }

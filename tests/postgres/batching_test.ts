@@ -20,10 +20,10 @@ function counting(check: (trial: Trial, count: (act: () => Promise<unknown>) => 
   return inStore((trial) => check(trial, count), { client: (url) => postgresJs(url, { debug: () => statements++ }) });
 }
 
-function taken(store: SharedStore, count: number): Promise<{ shard: SharedShard; claim: Claim; stream: string }[]> {
+function taken(store: SharedStore, count: number): Promise<{ shard: SharedShard; claim: Claim; entityId: string }[]> {
   return Promise.all(Array.from({ length: count }, async (_, n) => {
     const shard = store.shard(`kind${n % 5}`, n);
-    return { shard, claim: (await shard.take("a")).claim!, stream: `kind${n % 5}/${n}` };
+    return { shard, claim: (await shard.take("a")).claim!, entityId: `kind${n % 5}/${n}` };
   }));
 }
 
@@ -35,17 +35,17 @@ Deno.test("Shards of several kinds are taken, scanned and released in a few stat
     assertEquals(await count(async () => all = await taken(engine, 100)), 1);
     const each = (act: (one: typeof all[number], n: number) => Promise<unknown>) =>
       count(() => Promise.all(all.map(act)));
-    const written = await each(({ shard, claim, stream }, n) => {
+    const written = await each(({ shard, claim, entityId }, n) => {
       const timers = new Map([["t", { name: "t", dueAt: n, text: "{}" }]]);
-      const tells = [{ target: stream, text: `${n}` }];
+      const tells = [{ target: entityId, text: `${n}` }];
       return shard.commit(
         claim,
-        batch(claim, turn(stream, { state: state(`${n}`), events: [event(1)], timers, tells })),
+        batch(claim, turn(entityId, { state: state(`${n}`), events: [event(1)], timers, tells })),
       );
     });
-    const read = await each(async ({ shard, stream }, n) => {
+    const read = await each(async ({ shard, entityId }, n) => {
       const [loaded, due, next, tells, cursor, { events }] = await Promise.all([
-        shard.load(stream),
+        shard.load(entityId),
         shard.dueTimers(n, undefined),
         shard.nextTimerAt(-1),
         shard.tells(undefined),
@@ -54,7 +54,7 @@ Deno.test("Shards of several kinds are taken, scanned and released in a few stat
       ]);
       assertEquals(
         [loaded.state?.text, due[0]?.stream, next, tells[0]?.text, cursor, events[0]?.stream],
-        [`${n}`, stream, n, `${n}`, 0, stream],
+        [`${n}`, entityId, n, `${n}`, 0, entityId],
       );
     });
     const moved = await each(({ shard, claim }) => shard.moveCursor("p", 1, claim));
@@ -66,7 +66,10 @@ Deno.test("A duplicate, a rejected row or a fenced shard in a batched commit cos
   counting(async ({ engine }, count) => {
     const all = await taken(engine, 11);
     const [duplicate, handled, refused, fenced] = [all[0]!, all[3]!, all[4]!, all[10]!];
-    await duplicate.shard.commit(duplicate.claim, batch(duplicate.claim, turn(duplicate.stream, { answered: answer })));
+    await duplicate.shard.commit(
+      duplicate.claim,
+      batch(duplicate.claim, turn(duplicate.entityId, { answered: answer })),
+    );
     duplicate.claim = { ...duplicate.claim, position: 1 };
     await fenced.shard.take("b");
     const extra = new Map<unknown, object>([
@@ -75,7 +78,7 @@ Deno.test("A duplicate, a rejected row or a fenced shard in a batched commit cos
       [refused, { events: [event(1), event(1)] }],
     ]);
     const write = (one: typeof all[number], fields: object | undefined) =>
-      one.shard.commit(one.claim, batch(one.claim, turn(one.stream, { state: state("1"), ...fields })));
+      one.shard.commit(one.claim, batch(one.claim, turn(one.entityId, { state: state("1"), ...fields })));
     let kinds: string[] = [];
     const statements = await count(async () => {
       kinds = (await Promise.all(all.map((one) => write(one, extra.get(one))))).map(({ kind }) => kind);
@@ -91,8 +94,8 @@ Deno.test("A duplicate, a rejected row or a fenced shard in a batched commit cos
     ]);
     // The second one finds out why the claim was lost.
     assertEquals(statements, 2);
-    for (const [at, { shard, stream }] of all.entries()) {
-      assertEquals((await shard.load(stream)).state !== undefined, kinds[at] === "stored");
+    for (const [at, { shard, entityId }] of all.entries()) {
+      assertEquals((await shard.load(entityId)).state !== undefined, kinds[at] === "stored");
     }
     for (const one of [duplicate, handled, refused]) assertEquals((await write(one, undefined)).kind, "stored");
   }));
@@ -100,12 +103,12 @@ Deno.test("A duplicate, a rejected row or a fenced shard in a batched commit cos
 Deno.test("A value that the server cannot read fails only the commit or read that has it", () =>
   inStore(async ({ engine }) => {
     const all = await taken(engine, 3);
-    const streams = all.map(({ stream }, n) => n === 1 ? `${stream}\0` : stream);
+    const entityIds = all.map(({ entityId }, n) => n === 1 ? `${entityId}\0` : entityId);
     const commits = all.map(({ shard, claim }, n) =>
-      shard.commit(claim, batch(claim, turn(streams[n]!, { state: state("1") })))
+      shard.commit(claim, batch(claim, turn(entityIds[n]!, { state: state("1") })))
     );
     assertEquals((await Promise.all(commits)).map(({ kind }) => kind), ["stored", "refused", "stored"]);
-    const loads = await Promise.allSettled(all.map(({ shard }, n) => shard.load(streams[n]!)));
+    const loads = await Promise.allSettled(all.map(({ shard }, n) => shard.load(entityIds[n]!)));
     assertEquals(loads.map(({ status }) => status), ["fulfilled", "rejected", "fulfilled"]);
   }));
 
@@ -150,21 +153,21 @@ Deno.test("Every paged read returns long texts intact, and ends a page at its si
 
 Deno.test("An idempotency key with half of a surrogate pair finds its answer", () =>
   inStore(async ({ engine }) => {
-    const { shard, claim, stream } = (await taken(engine, 1))[0]!;
-    await shard.commit(claim, batch(claim, turn(stream, { answered: { ...answer, id: "\ud800" } })));
-    assertEquals((await shard.answered(stream, "\ud800"))?.answer, "1");
+    const { shard, claim, entityId } = (await taken(engine, 1))[0]!;
+    await shard.commit(claim, batch(claim, turn(entityId, { answered: { ...answer, id: "\ud800" } })));
+    assertEquals((await shard.answered(entityId, "\ud800"))?.answer, "1");
   }));
 
 Deno.test("A shard claim from another PostgreSQL timeline cannot commit, confirm ownership or move a cursor", () =>
   inStore(async ({ engine }) => {
-    const { shard, claim, stream } = (await taken(engine, 1))[0]!;
+    const { shard, claim, entityId } = (await taken(engine, 1))[0]!;
     const old = { ...claim, timeline: "earlier" };
-    assertEquals((await shard.commit(old, batch(old, turn(stream, { state: state("1") })))).kind, "went-back");
+    assertEquals((await shard.commit(old, batch(old, turn(entityId, { state: state("1") })))).kind, "went-back");
     assertEquals((await shard.commit(old, batch(old))).kind, "went-back");
     for (const wrong of [old, { ...claim, id: "other" }, { ...claim, position: 1 }]) {
       await shard.moveCursor("p", 5, wrong);
     }
-    assertEquals([(await shard.load(stream)).state, await shard.cursor("p")], [undefined, 0]);
+    assertEquals([(await shard.load(entityId)).state, await shard.cursor("p")], [undefined, 0]);
     await shard.moveCursor("p", 5, claim);
     assertEquals(await shard.cursor("p"), 5);
   }));

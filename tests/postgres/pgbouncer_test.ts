@@ -25,12 +25,12 @@ for (const [name, client] of Object.entries(clients)) {
             const shard = engine.shard("k", index);
             let { claim } = await shard.take("tests");
             for (let n = 1; n <= TURNS; n++) {
-              const stream = `k/${index}`;
-              const written = Object.assign(rowsTurn(stream, "x", [[`${n}`, "1"]]), { events: [event(n)] });
+              const entityId = `k/${index}`;
+              const written = Object.assign(rowsTurn(entityId, "x", [[`${n}`, "1"]]), { events: [event(n)] });
               assertEquals(await shard.commit(claim!, batch(claim!, written)), { kind: "stored" });
               claim = { ...claim!, position: n };
-              assertEquals((await shard.eventsAfter(stream, 0)).length, n);
-              assertEquals((await shard.rowsAt(stream, "x", [`${n}`], PAGE_LENGTH)).length, 1);
+              assertEquals((await shard.eventsAfter(entityId, 0)).length, n);
+              assertEquals((await shard.rowsAt(entityId, "x", [`${n}`], PAGE_LENGTH)).length, 1);
             }
           }));
           assertEquals((await engine.keys("k", { prefix: "", after: undefined, limit: 100 })).length, SHARDS);

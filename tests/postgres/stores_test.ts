@@ -73,7 +73,10 @@ Deno.test("keys() accepts a prefix or cursor that contains a NUL character", () 
   inEmptyStore("npm:pg", async ({ engine }) => {
     const store = engineIn(engine);
     const claim = await store.claim();
-    await store.commit(claim, batch(claim, ...["k/a", "k/ab"].map((stream) => turn(stream, { state: state("1") }))));
+    await store.commit(
+      claim,
+      batch(claim, ...["k/a", "k/ab"].map((entityId) => turn(entityId, { state: state("1") }))),
+    );
     assertEquals(await store.keys("k", { prefix: "a\0", after: undefined, limit: 10 }), []);
     assertEquals(await store.keys("k", { prefix: "", after: "a\0z", limit: 10 }), ["ab"]);
   }));

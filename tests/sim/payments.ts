@@ -173,9 +173,9 @@ class World {
     const tells = await engine.tells(undefined);
     if (tells.length > 0) this.problems.push(`${tells.length} messages are left`);
     const seqs = new Map<string, number>();
-    for (const { stream, seq } of (await engine.history(Kept.name, 0)).events) {
-      if (seq !== (seqs.get(stream) ?? 0) + 1) this.problems.push(`event ${seq} of ${stream} is out of order`);
-      seqs.set(stream, seq);
+    for (const { stream: entityId, seq } of (await engine.history(Kept.name, 0)).events) {
+      if (seq !== (seqs.get(entityId) ?? 0) + 1) this.problems.push(`event ${seq} of ${entityId} is out of order`);
+      seqs.set(entityId, seq);
     }
   }
 

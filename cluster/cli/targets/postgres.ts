@@ -24,8 +24,8 @@ export async function openPostgres(
   const engine = backendOf(caller).shared!(clock) as PostgresEngine;
   const reader = new StoredReader(engine, {
     clock,
-    shardOf: (stream) => engine.shard(kindOf(stream), shardOf(keyOf(stream), engine.shards)),
-    hasStart: (stream) => engine.inbox.hasStart(stream),
+    shardOf: (entityId) => engine.shard(kindOf(entityId), shardOf(keyOf(entityId), engine.shards)),
+    hasStart: (entityId) => engine.inbox.hasStart(entityId),
   });
   const writer = new InboxWriter(caller, reader);
   return { reader, writer, export: () => caller.export(), waiting: () => engine.inbox.counts() };

@@ -15,16 +15,16 @@ import { type InvocationRows, type Miss, tooManyReads } from "./invocation_rows.
  */
 export class AwaitedRowLoader {
   readonly #source: RowSource;
-  readonly #stream: string;
+  readonly #entityId: string;
   readonly #loading: RowLoader;
   /** The number of loaded characters that are currently charged to the `RowBudget`. */
   #heldLength = 0;
   #isOver = false;
 
-  constructor(source: RowSource, stream: string) {
+  constructor(source: RowSource, entityId: string) {
     this.#source = source;
-    this.#stream = stream;
-    this.#loading = new RowLoader(source, stream, () => this.#room());
+    this.#entityId = entityId;
+    this.#loading = new RowLoader(source, entityId, () => this.#room());
   }
 
   /** Loads the missing rows into the caches. Returns an error if the turn has exceeded its load limit. */
@@ -54,7 +54,7 @@ export class AwaitedRowLoader {
     for (const miss of misses) if (miss.span !== undefined) await this.#loading.load(miss, known);
     const count = misses.find(({ asked }) => asked === "size");
     if (count === undefined) return;
-    if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#stream), count.name);
+    if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#entityId), count.name);
     // The cache holds the turn's own writes to these keys, so load their stored rows into a temporary cache.
     const stored = new KnownRows(undefined);
     await this.#loading.load(count, stored);

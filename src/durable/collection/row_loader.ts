@@ -31,7 +31,7 @@ export class RowLoader {
   /** How many invocations of the handler have ended in a cache miss. */
   loads = 0;
   readonly #source: RowSource;
-  readonly #stream: string;
+  readonly #entityId: string;
   readonly #room: (() => Promise<void> | undefined) | undefined;
   /** The number of semaphore permits held: 0, 1 (from `loadings`) or 2 (also from `largeLoadings`). */
   #permits = 0;
@@ -46,9 +46,9 @@ export class RowLoader {
   readonly #lastOf: Map<string, Miss> = new Map();
 
   /** `room` applies backpressure: before each page, the loader awaits its result until that is undefined. */
-  constructor(source: RowSource, stream: string, room?: () => Promise<void> | undefined) {
+  constructor(source: RowSource, entityId: string, room?: () => Promise<void> | undefined) {
     this.#source = source;
-    this.#stream = stream;
+    this.#entityId = entityId;
     this.#room = room;
   }
 
@@ -119,7 +119,7 @@ export class RowLoader {
   async loadKeys(name: string, known: KnownRows, keys: readonly string[]): Promise<void> {
     for (let at = 0; at < keys.length && this.#length <= this.#lengthMax;) {
       const asked = keys.slice(at, at + PAGE_ROWS);
-      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsAt(this.#stream, name, asked, max));
+      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsAt(this.#entityId, name, asked, max));
       const before = known.length;
       let next = 0;
       for (const key of asked) {
@@ -135,7 +135,7 @@ export class RowLoader {
   async loadSpan(name: string, known: KnownRows, { low, high, isReverse, limit }: Span, ahead: number): Promise<void> {
     for (let needed = limit; needed + ahead > 0 && low < high;) {
       const span = { low, high, isReverse, limit: Math.min(needed + ahead, PAGE_ROWS) };
-      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsIn(this.#stream, name, span, max));
+      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsIn(this.#entityId, name, span, max));
       const before = known.length;
       for (const row of rows) if (known.fill(row.key, row)) needed--;
       if (rows.length < span.limit && !isCut) low = high;

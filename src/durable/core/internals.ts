@@ -31,7 +31,7 @@ export interface EntitiesInternals {
   /** The store's size limit for an indexed key, or `Infinity` if it has none; see `Backend.keyBytesMax`. */
   keyBytesMax(): number;
   /** Whether an actor's name and a timer's name fit into the store's indexes; see `Backend.canStoreTimer`. */
-  canStoreTimer(stream: string, name: string): Promise<boolean>;
+  canStoreTimer(entityId: string, name: string): Promise<boolean>;
   /** Reports an event, as `EventReporter.emit` does. */
   emit(event: DurableEvent): void;
   /** Logs a record, or counts it as a repeat. */
@@ -52,7 +52,7 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
     isCutOff: () => !routes.isBetween && routes.core.home.isCutOff === true,
     relay: () => routes.core.relay,
     keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,
-    canStoreTimer: async (stream, name) => await backend()?.canStoreTimer?.(stream, name) ?? true,
+    canStoreTimer: async (entityId, name) => await backend()?.canStoreTimer?.(entityId, name) ?? true,
     emit: (event) => routes.core.emit(event),
     log: (record) => runtimeOf(routes.core.system).reports.log(record),
   });

@@ -39,7 +39,7 @@ export type CachedPage =
   | Exclude<EventPage, { kind: "page" }>;
 
 export interface ReaderFeed {
-  readonly stream: string;
+  readonly entityId: string;
   readonly run: string;
   /** How many migrations the current owner applies to the events. */
   readonly version: number;
@@ -158,7 +158,7 @@ export class EventReader {
     }).then((page) => {
       this.#isReading = false;
       if (this.#isClosed) return;
-      if (page.kind === "failed") return this.end(errorOf(this.#feed.stream, page));
+      if (page.kind === "failed") return this.end(errorOf(this.#feed.entityId, page));
       if (page.kind === "page" && page.run === this.#feed.run) this.#open(page);
       this.advance();
     });
@@ -199,7 +199,7 @@ export class EventReader {
   }
 }
 
-function errorOf(stream: string, { why, isHeld }: Extract<EventPage, { kind: "failed" }>): Error {
-  const text = `Cannot follow /${stream}: ${why}`;
-  return isHeld ? new ActorHeldError(text, { target: `/${stream}`, messageType: "follow" }) : new CinemaError(text);
+function errorOf(entityId: string, { why, isHeld }: Extract<EventPage, { kind: "failed" }>): Error {
+  const text = `Cannot follow /${entityId}: ${why}`;
+  return isHeld ? new ActorHeldError(text, { target: `/${entityId}`, messageType: "follow" }) : new CinemaError(text);
 }

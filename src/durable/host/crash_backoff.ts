@@ -70,7 +70,7 @@ export class CrashBackoff {
   }
 
   /** Calls `deliver` immediately, or throws a {@linkcode Postponement}. A wait here would let asks overtake tells. */
-  run(stream: string, row: MessageRow, deliver: Deliver): Promise<unknown> {
+  run(entityId: string, row: MessageRow, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
     const dueAt = "dueAt" in row ? row.dueAt : row.at ?? AT_START;
     // A timer that resumes a workflow has no age, so it is not counted. It still waits for the note, or the workflow
@@ -78,16 +78,16 @@ export class CrashBackoff {
     if (dueAt <= AT_START) return deliver(note);
     const isLeftover = dueAt < note.openedAt;
     // The built-in kinds run no code of the program, and much work waits for a queue.
-    if (!isLeftover || stream.startsWith("cinema.") || this.#harmless.has(row)) return deliver();
+    if (!isLeftover || entityId.startsWith("cinema.") || this.#harmless.has(row)) return deliver();
     const crashes = note.crashesSince(dueAt);
-    if (crashes > 0) this.#expectProgress(stream);
-    if (crashes >= SUSPECT_CRASHES) this.#admit({ stream, row, crashes });
-    return this.#runLeftover({ stream, row, crashes }, deliver);
+    if (crashes > 0) this.#expectProgress(entityId);
+    if (crashes >= SUSPECT_CRASHES) this.#admit({ entityId, row, crashes });
+    return this.#runLeftover({ entityId, row, crashes }, deliver);
   }
 
   /** Ends the wait for a timer that its actor has meanwhile run, cancelled or replaced, so it is no longer listed. */
-  timersChanged(stream: string, timers: ReadonlyMap<string, unknown>): void {
-    const wait = this.#waits.get(stream);
+  timersChanged(entityId: string, timers: ReadonlyMap<string, unknown>): void {
+    const wait = this.#waits.get(entityId);
     if (wait === undefined || wait === "admitted") return;
     if (!("name" in wait.row && timers.has(wait.row.name))) return;
     this.#harmless.add(wait.row);
@@ -100,7 +100,7 @@ export class CrashBackoff {
     for (const wait of this.#waits.values()) if (wait !== "admitted") wait.postponement.end();
   }
 
-  async #runLeftover({ stream, row, crashes }: CrashSuspect, deliver: Deliver): Promise<unknown> {
+  async #runLeftover({ entityId, row, crashes }: CrashSuspect, deliver: Deliver): Promise<unknown> {
     const { note } = this.#options;
     const isFirstSuspect = crashes >= SUSPECT_CRASHES && !this.#hasSuspectRun;
     this.#hasSuspectRun ||= isFirstSuspect;
@@ -109,12 +109,12 @@ export class CrashBackoff {
     this.#leftoversInFlight++;
     try {
       const reply = await deliver(note);
-      if (crashes > 0 && reply !== SEND_AGAIN) this.#progressed(stream);
+      if (crashes > 0 && reply !== SEND_AGAIN) this.#progressed(entityId);
       return reply;
     } catch (error) {
       this.#harmless.add(row);
       // A message that always fails must not preserve the note. Nor may it clear the note, as it would in each process.
-      if (crashes > 0) this.#markFinished(stream);
+      if (crashes > 0) this.#markFinished(entityId);
       throw error;
     } finally {
       this.#leftoversInFlight--;
@@ -123,13 +123,13 @@ export class CrashBackoff {
   }
 
   /** Actors beyond the bound share an entry that never finishes, because any of them may be the culprit. */
-  #expectProgress(stream: string): void {
-    if (this.#finished.has(stream) || this.#unfinished.has(stream)) return;
-    this.#unfinished.add(this.#finished.size + this.#unfinished.size < WAITS_MAX ? stream : FURTHER_ACTORS);
+  #expectProgress(entityId: string): void {
+    if (this.#finished.has(entityId) || this.#unfinished.has(entityId)) return;
+    this.#unfinished.add(this.#finished.size + this.#unfinished.size < WAITS_MAX ? entityId : FURTHER_ACTORS);
   }
 
-  #markFinished(stream: string): void {
-    if (this.#unfinished.delete(stream)) this.#finished.add(stream);
+  #markFinished(entityId: string): void {
+    if (this.#unfinished.delete(entityId)) this.#finished.add(entityId);
   }
 
   /**
@@ -137,15 +137,15 @@ export class CrashBackoff {
    * further, the earlier crashes are forgotten too, or they would add up for as long as a backlog lasts. That all
    * actors are running is not enough, because a culprit may take a while to kill.
    */
-  #progressed(stream: string): void {
-    this.#markFinished(stream);
+  #progressed(entityId: string): void {
+    this.#markFinished(entityId);
     if (this.#unfinished.size === 0) this.#options.note.clear();
     else this.#options.note.retract();
   }
 
   /** Throws the postponement of a suspect's actor, unless that is over. */
   #admit(suspect: CrashSuspect): void {
-    const name = this.#waits.size < WAITS_MAX || this.#waits.has(suspect.stream) ? suspect.stream : FURTHER_ACTORS;
+    const name = this.#waits.size < WAITS_MAX || this.#waits.has(suspect.entityId) ? suspect.entityId : FURTHER_ACTORS;
     const wait = this.#waits.get(name) ?? this.#postpone(name, suspect);
     if (wait === "admitted") return;
     if (!wait.postponement.isOver) throw wait.postponement;
@@ -155,8 +155,8 @@ export class CrashBackoff {
 
   #postpone(name: string, suspect: CrashSuspect): ActorWait {
     const { clock, now, note, log } = this.#options;
-    const { stream, row, crashes } = suspect;
-    const share = 0.5 + hash(`${note.lastCrashAt} ${stream}`) % 1_000 / 2_000;
+    const { entityId, row, crashes } = suspect;
+    const share = 0.5 + hash(`${note.lastCrashAt} ${entityId}`) % 1_000 / 2_000;
     const periodMs = Math.min(PERIOD.minMs * PERIOD.factor ** (crashes - SUSPECT_CRASHES), PERIOD.maxMs);
     // The second bound is for processes that never live for a whole period.
     const waitMs = Math.min(note.openedAt + share * periodMs, note.lastCrashAt + PERIOD.maxMs) - now();

@@ -12,7 +12,7 @@ import { ignore } from "../../internal/waiting/ignore.ts";
 import type { EntityHost } from "../actor/entity_host.ts";
 import type { AwaitedWrite } from "../actor/messages/delivery.ts";
 import { ANSWER_KEPT_MS } from "../common/limits.ts";
-import { streamOf, Turn } from "../store/turn.ts";
+import { entityIdOf, Turn } from "../store/turn.ts";
 
 const NOTE_ID = "crashes";
 
@@ -34,7 +34,7 @@ type NoteHost = Pick<EntityHost, "store" | "gate" | "now">;
 /** A shard's record of crashes. A process cannot record its death, so it records a crash ahead, and retracts it. */
 export class CrashNote implements AwaitedWrite {
   /** The stream of the note. No actor has this name. */
-  readonly stream: string;
+  readonly entityId: string;
   /** When this process opened the shard. */
   readonly openedAt: number;
   readonly #host: NoteHost;
@@ -48,7 +48,7 @@ export class CrashNote implements AwaitedWrite {
 
   /** Starts to read the note. A store that is not shared has no shard id. */
   constructor(host: NoteHost, shardId = "") {
-    this.stream = streamOf("cinema.shard", shardId);
+    this.entityId = entityIdOf("cinema.shard", shardId);
     this.openedAt = Math.floor(host.now());
     this.#host = host;
     this.#reading = this.#read().catch(ignore("The scans report a store that cannot be read")).then(() => {
@@ -103,18 +103,18 @@ export class CrashNote implements AwaitedWrite {
   }
 
   async #read(): Promise<void> {
-    const row = await this.#host.store.answered(this.stream, NOTE_ID);
+    const row = await this.#host.store.answered(this.entityId, NOTE_ID);
     if (row !== undefined) this.#earlier = JSON.parse(row.answer);
     this.#kept = this.#earlier;
   }
 
   /** A failed commit is not repeated, because it only leaves the count wrong by one. */
   #write(crashes: StoredCrashes): Promise<void> {
-    const turn = new Turn(this.stream);
+    const turn = new Turn(this.entityId);
     // The store replaces only a row that has expired by the `at` of the new row.
     const at = Math.floor(this.#host.now()) + 2 * ANSWER_KEPT_MS;
     const until = crashes.at + ANSWER_KEPT_MS;
     turn.answered = { id: NOTE_ID, content: "", answer: JSON.stringify(crashes), at, until };
-    return new Promise((resolve) => this.#host.gate.push(this.stream, turn, () => resolve()));
+    return new Promise((resolve) => this.#host.gate.push(this.entityId, turn, () => resolve()));
   }
 }

@@ -77,16 +77,16 @@ export class InMemoryKind {
   }
 
   /** Starts the actor of a stream. `previous` is the stream's last actor, if that is still stopping. */
-  start(context: HomeContext, stream: string, previous?: Addr<AnyMessage>): Addr<AnyMessage> {
+  start(context: HomeContext, entityId: string, previous?: Addr<AnyMessage>): Addr<AnyMessage> {
     const { system, clock, features: { changes } } = context;
-    const key = keyOf(stream);
+    const key = keyOf(entityId);
     const isKept = this.always.includes(key);
     const options: SpawnOptions<AnyMessage> & Described = {
       ...this.#options,
       ...isKept ? { idleTimeout: Infinity } : {},
-      [LABEL]: stream,
+      [LABEL]: entityId,
       [IS_RESENT_TO]: true,
-      [AFTER_TURN]: () => changes.changed(stream),
+      [AFTER_TURN]: () => changes.changed(entityId),
       ...previous && startAfter(previous, clock),
     };
     const make = (): AnyActor => {
@@ -99,7 +99,7 @@ export class InMemoryKind {
     this.loaded++;
     addr.closed.then(() => {
       this.loaded--;
-      changes.changed(stream);
+      changes.changed(entityId);
     });
     return addr;
   }

@@ -36,19 +36,19 @@ export class MessageAddresses implements LiveWriter {
 }
 
 /** Throws if a message has addresses, as if its sender had tried to store it. */
-export function refuseAddresses(stream: string, received: AnyMessage): void {
+export function refuseAddresses(entityId: string, received: AnyMessage): void {
   const message = received instanceof Delivery ? received.message : received;
   if (!withAddresses.has(message)) return;
   try {
     encode(message, "the message");
   } catch (cause) {
-    throw refusalOf(stream, message, cause);
+    throw refusalOf(entityId, message, cause);
   }
 }
 
 /** The error for a message that cannot be copied or stored. */
-export function refusalOf(stream: string, message: AnyMessage, cause: unknown): MessageRefusedError {
-  const about = { target: `/${stream}`, messageType: String(message?.type), cause };
+export function refusalOf(entityId: string, message: AnyMessage, cause: unknown): MessageRefusedError {
+  const about = { target: `/${entityId}`, messageType: String(message?.type), cause };
   const why = cause instanceof Error ? cause.message : String(cause);
   return new MessageRefusedError(`Cannot send "${about.messageType}" to ${about.target}: ${why}`, about);
 }

@@ -17,7 +17,7 @@ const RUNNING_LINES_MAX = 5;
 /** A stored message that has outlasted several crashes. */
 export interface CrashSuspect {
   /** The target actor. */
-  readonly stream: string;
+  readonly entityId: string;
   readonly row: TimerRow | TellRow;
   readonly crashes: number;
 }
@@ -66,8 +66,8 @@ export class SuspectLog {
   }
 }
 
-function warnOf({ stream, row, crashes }: CrashSuspect, outlook: string): void {
-  const message = lineOf(`"${typeOfMessage(row.text)}" to /${stream}`, LOGGED_CHARS_MAX);
+function warnOf({ entityId, row, crashes }: CrashSuspect, outlook: string): void {
+  const message = lineOf(`"${typeOfMessage(row.text)}" to /${entityId}`, LOGGED_CHARS_MAX);
   const text = `The stored message ${message} has outlasted ${crashes} crashes, and may cause them. ${outlook}`;
-  warn("crash-suspect", `/${stream}`, text);
+  warn("crash-suspect", `/${entityId}`, text);
 }

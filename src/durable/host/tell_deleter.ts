@@ -19,7 +19,7 @@ import { idOf, Turn } from "../store/turn.ts";
 import type { AfterOutage } from "./delivery_retries.ts";
 
 /** A placeholder actor name for the commits that delete a tell. No real kind can have this name. */
-const OUTBOX_STREAM = "~outbox/";
+const OUTBOX_ENTITY_ID = "~outbox/";
 
 /** The most tells that a process remembers. It cannot know which of them another node has deleted meanwhile. */
 const UNDELETED_TELLS_MAX = 100_000;
@@ -69,9 +69,9 @@ export class TellDeleter {
     const { gate, ended, undeleted } = this.#options;
     let failures = 0;
     while (!ended.aborted) {
-      const turn = new Turn(OUTBOX_STREAM);
+      const turn = new Turn(OUTBOX_ENTITY_ID);
       turn.handled = origin.id;
-      const { kind } = await new Promise<TurnOutcome>((resolve) => gate.push(OUTBOX_STREAM, turn, resolve));
+      const { kind } = await new Promise<TurnOutcome>((resolve) => gate.push(OUTBOX_ENTITY_ID, turn, resolve));
       // A duplicate is a tell that an operator has dropped meanwhile.
       if (kind === "stored" || kind === "duplicate") return;
       if (kind === "undone") continue;

@@ -44,25 +44,25 @@ export class TimerPermits {
   }
 
   /** Delivers a timer once its actor has a permit. */
-  async run(stream: string, isWorkflow: boolean, deliver: () => Promise<void>): Promise<void> {
-    let party = this.#open.get(stream);
-    if (party === undefined) this.#open.set(stream, party = { queued: this.#permits.acquire(), size: 0 });
+  async run(entityId: string, isWorkflow: boolean, deliver: () => Promise<void>): Promise<void> {
+    let party = this.#open.get(entityId);
+    if (party === undefined) this.#open.set(entityId, party = { queued: this.#permits.acquire(), size: 0 });
     party.size++;
     if (party.queued !== undefined) {
       this.#watchPace();
       await party.queued;
     }
-    if (!isWorkflow) this.#holders.add(stream);
+    if (!isWorkflow) this.#holders.add(entityId);
     try {
       await deliver();
     } finally {
-      if (this.#open.get(stream) === party) this.#open.delete(stream);
-      if (--party.size === 0) this.#release(stream);
+      if (this.#open.get(entityId) === party) this.#open.delete(entityId);
+      if (--party.size === 0) this.#release(entityId);
     }
   }
 
-  #release(stream: string): void {
-    this.#holders.delete(stream);
+  #release(entityId: string): void {
+    this.#holders.delete(entityId);
     this.#released++;
     this.#permits.release();
     if (this.#permits.size > 0) return;

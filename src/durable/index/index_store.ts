@@ -8,20 +8,20 @@ import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
 import { decodeKey, encodePart, END, NEXT } from "../store/row_keys.ts";
 import { sizeIn, type Span } from "../store/rows.ts";
-import { streamOf, Turn } from "../store/turn.ts";
+import { entityIdOf, Turn } from "../store/turn.ts";
 import { INDEX_KIND, type IndexCollections, IndexWrites, presenceName, type Stamp, STAMPS } from "./layout.ts";
 
 /** Accesses the stored indexes of a shard. Valid from when the shard is claimed until it closes or an import runs. */
 export class IndexStore {
   readonly shard: Shard;
-  readonly #stream: string;
+  readonly #entityId: string;
   readonly #firstEpoch: number;
   readonly #imports: number;
   #stamps: Promise<ReadonlyMap<string, Stamp>> | undefined;
 
   constructor(shard: Shard, id: string) {
     this.shard = shard;
-    this.#stream = streamOf(INDEX_KIND, id);
+    this.#entityId = entityIdOf(INDEX_KIND, id);
     this.#firstEpoch = shard.gate.claim.epoch;
     this.#imports = shard.gate.imports;
   }
@@ -34,7 +34,7 @@ export class IndexStore {
   /** Reads the index metadata (stamps) that earlier owners of the shard stored, by kind. The result is cached. */
   stamps(): Promise<ReadonlyMap<string, Stamp>> {
     const all = { low: "", high: END, isReverse: false, limit: PAGE_ROWS };
-    return this.#stamps ??= this.shard.store.rowsIn(this.#stream, STAMPS, all, PAGE_LENGTH).then(
+    return this.#stamps ??= this.shard.store.rowsIn(this.#entityId, STAMPS, all, PAGE_LENGTH).then(
       (rows) => new Map(rows.map(({ key, text }) => [decodeKey(key) as string, JSON.parse(text)])),
       (error) => {
         this.#stamps = undefined;
@@ -50,19 +50,19 @@ export class IndexStore {
 
   /** Reads an actor's entry in an index, if it has one. */
   async entryOf({ keys }: IndexCollections, key: string): Promise<string | undefined> {
-    const [row] = await this.shard.store.rowsAt(this.#stream, keys, [encodePart(key)], PAGE_LENGTH);
+    const [row] = await this.shard.store.rowsAt(this.#entityId, keys, [encodePart(key)], PAGE_LENGTH);
     return row && JSON.parse(row.text);
   }
 
   /** Reads one page of the index entries in a key range. */
   async entries({ entries }: IndexCollections, span: Span): Promise<string[]> {
     if (span.low >= span.high) return [];
-    return (await this.shard.store.rowsIn(this.#stream, entries, span, PAGE_LENGTH)).map(({ key }) => key);
+    return (await this.shard.store.rowsIn(this.#entityId, entries, span, PAGE_LENGTH)).map(({ key }) => key);
   }
 
   /** Counts the index entries from `low` up to but excluding `high`. */
   async count(index: IndexCollections, { low, high }: Span, signal: AbortSignal | undefined): Promise<number> {
-    if (low === "" && high === END) return sizeIn(await this.shard.store.collections(this.#stream), index.entries);
+    if (low === "" && high === END) return sizeIn(await this.shard.store.collections(this.#entityId), index.entries);
     for (let count = 0;; count += PAGE_ROWS) {
       signal?.throwIfAborted();
       const page = await this.entries(index, { low, high, isReverse: false, limit: PAGE_ROWS });
@@ -78,7 +78,7 @@ export class IndexStore {
     if (!(await this.stamps()).has(name)) return records;
     for (let low = "";;) {
       const span = { low, high: END, isReverse: false, limit: PAGE_ROWS };
-      const page = await this.shard.store.rowsIn(this.#stream, name, span, PAGE_LENGTH);
+      const page = await this.shard.store.rowsIn(this.#entityId, name, span, PAGE_LENGTH);
       if (page.length === 0) return records;
       for (const { key, text } of page) records.set(decodeKey(key) as string, text);
       low = page.at(-1)!.key + NEXT;
@@ -86,14 +86,14 @@ export class IndexStore {
   }
 
   writes(): IndexWrites {
-    return new IndexWrites(this.#stream);
+    return new IndexWrites(this.#entityId);
   }
 
   /** Commits `writes`. Without writes, only verifies that no new shard owner or import has made earlier reads stale. */
   async commit(writes?: IndexWrites): Promise<void> {
     if (!this.isReplaced) {
-      const turn = writes && Object.assign(new Turn(this.#stream), { collections: writes.rows });
-      const outcome = await new Promise<TurnOutcome>((resolve) => this.shard.gate.push(this.#stream, turn, resolve));
+      const turn = writes && Object.assign(new Turn(this.#entityId), { collections: writes.rows });
+      const outcome = await new Promise<TurnOutcome>((resolve) => this.shard.gate.push(this.#entityId, turn, resolve));
       if ("cause" in outcome) throw outcome.cause;
     }
     if (this.isReplaced) throw new Error("An import has changed the store");

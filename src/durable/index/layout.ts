@@ -58,11 +58,11 @@ export function presenceName(kind: string): string {
 
 /** Changes of the indexes of a shard, which are stored together. */
 export class IndexWrites {
-  readonly stream: string;
+  readonly entityId: string;
   readonly rows: Map<string, RowWrites> = new Map();
 
-  constructor(stream: string) {
-    this.stream = stream;
+  constructor(entityId: string) {
+    this.entityId = entityId;
   }
 
   /** Sets the index metadata of a kind, or deletes it if `stamp` is undefined. */

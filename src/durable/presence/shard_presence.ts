@@ -12,7 +12,7 @@ import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { PresenceTracker } from "../host/features.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
-import { keyOf, kindOf, streamOf, type Turn } from "../store/turn.ts";
+import { entityIdOf, keyOf, kindOf, type Turn } from "../store/turn.ts";
 import { NOTICE_RETRY } from "./limits.ts";
 import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
 import type { NoticeCheck, TabReport } from "./tabs.ts";
@@ -46,25 +46,25 @@ export class ShardPresence implements PresenceTracker {
   }
 
   /** Applies a gateway's report of its tabs, and resolves to the id of the actor's notifier, if there is one. */
-  async report(stream: string, report: TabReport): Promise<string | undefined> {
-    await this.#restored.get(kindOf(stream));
-    if (this.#isClosed) throw closedError(stream, "its shard is closing");
-    if (!this.#rooms.has(stream) && report.tabs.length > 0) {
-      this.#open(stream, { handler: report.handler, tabs: [], hasExisted: false });
+  async report(entityId: string, report: TabReport): Promise<string | undefined> {
+    await this.#restored.get(kindOf(entityId));
+    if (this.#isClosed) throw closedError(entityId, "its shard is closing");
+    if (!this.#rooms.has(entityId) && report.tabs.length > 0) {
+      this.#open(entityId, { handler: report.handler, tabs: [], hasExisted: false });
     }
-    const room = this.#rooms.get(stream);
+    const room = this.#rooms.get(entityId);
     room?.report(report);
     return room?.id;
   }
 
   /** Resolves to whether the actor has been notified of the reports that the notifier `id` received. */
-  async check(stream: string, { room: id }: NoticeCheck): Promise<boolean> {
-    const room = this.#rooms.get(stream);
+  async check(entityId: string, { room: id }: NoticeCheck): Promise<boolean> {
+    const room = this.#rooms.get(entityId);
     return room?.id === id && await room.told();
   }
 
   stored(turn: Turn): void {
-    if (this.#rooms.size > 0) this.#rooms.get(turn.stream)?.stored(turn);
+    if (this.#rooms.size > 0) this.#rooms.get(turn.entityId)?.stored(turn);
   }
 
   close(): void {
@@ -83,10 +83,10 @@ export class ShardPresence implements PresenceTracker {
 
   async #restore(kind: string): Promise<void> {
     const records = await this.#store.presenceOf(kind);
-    for (const [key, text] of records) this.#open(streamOf(kind, key), JSON.parse(text));
+    for (const [key, text] of records) this.#open(entityIdOf(kind, key), JSON.parse(text));
   }
 
-  #open(stream: string, record: RoomRecord): void {
+  #open(entityId: string, record: RoomRecord): void {
     this.#closeWithSystem();
     if (this.#isClosed) return;
     const store = this.#store;
@@ -94,15 +94,15 @@ export class ShardPresence implements PresenceTracker {
     const room = new PresenceNotifier({
       clock: timers,
       confirm: () => store.commit(),
-      save: (text) => store.commit(store.writes().presence(kindOf(stream), keyOf(stream), text)),
-      send: (notice) => store.shard.actors.send(stream, notice, { timeout: Infinity }),
+      save: (text) => store.commit(store.writes().presence(kindOf(entityId), keyOf(entityId), text)),
+      send: (notice) => store.shard.actors.send(entityId, notice, { timeout: Infinity }),
       failed(error) {
-        const message = `Cannot tell /${stream} who is present, and will try again: ${textOf(error)}`;
-        reports.log({ level: "error", code: "presence-failed", subject: kindOf(stream), message, error });
+        const message = `Cannot tell /${entityId} who is present, and will try again: ${textOf(error)}`;
+        reports.log({ level: "error", code: "presence-failed", subject: kindOf(entityId), message, error });
       },
-      emptied: () => this.#rooms.delete(stream),
+      emptied: () => this.#rooms.delete(entityId),
     }, record);
-    this.#rooms.set(stream, room);
+    this.#rooms.set(entityId, room);
     room.run().catch(ignore("It reports its own failures"));
   }
 }

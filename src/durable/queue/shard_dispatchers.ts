@@ -8,7 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { TellPacer } from "../host/features.ts";
 import type { Operation, OperationRoutes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
-import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import { entityIdOf, keyOf, kindOf } from "../store/turn.ts";
 import { HURRIED_MAX, QUEUE_LAG_MS } from "./limits.ts";
 import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
 import { SlotDispatcher } from "./slot_dispatcher.ts";
@@ -84,13 +84,13 @@ export class ShardDispatchers implements TellPacer {
    */
   hurry(kind: string, tell: Leave | ChangeWork): void {
     const { tells, now } = this.#shard;
-    if (tells.hasEarlier(streamOf(QUEUE_KIND, kind), now() - QUEUE_LAG_MS)) {
+    if (tells.hasEarlier(entityIdOf(QUEUE_KIND, kind), now() - QUEUE_LAG_MS)) {
       this.#send(kind, { name: "desk.hurry", tell });
     }
   }
 
   #send(kind: string, operation: DispatcherOperation): void {
-    const send = async () => await this.#routes.operate(streamOf(QUEUE_KIND, kind), operation);
+    const send = async () => await this.#routes.operate(entityIdOf(QUEUE_KIND, kind), operation);
     send().catch(ignore("The stored tell frees the slot too"));
   }
 }

@@ -26,18 +26,18 @@ import type { JournalHost } from "../workflow/journal/turn.ts";
 import { readActor } from "./read_actor.ts";
 
 /** Describes why a stored actor or workflow is incompatible with the code, if so. Rejects only if the store fails. */
-export type CompatibilityChecker = (stream: string, store: ShardStore) => Promise<string | undefined>;
+export type CompatibilityChecker = (entityId: string, store: ShardStore) => Promise<string | undefined>;
 
 /** Creates the compatibility check for a kind of workflow, which replays each unfinished history. */
 export function workflowChecker(name: string, versions: Versions): CompatibilityChecker {
   // An empty `JournalHost` suffices: only the journal's handlers use it, and none runs here.
   const journals = new HostedKind(name, () => new Journal({} as JournalHost), { isBuiltIn: true });
-  return async (stream, store) => {
-    const { state, error } = await readActor(journals, stream, store);
+  return async (entityId, store) => {
+    const { state, error } = await readActor(journals, entityId, store);
     const history = state as HistoryView | undefined;
     if (history === undefined || !isUnderWay(history)) return error;
     try {
-      return (await holdOf(keyOf(stream), history, versions))?.message;
+      return (await holdOf(keyOf(entityId), history, versions))?.message;
     } catch (error) {
       return (error instanceof HeldError ? error : new HeldError("it has failed", error)).message;
     }
@@ -47,8 +47,8 @@ export function workflowChecker(name: string, versions: Versions): Compatibility
 /** Creates the compatibility check for a kind of actor, which reads the stored state, timers and rows. */
 export function actorChecker(kind: HostedKind): CompatibilityChecker {
   const sample = kind.make();
-  return async (stream, store) => {
-    const { loaded, state, error, warnings } = await readActor(kind, stream, store);
+  return async (entityId, store) => {
+    const { loaded, state, error, warnings } = await readActor(kind, entityId, store);
     if (error !== undefined || warnings.length > 0) return error ?? warnings[0];
     try {
       if (state !== undefined) start(kind, state);
@@ -61,8 +61,8 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
         return `It has no handler for its timer "${message.type}"`;
       }
     }
-    for (const { name } of await store.collections(stream)) {
-      const error = await unreadableRow(kind, stream, name, store);
+    for (const { name } of await store.collections(entityId)) {
+      const error = await unreadableRow(kind, entityId, name, store);
       if (error !== undefined) return error;
     }
     return undefined;
@@ -79,7 +79,7 @@ function start(kind: HostedKind, state: object): void {
 
 async function unreadableRow(
   kind: HostedKind,
-  stream: string,
+  entityId: string,
   name: string,
   store: ShardStore,
 ): Promise<string | undefined> {
@@ -87,7 +87,12 @@ async function unreadableRow(
     return `It has rows in the collection "${name}", which the code does not declare`;
   }
   for (let low = "";;) {
-    const rows = await store.rowsIn(stream, name, { low, high: END, isReverse: false, limit: PAGE_ROWS }, PAGE_LENGTH);
+    const rows = await store.rowsIn(
+      entityId,
+      name,
+      { low, high: END, isReverse: false, limit: PAGE_ROWS },
+      PAGE_LENGTH,
+    );
     if (rows.length === 0) return undefined;
     for (const row of rows) {
       try {

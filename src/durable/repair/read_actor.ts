@@ -23,13 +23,13 @@ export interface ReadActor {
 }
 
 /** Reads a stored actor. Unreadable data is reported in the result, so this rejects only if the store fails. */
-export async function readActor(kind: HostedKind, stream: string, store: ShardStore): Promise<ReadActor> {
-  const loaded = await store.load(stream);
+export async function readActor(kind: HostedKind, entityId: string, store: ShardStore): Promise<ReadActor> {
+  const loaded = await store.load(entityId);
   const warnings: string[] = [];
   const unreadable = (_: string, what: string, error: unknown) => warnings.push(describe(new HeldBy(what, error)));
   let recovered;
   try {
-    recovered = await recover(kind, stream, loaded, { store, unreadable });
+    recovered = await recover(kind, entityId, loaded, { store, unreadable });
   } catch (error) {
     if (!(error instanceof HeldBy)) throw error;
     const seq = (loaded.events.at(-1) ?? loaded.snapshot ?? loaded.state)?.seq ?? 0;

@@ -38,18 +38,18 @@ class Senders {
 
 /** The graph of which in-memory shards of this node wait for the handovers of which others. */
 export class HandoverWaits {
-  readonly #heldShard: (stream: string) => LocalShard | undefined;
+  readonly #heldShard: (entityId: string) => LocalShard | undefined;
   /** For each shard that is being handed over, the senders of its tells, by their own shard. */
   readonly #senders: WeakMap<LocalShard, Map<LocalShard, Senders>> = new WeakMap();
 
   /** `heldShard` returns the shard of a stream, if it is open on this node or is being handed over. */
-  constructor(heldShard: (stream: string) => LocalShard | undefined) {
+  constructor(heldShard: (entityId: string) => LocalShard | undefined) {
     this.#heldShard = heldShard;
   }
 
   /** Records that `sender` waits for the shard of `stream`, unless that shard cannot move before `sender` goes on. */
-  addWait(sender: Cell, stream: string): "waits" | "deadlock" {
-    const target = this.#heldShard(stream);
+  addWait(sender: Cell, entityId: string): "waits" | "deadlock" {
+    const target = this.#heldShard(entityId);
     if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";
     const own = this.#shardOf(sender);
     if (own === undefined) return "waits";

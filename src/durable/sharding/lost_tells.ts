@@ -23,8 +23,8 @@ export type LossReason = keyof typeof EXPLANATIONS;
 
 /** Logs a lost tell. It is not passed to `onUnobservedFailure`, which may end the process. */
 export function logLostTell(reports: Reports, task: ShardTask, reason: LossReason, cause: unknown): void {
-  const { stream, messageType } = task;
-  reports.logDrop(`/${stream}`, { reason, messageType, because: EXPLANATIONS[reason], cause });
+  const { entityId, messageType } = task;
+  reports.logDrop(`/${entityId}`, { reason, messageType, because: EXPLANATIONS[reason], cause });
 }
 
 /** Logs a tell whose attempt has thrown. A timeout is left out, because the tell may still arrive. */

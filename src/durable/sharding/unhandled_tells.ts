@@ -16,14 +16,14 @@ import { TELLS_REMEMBERED_MAX } from "./limits.ts";
  */
 export class UnhandledTells implements TellLookup {
   readonly #store: SharedStore;
-  readonly #isOwn: (stream: string) => boolean;
+  readonly #isOwn: (entityId: string) => boolean;
   readonly #known: Set<string> = new Set();
   readonly #reads: Semaphore = new Semaphore(1);
   /** The tells that were handled during the current outbox read, whose result may still list them. */
   #handledMeanwhile: Set<string> | undefined;
 
   /** `isOwn` says whether an actor belongs to this shard. */
-  constructor(store: SharedStore, isOwn: (stream: string) => boolean) {
+  constructor(store: SharedStore, isOwn: (entityId: string) => boolean) {
     this.#store = store;
     this.#isOwn = isOwn;
   }

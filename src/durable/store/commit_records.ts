@@ -17,8 +17,11 @@ export interface CommitRecordRows {
 }
 
 /** Returns the row ids for the step with idempotency key `id` in the workflow `stream`. */
-export function commitRecordRowsOf(stream: string, id: string): CommitRecordRows {
-  return { mark: { stream, id: `transaction ${id}` }, outcome: { stream, id: `transaction outcome ${id}` } };
+export function commitRecordRowsOf(entityId: string, id: string): CommitRecordRows {
+  return {
+    mark: { stream: entityId, id: `transaction ${id}` },
+    outcome: { stream: entityId, id: `transaction outcome ${id}` },
+  };
 }
 
 /**

@@ -24,7 +24,7 @@ const NOTE_ID = /^ended-step:([\w-]+):[\w-]+$/;
 const STEP_ANSWER_ID = / ([\w-]+) [\d.]+$/;
 
 /** A pagination cursor over stored replies, which are sorted by expiry time. */
-export type AnswerPosition = readonly [until: number, stream: string, id: string];
+export type AnswerPosition = readonly [until: number, entityId: string, id: string];
 
 /** Access to the stored replies (idempotency records) of all shards. */
 export interface AnswerTable {
@@ -63,7 +63,7 @@ async function* pagesOf(
   for (let after: AnswerPosition = [Math.floor(expiry.from), "", ""];;) {
     const page = await table.page(prefix, Math.floor(expiry.to), after);
     if (page.length === 0) return;
-    yield page.map(([, stream, id]) => ({ stream, id }));
+    yield page.map(([, entityId, id]) => ({ stream: entityId, id }));
     after = page.at(-1)!;
   }
 }

@@ -60,27 +60,27 @@ export class ExportWriter {
     return this.#orderedLine(`"kind":${JSON.stringify(kind)},${release}`);
   }
 
-  state(part: "state" | "snapshot", stream: string, { seq, version, text, missing }: StateRow): string {
+  state(part: "state" | "snapshot", entityId: string, { seq, version, text, missing }: StateRow): string {
     const more = missing === "" ? "" : `,"missing":${missing}`;
-    return this.#line(`${about(stream)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`);
+    return this.#line(`${about(entityId)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`);
   }
 
   /** Formats the reply stored for an idempotency key. The notes of crashes share that table, and are left out. */
-  answered(stream: string, { id, content, answer, at, until }: AnsweredRow): string {
-    if (stream.startsWith("cinema.shard/") && id === "crashes" && content === "") return "";
+  answered(entityId: string, { id, content, answer, at, until }: AnsweredRow): string {
+    if (entityId.startsWith("cinema.shard/") && id === "crashes" && content === "") return "";
     const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;
-    return this.#line(`${about(stream)},${key},"answer":${answer},"at":${at},"until":${until}`);
+    return this.#line(`${about(entityId)},${key},"answer":${answer},"at":${at},"until":${until}`);
   }
 
-  timer(stream: string, { name, dueAt, text, version, tries }: TimerRow): string {
+  timer(entityId: string, { name, dueAt, text, version, tries }: TimerRow): string {
     const timer = `"timer":${JSON.stringify(name)},"dueAt":${dueAt},"message":${text}`;
-    return this.#line(`${about(stream)},${timer}${optional({ version, tries })}`);
+    return this.#line(`${about(entityId)},${timer}${optional({ version, tries })}`);
   }
 
   /** Formats an event. Projections receive events in line order, so write each actor's events in `seq` order. */
-  event(stream: string, { name, seq, at, version, text }: EventRow): string {
+  event(entityId: string, { name, seq, at, version, text }: EventRow): string {
     const event = `"event":${JSON.stringify(name)},"seq":${seq},"at":${at},"version":${version}`;
-    return this.#orderedLine(`${about(stream)},${event},"data":${text}`);
+    return this.#orderedLine(`${about(entityId)},${event},"data":${text}`);
   }
 
   /** Formats a projection's cursor: the projection has processed exactly the events before this line. */
@@ -95,14 +95,14 @@ export class ExportWriter {
   }
 
   /** A row of the inbox. Rows are delivered in the order of their lines. */
-  inbox(stream: string, verb: string, text: string, idempotencyKey: string | null): string {
+  inbox(entityId: string, verb: string, text: string, idempotencyKey: string | null): string {
     const key = idempotencyKey === null ? "" : `,"idempotencyKey":${JSON.stringify(idempotencyKey)}`;
-    return this.#orderedLine(`${about(stream)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}${key}`);
+    return this.#orderedLine(`${about(entityId)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}${key}`);
   }
 
-  row(stream: string, collection: string, { key, version, text }: CollectionRow): string {
+  row(entityId: string, collection: string, { key, version, text }: CollectionRow): string {
     const place = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
-    return this.#line(`${about(stream)},${place},"value":${text},"version":${version}`);
+    return this.#line(`${about(entityId)},${place},"value":${text},"version":${version}`);
   }
 
   /** Formats the last line, which holds the line count. */
@@ -121,9 +121,9 @@ export class ExportWriter {
 }
 
 /** Formats the `kind` and `key` fields. Avoids `kindOf` and `keyOf` to keep their module out of the SQLite worker. */
-function about(stream: string): string {
-  const slash = stream.indexOf("/");
-  return `"kind":${JSON.stringify(stream.slice(0, slash))},"key":${JSON.stringify(stream.slice(slash + 1))}`;
+function about(entityId: string): string {
+  const slash = entityId.indexOf("/");
+  return `"kind":${JSON.stringify(entityId.slice(0, slash))},"key":${JSON.stringify(entityId.slice(slash + 1))}`;
 }
 
 function optional(fields: Readonly<Record<string, number | undefined>>): string {

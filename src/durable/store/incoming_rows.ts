@@ -20,7 +20,7 @@ const INT_MAX = 2_147_483_647;
 export type IncomingRow = readonly [
   line: number,
   part: string,
-  stream: string,
+  entityId: string,
   name: string,
   seq: number,
   version: number | null,
@@ -56,9 +56,9 @@ export interface RowCounts {
 /** Builds the row of a line, and adds an event or a tell to `counts`. Throws if a field is invalid. */
 export function incomingRowOf(fields: LineFields, counts: RowCounts): IncomingRow {
   const columns = columnsOf(fields, counts);
-  const { part, stream = "", name = "", seq = 0 } = columns;
+  const { part, stream: entityId = "", name = "", seq = 0 } = columns;
   const { version = null, at = null, until = null, text = null, more = null, n = null, tries = null } = columns;
-  return [fields.line, part, stream, name, seq, version, at, until, text, more, n, tries];
+  return [fields.line, part, entityId, name, seq, version, at, until, text, more, n, tries];
 }
 
 function columnsOf(fields: LineFields, counts: RowCounts): RowColumns {
@@ -68,13 +68,13 @@ function columnsOf(fields: LineFields, counts: RowCounts): RowColumns {
   const kind = fields.string("kind", KIND_LENGTH_MAX);
   if (kind === "" || kind.includes("/")) throw fields.error("kind", 'a name without "/"');
   if (fields.has("release")) return releaseColumns(fields, kind);
-  const stream = `${kind}/${fields.string("key", KEY_LENGTH_MAX)}`;
-  if (fields.has("state")) return stateColumns(fields, stream, "state");
-  if (fields.has("snapshot")) return stateColumns(fields, stream, "snapshot");
-  if (fields.has("collection")) return collectionColumns(fields, stream);
-  if (fields.has("event")) return eventColumns(fields, stream, counts);
-  if (fields.has("answered")) return answerColumns(fields, stream);
-  return messageColumns(fields, stream, counts);
+  const entityId = `${kind}/${fields.string("key", KEY_LENGTH_MAX)}`;
+  if (fields.has("state")) return stateColumns(fields, entityId, "state");
+  if (fields.has("snapshot")) return stateColumns(fields, entityId, "snapshot");
+  if (fields.has("collection")) return collectionColumns(fields, entityId);
+  if (fields.has("event")) return eventColumns(fields, entityId, counts);
+  if (fields.has("answered")) return answerColumns(fields, entityId);
+  return messageColumns(fields, entityId, counts);
 }
 
 function releaseColumns(fields: LineFields, kind: string): RowColumns {
@@ -83,61 +83,77 @@ function releaseColumns(fields: LineFields, kind: string): RowColumns {
   return { part: "release", stream: kind, name, version, text: fields.json("data", Infinity) };
 }
 
-function stateColumns(fields: LineFields, stream: string, part: "state" | "snapshot"): RowColumns {
+function stateColumns(fields: LineFields, entityId: string, part: "state" | "snapshot"): RowColumns {
   const text = part === "state" && fields.values[part] === null ? "" : fields.json(part);
   const missing = fields.has("missing") ? JSON.stringify(fields.values["missing"]) : "";
   const seq = fields.integer("seq", 0);
   const version = fields.integer("version", 0, INT_MAX);
-  return { part, stream, seq, version, text, more: missing };
+  return { part, stream: entityId, seq, version, text, more: missing };
 }
 
-function collectionColumns(fields: LineFields, stream: string): RowColumns {
+function collectionColumns(fields: LineFields, entityId: string): RowColumns {
   const { collection } = fields.values;
   if (!isCollectionName(collection)) throw fields.error("collection", 'a short name of letters, digits and "_.-"');
   const name = `${collection}/${fields.rowKey("row")}`;
   const version = fields.integer("version", 0, INT_MAX);
-  return { part: "row", stream, name, version, text: fields.anyJson("value", ROW_LENGTH_MAX) };
+  return { part: "row", stream: entityId, name, version, text: fields.anyJson("value", ROW_LENGTH_MAX) };
 }
 
-function eventColumns(fields: LineFields, stream: string, counts: RowCounts): RowColumns {
+function eventColumns(fields: LineFields, entityId: string, counts: RowCounts): RowColumns {
   const eventName = fields.string("event", NAME_LENGTH_MAX);
   const seq = fields.integer("seq", 0);
   const at = fields.integer("at");
   const version = fields.integer("version", 0, INT_MAX);
-  return { part: "event", stream, seq, version, at, text: fields.json("data"), more: eventName, n: counts.events++ };
+  return {
+    part: "event",
+    stream: entityId,
+    seq,
+    version,
+    at,
+    text: fields.json("data"),
+    more: eventName,
+    n: counts.events++,
+  };
 }
 
-function answerColumns(fields: LineFields, stream: string): RowColumns {
+function answerColumns(fields: LineFields, entityId: string): RowColumns {
   const name = fields.string("answered", NAME_LENGTH_MAX);
   const content = fields.string("content", NAME_LENGTH_MAX);
   const at = fields.integer("at");
   const until = fields.integer("until");
   // The reply is JSON within JSON, so its escapes may take it beyond the limit of a value.
-  return { part: "answered", stream, name, at, until, text: fields.json("answer", Infinity), more: content };
+  return { part: "answered", stream: entityId, name, at, until, text: fields.json("answer", Infinity), more: content };
 }
 
 /** The columns of a message that waits for its delivery: a timer, a tell, or a row of the inbox. */
-function messageColumns(fields: LineFields, stream: string, counts: RowCounts): RowColumns {
+function messageColumns(fields: LineFields, entityId: string, counts: RowCounts): RowColumns {
   const version = fields.optionalInteger("version", -1, INT_MAX);
   const tries = fields.optionalInteger("tries", 0, INT_MAX);
   if (fields.has("timer")) {
     const name = fields.string("timer", NAME_LENGTH_MAX);
     // A delay such as `Number.MAX_SAFE_INTEGER` stands for "never", and gives a time beyond the safe integers.
     const dueAt = Math.min(fields.integer("dueAt", undefined, Infinity), Number.MAX_SAFE_INTEGER);
-    return { part: "timer", stream, name, version, at: dueAt, text: fields.message("message"), tries };
+    return { part: "timer", stream: entityId, name, version, at: dueAt, text: fields.message("message"), tries };
   }
   if (fields.has("tell")) {
     const at = fields.optionalInteger("at");
     const via = fields.values["via"] === "inbox" ? "inbox" : null;
     const text = fields.message("tell");
     const n = counts.tells++;
-    return { part: "tell", stream, seq: n, version, at, text, more: via, n, tries };
+    return { part: "tell", stream: entityId, seq: n, version, at, text, more: via, n, tries };
   }
   if (fields.has("inbox")) {
     const verb = VERBS.find((verb) => verb === fields.values["inbox"]);
     if (verb === undefined) throw fields.error("inbox", '"start", "tell" or "cancel"');
     const key = fields.has("idempotencyKey") ? fields.string("idempotencyKey", NAME_LENGTH_MAX) : null;
-    return { part: "inbox", stream, name: verb, text: fields.string("text", VALUE_LENGTH_MAX), more: key, tries: 0 };
+    return {
+      part: "inbox",
+      stream: entityId,
+      name: verb,
+      text: fields.string("text", VALUE_LENGTH_MAX),
+      more: key,
+      tries: 0,
+    };
   }
   const known = '"state", "snapshot", "event", "answered", "timer", "tell" and "collection"';
   throw lineError(fields.line, `it has none of the fields ${known}`);

@@ -39,11 +39,11 @@ export interface StoredCollection {
  */
 export interface RowStore {
   /** Lists an actor's non-empty collections, sorted by name. The cost does not depend on their sizes. */
-  collections(stream: string): Promise<readonly StoredCollection[]>;
+  collections(entityId: string): Promise<readonly StoredCollection[]>;
   /** Reads the rows for `keys`, in key order. The keys must be sorted, distinct, and at most `PAGE_ROWS`. */
-  rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): Promise<readonly CollectionRow[]>;
+  rowsAt(entityId: string, name: string, keys: readonly string[], lengthMax: number): Promise<readonly CollectionRow[]>;
   /** Reads the rows of a key range, in the span's direction. `span.limit` must be from 1 to `PAGE_ROWS`. */
-  rowsIn(stream: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]>;
+  rowsIn(entityId: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]>;
 }
 
 /** Truncates a page after the row at which the total text length reaches `lengthMax`. */

@@ -41,9 +41,9 @@ function refuseCommits(seed: number): Disposable {
   let latest: { readonly actors?: DurableActors; calls: number } = { calls: 0 };
   stack.use(override(RETRY, { minMs: 0 }));
   stack.use(override(DurableActors.prototype, {
-    send(stream, message, options) {
+    send(entityId, message, options) {
       const process = latest = latest.actors === this ? latest : { actors: this, calls: 0 };
-      const reply = send.call(this, stream, message, options);
+      const reply = send.call(this, entityId, message, options);
       if (REPEATED.has(message.type) || storedOriginOf(message) !== undefined) return reply;
       process.calls++;
       reply.then(() => process.calls--, () => process.calls--);

@@ -44,8 +44,8 @@ async function remove(folder: string): Promise<void> {
 }
 
 /** Builds a turn with the given writes. */
-export function turn(stream: string, fields: Partial<Turn>): Turn {
-  return Object.assign(new Turn(stream), fields);
+export function turn(entityId: string, fields: Partial<Turn>): Turn {
+  return Object.assign(new Turn(entityId), fields);
 }
 
 /** Builds a batch of turns that starts at the claim's position. */

@@ -23,7 +23,7 @@ import { AskOverload } from "./overload.ts";
 /** A message whose handler is about to be called. */
 export interface HandlerCall {
   readonly gate: Gate;
-  readonly stream: string;
+  readonly entityId: string;
   /** Identifies the handler among those of all kinds. */
   readonly handler: string;
   /** Handles the message. Returns a promise if its turn is not at the gate yet. */
@@ -130,12 +130,12 @@ export class AskThrottle {
   }
 
   /** Calls the handler, and notes whether it writes. */
-  #handle(ask: PendingAsk, { gate, stream, handler, handle }: HandlerCall, queue: CommitQueue | undefined): unknown {
+  #handle(ask: PendingAsk, { gate, entityId, handler, handle }: HandlerCall, queue: CommitQueue | undefined): unknown {
     const { waiting } = gate;
     const result = handle();
     if (gate.waiting > waiting) this.#writers.add(handler);
     if (!(result instanceof Promise)) return result;
-    const handled = Promise.allSettled([result]).then(() => gate.hasTurnsOf(stream) && this.#writers.add(handler));
+    const handled = Promise.allSettled([result]).then(() => gate.hasTurnsOf(entityId) && this.#writers.add(handler));
     queue?.expect(ask, handled);
     return result;
   }

@@ -28,8 +28,8 @@ export class SelfReminder {
 }
 
 /** Gives an error to the sender of a message, and reports it if the sender waits for no reply. */
-export function reject(host: EntityHost, stream: string, { late, received }: Unanswered, error: unknown): void {
-  if (isUnawaited(received)) host.dropped(stream, "doSend", received, error);
+export function reject(host: EntityHost, entityId: string, { late, received }: Unanswered, error: unknown): void {
+  if (isUnawaited(received)) host.dropped(entityId, "doSend", received, error);
   late.reject(error);
 }
 
@@ -40,7 +40,7 @@ export function reject(host: EntityHost, stream: string, { late, received }: Una
  */
 export class MessageStash {
   readonly #host: EntityHost;
-  readonly #stream: string;
+  readonly #entityId: string;
   readonly #handle: (received: AnyMessage | Delivery) => unknown;
   #rolledBack: Unanswered[] | undefined;
   #deferred: Unanswered[] | undefined;
@@ -48,9 +48,9 @@ export class MessageStash {
   #redoing: Unanswered | undefined;
 
   /** `handle` handles a message as if it came from the mailbox. */
-  constructor(host: EntityHost, stream: string, handle: (received: AnyMessage | Delivery) => unknown) {
+  constructor(host: EntityHost, entityId: string, handle: (received: AnyMessage | Delivery) => unknown) {
     this.#host = host;
-    this.#stream = stream;
+    this.#entityId = entityId;
     this.#handle = handle;
   }
 
@@ -96,8 +96,8 @@ export class MessageStash {
 
   /** Rejects a message with an error that says it had no effect. */
   refuse(message: Unanswered, cause: unknown): void {
-    const error = notStoredError(this.#stream, message.received, { kind: "refused", cause });
-    reject(this.#host, this.#stream, message, error);
+    const error = notStoredError(this.#entityId, message.received, { kind: "refused", cause });
+    reject(this.#host, this.#entityId, message, error);
   }
 
   /** Whether a forwarded message has no answer yet. */
@@ -109,8 +109,8 @@ export class MessageStash {
   forward(message: Unanswered): void {
     const { late, received } = message;
     const forwarded = this.#forwarded ??= new Set();
-    const answered = this.#host.again(this.#stream, received, late.signal)
-      .then((reply) => late.resolve(reply), (error) => reject(this.#host, this.#stream, message, error))
+    const answered = this.#host.again(this.#entityId, received, late.signal)
+      .then((reply) => late.resolve(reply), (error) => reject(this.#host, this.#entityId, message, error))
       .finally(() => forwarded.delete(answered));
     forwarded.add(answered);
   }
@@ -125,7 +125,7 @@ export class MessageStash {
         const reply = await this.#handle(received);
         if (reply !== late) late.resolve(reply);
       } catch (error) {
-        if (!late.isWanted) this.#host.notify(this.#stream, new SelfReminder(received.type, { error }));
+        if (!late.isWanted) this.#host.notify(this.#entityId, new SelfReminder(received.type, { error }));
         late.reject(error);
       }
     }
@@ -145,14 +145,14 @@ export class MessageStash {
     }
     if (!this.#forwarded?.size) return;
     const answered = Promise.allSettled(this.#forwarded);
-    await Promise.race([answered, this.#host.passOn(this.#stream).then(onlyRelays)]);
+    await Promise.race([answered, this.#host.passOn(this.#entityId).then(onlyRelays)]);
     await answered;
   }
 
   /** Wakes the actor, so that it calls `redo`. Returns the rolled-back messages, to add to. */
   #redoSoon(): Unanswered[] {
     if (this.#rolledBack !== undefined) return this.#rolledBack;
-    this.#host.notify(this.#stream, new SelfReminder("~redo"));
+    this.#host.notify(this.#entityId, new SelfReminder("~redo"));
     return this.#rolledBack = [];
   }
 

@@ -13,11 +13,11 @@ import type { TurnOutcome } from "../gate.ts";
 
 /** The error for a turn that the store has refused, or whose outcome is unknown. */
 export function notStoredError(
-  stream: string,
+  entityId: string,
   { type: messageType }: AnyMessage,
   { kind, cause }: Extract<TurnOutcome, { cause: unknown }>,
 ): MessageError {
-  const target = `/${stream}`;
+  const target = `/${entityId}`;
   const options = { target, messageType, cause };
   if (kind === "unknown") {
     const text = `Cannot tell whether "${messageType}" for ${target} was stored: ${textOf(cause)}`;
@@ -28,22 +28,22 @@ export function notStoredError(
 }
 
 /** The error for an actor whose stored data the running code cannot read. */
-export function heldError(stream: string, { type: messageType }: AnyMessage, { what, cause }: HeldBy): MessageError {
-  const target = `/${stream}`;
+export function heldError(entityId: string, { type: messageType }: AnyMessage, { what, cause }: HeldBy): MessageError {
+  const target = `/${entityId}`;
   const text = `Cannot handle "${messageType}": ${target} is held, because ${what} cannot be read: ${textOf(cause)}`;
   return new ActorHeldError(text, { target, messageType, cause });
 }
 
 /** The error for a query whose handler has changed or sent something. */
-export function queryError(stream: string, { type: messageType }: AnyMessage): MessageError {
-  const target = `/${stream}`;
+export function queryError(entityId: string, { type: messageType }: AnyMessage): MessageError {
+  const target = `/${entityId}`;
   const text = `Cannot use "${messageType}" as a live question to ${target}: its handler must change and send nothing`;
   return new MessageRefusedError(text, { target, messageType });
 }
 
 /** The error for a message that has no handler. */
-export function unhandledError(stream: string, { type: messageType }: AnyMessage): MessageError {
-  const target = `/${stream}`;
+export function unhandledError(entityId: string, { type: messageType }: AnyMessage): MessageError {
+  const target = `/${entityId}`;
   const text = `Cannot handle a message of type "${messageType}": ${target} has no handler for it`;
   return new UnhandledMessageError(text + unhandledHint(messageType), { target, messageType });
 }

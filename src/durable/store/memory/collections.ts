@@ -18,11 +18,11 @@ export class MemoryCollections {
   readonly #actors: Map<string, Map<string, Rows>> = new Map();
 
   /** Applies the writes of a commit for one actor. */
-  write(stream: string, { isDeleted, collections }: Writes): void {
-    if (isDeleted) this.#actors.delete(stream);
+  write(entityId: string, { isDeleted, collections }: Writes): void {
+    if (isDeleted) this.#actors.delete(entityId);
     if (collections === undefined) return;
-    const byName = this.#actors.get(stream) ?? new Map<string, Rows>();
-    this.#actors.set(stream, byName);
+    const byName = this.#actors.get(entityId) ?? new Map<string, Rows>();
+    this.#actors.set(entityId, byName);
     for (const [name, { isCleared, rows }] of collections) {
       const kept = (isCleared ? undefined : byName.get(name)) ?? { byKey: new Map(), keys: new SortedSet() };
       for (const [key, row] of rows) {
@@ -38,13 +38,13 @@ export class MemoryCollections {
     }
   }
 
-  list(stream: string): StoredCollection[] {
-    return [...this.#actors.get(stream) ?? []].map(([name, { byKey }]) => ({ name, size: byKey.size }))
+  list(entityId: string): StoredCollection[] {
+    return [...this.#actors.get(entityId) ?? []].map(([name, { byKey }]) => ({ name, size: byKey.size }))
       .sort((a, b) => compareText(a.name, b.name));
   }
 
-  rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): CollectionRow[] {
-    const rows = this.#actors.get(stream)?.get(name)?.byKey;
+  rowsAt(entityId: string, name: string, keys: readonly string[], lengthMax: number): CollectionRow[] {
+    const rows = this.#actors.get(entityId)?.get(name)?.byKey;
     const page: CollectionRow[] = [];
     let length = 0;
     for (const key of keys) {
@@ -56,8 +56,8 @@ export class MemoryCollections {
     return page;
   }
 
-  rowsIn(stream: string, name: string, { low, high, isReverse, limit }: Span, lengthMax: number): CollectionRow[] {
-    const keys = this.#actors.get(stream)?.get(name)?.keys.range(low, high, isReverse, limit) ?? [];
-    return this.rowsAt(stream, name, keys, lengthMax);
+  rowsIn(entityId: string, name: string, { low, high, isReverse, limit }: Span, lengthMax: number): CollectionRow[] {
+    const keys = this.#actors.get(entityId)?.get(name)?.keys.range(low, high, isReverse, limit) ?? [];
+    return this.rowsAt(entityId, name, keys, lengthMax);
   }
 }

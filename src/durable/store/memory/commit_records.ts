@@ -33,10 +33,10 @@ interface Holder {
  * simulated kill never happens between the commit and the record.
  */
 export class MemoryCommitRecords implements CommitRecords {
-  readonly #answersOf: (stream: string) => Map<string, AnsweredRow>;
+  readonly #answersOf: (entityId: string) => Map<string, AnsweredRow>;
   readonly #holders: Map<string, Holder> = new Map();
 
-  constructor(answersOf: (stream: string) => Map<string, AnsweredRow>) {
+  constructor(answersOf: (entityId: string) => Map<string, AnsweredRow>) {
     this.#answersOf = answersOf;
   }
 

@@ -21,19 +21,22 @@ export class MemoryRuns {
   readonly #rows: Map<string, FoundRun> = new Map();
 
   /** Upserts a workflow's row. `events` are the workflow's journal, and supply missing start and end times. */
-  put(stream: string, row: RunRow, events: readonly EventRow[]): void {
+  put(entityId: string, row: RunRow, events: readonly EventRow[]): void {
     const { status, version, text, tags = NO_TAGS } = row;
-    const startedAt = this.#rows.get(stream)?.startedAt ?? row.startedAt ?? events[0]?.at ?? 0;
+    const startedAt = this.#rows.get(entityId)?.startedAt ?? row.startedAt ?? events[0]?.at ?? 0;
     const endedAt = isEnded(status) ? row.endedAt ?? events.at(-1)?.at ?? 0 : undefined;
-    this.#rows.set(stream, { stream, status, version, startedAt, endedAt, text, tags } satisfies Required<FoundRun>);
+    this.#rows.set(
+      entityId,
+      { stream: entityId, status, version, startedAt, endedAt, text, tags } satisfies Required<FoundRun>,
+    );
   }
 
-  delete(stream: string): void {
-    this.#rows.delete(stream);
+  delete(entityId: string): void {
+    this.#rows.delete(entityId);
   }
 
-  hasEnded(stream: string): boolean {
-    return isEnded(this.#rows.get(stream)?.status ?? "running");
+  hasEnded(entityId: string): boolean {
+    return isEnded(this.#rows.get(entityId)?.status ?? "running");
   }
 
   /** The workflows of a kind with a status that come after `after`, oldest first. */
@@ -41,13 +44,13 @@ export class MemoryRuns {
     return this.#rows.values()
       .filter((row) => row.status === status && kindOf(row.stream) === kind)
       .filter((row) => after === undefined || compareRuns(row, after) > 0)
-      .map(({ stream, startedAt, text }) => ({ stream, startedAt, text }))
+      .map(({ stream: entityId, startedAt, text }) => ({ stream: entityId, startedAt, text }))
       .toArray().sort(compareRuns);
   }
 
   unfinishedKinds(): string[] {
     const unfinished = this.#rows.values().filter(({ status }) => !isEnded(status));
-    return [...new Set(unfinished.map(({ stream }) => kindOf(stream)))];
+    return [...new Set(unfinished.map(({ stream: entityId }) => kindOf(entityId)))];
   }
 
   /** Finds the workflows in a range that have one of `statuses`, newest first. */

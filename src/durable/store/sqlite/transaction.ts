@@ -79,42 +79,47 @@ function bytesOf(parts: readonly (string | number)[]): Uint8Array {
 }
 
 /** Adds the writes of a commit for one actor. */
-export function addWrites(transaction: TransactionEncoder, stream: string, writes: Writes): void {
+export function addWrites(transaction: TransactionEncoder, entityId: string, writes: Writes): void {
   const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
   if (isDeleted) {
-    transaction.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
-    transaction.add("deleteRun", stream).add("detachAll", stream);
+    transaction.add("deleteState", entityId).add("deleteSnapshot", entityId).add("deleteTimers", entityId);
+    transaction.add("deleteRun", entityId).add("detachAll", entityId);
     const end = events.findLast(({ name }) => name === DELETED);
-    if (end !== undefined) transaction.add("putObsolete", stream, end.seq);
+    if (end !== undefined) transaction.add("putObsolete", entityId, end.seq);
   }
-  if (isCompacted) transaction.add("deleteSnapshot", stream).add("putObsolete", stream, state!.seq);
-  if (state !== undefined) transaction.add("putState", stream, state.seq, state.version, state.text, state.missing);
+  if (isCompacted) transaction.add("deleteSnapshot", entityId).add("putObsolete", entityId, state!.seq);
+  if (state !== undefined) transaction.add("putState", entityId, state.seq, state.version, state.text, state.missing);
   if (snapshot !== undefined) {
-    transaction.add("putSnapshot", stream, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
+    transaction.add("putSnapshot", entityId, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
   }
   for (const { id, seq, version, name, text, at } of events) {
-    transaction.add("putEvent", id, stream, seq, version, name, text, at);
+    transaction.add("putEvent", id, entityId, seq, version, name, text, at);
   }
   if (writes.run !== undefined) {
     const { status, version, startedAt = "", endedAt = "", text, tags = NO_TAGS } = writes.run;
-    transaction.add("putRun", stream, kindOf(stream), status, version, startedAt, endedAt, text, tags);
+    transaction.add("putRun", entityId, kindOf(entityId), status, version, startedAt, endedAt, text, tags);
   }
-  writes.collections?.forEach((rows, name) => addRows(transaction, stream, name, rows));
+  writes.collections?.forEach((rows, name) => addRows(transaction, entityId, name, rows));
   for (const { id, content, answer, at, until } of answered.values()) {
-    transaction.mustAdd("putAnswer", stream, id, content, answer, at, until);
+    transaction.mustAdd("putAnswer", entityId, id, content, answer, at, until);
   }
   for (const [name, timer] of timers) {
-    if (timer === undefined) transaction.add("deleteTimer", stream, name);
-    else transaction.add("putTimer", stream, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
+    if (timer === undefined) transaction.add("deleteTimer", entityId, name);
+    else transaction.add("putTimer", entityId, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
   }
 }
 
-function addRows(transaction: TransactionEncoder, stream: string, name: string, { isCleared, rows }: RowWrites): void {
-  if (isCleared) transaction.add("detach", stream, name);
+function addRows(
+  transaction: TransactionEncoder,
+  entityId: string,
+  name: string,
+  { isCleared, rows }: RowWrites,
+): void {
+  if (isCleared) transaction.add("detach", entityId, name);
   if (rows.size === 0) return;
   const values = rows.values().reduce((count, row) => count + Number(row !== null), 0);
-  if (values > 0) transaction.add("addCollection", stream, name);
-  transaction.select("collectionId", stream, name).addForSelected("resize", values, JSON.stringify([...rows.keys()]));
+  if (values > 0) transaction.add("addCollection", entityId, name);
+  transaction.select("collectionId", entityId, name).addForSelected("resize", values, JSON.stringify([...rows.keys()]));
   for (const [key, row] of rows) {
     if (row === null) transaction.addForSelected("deleteItem", key);
     else transaction.addForSelected("putItem", key, row.version, row.text);

@@ -56,8 +56,8 @@ export class RunIndex {
   }
 
   /** Applies a committed change of a `run` row. */
-  stored(stream: string, change: RunChange, position: number): void {
-    const stored = { key: keyOf(stream), change, position };
+  stored(entityId: string, change: RunChange, position: number): void {
+    const stored = { key: keyOf(entityId), change, position };
     this.#meanwhile?.push(stored);
     this.#apply(stored);
   }
@@ -108,7 +108,7 @@ export class RunIndex {
     let page: readonly ListedRun[] = [];
     for (let isDone = counts.held === 0; !isDone; isDone = isLastPage(page)) {
       page = await store.runs(this.#kind, "held", page.at(-1));
-      for (const { stream, text } of page) held.set(keyOf(stream), JSON.parse(text));
+      for (const { stream: entityId, text } of page) held.set(keyOf(entityId), JSON.parse(text));
     }
     this.held = held;
     this.#unfinished = counts.unfinished;

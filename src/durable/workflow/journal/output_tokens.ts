@@ -6,7 +6,7 @@
 
 import type { TurnContext } from "../../actor/turn/turn_context.ts";
 import { shortId } from "../../feed/short_id.ts";
-import { streamOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../store/turn.ts";
 import type { WriteToken } from "../history/history.ts";
 import { type HistoryView, isUnderWay } from "../history/lifecycle.ts";
 import { type Expire, OUTPUTS } from "../output/actor.ts";
@@ -18,7 +18,7 @@ export function issueToken(turn: JournalTurn): WriteToken | undefined {
   if (!isUnderWay(history)) return undefined;
   const { id = `${Math.floor(ctx.now)}-${shortId()}`, number = 0 } = history.output ?? {};
   if (number === 0) {
-    turn.persist({ type: "watched", watcher: { kind: OUTPUTS.name, key: streamOf(self.kind, self.key), note: id } });
+    turn.persist({ type: "watched", watcher: { kind: OUTPUTS.name, key: entityIdOf(self.kind, self.key), note: id } });
   }
   const token = { id, number: number + 1 };
   turn.persist({ type: "tokenIssued", token });
@@ -27,5 +27,5 @@ export function issueToken(turn: JournalTurn): WriteToken | undefined {
 
 /** Deletes the output of a workflow of this kind, if it has one. */
 export function deleteOutput(ctx: TurnContext, kind: string, { output }: HistoryView): void {
-  if (output !== undefined) ctx.tell<Expire>(OUTPUTS, streamOf(kind, ctx.key), { type: "expire", id: output.id });
+  if (output !== undefined) ctx.tell<Expire>(OUTPUTS, entityIdOf(kind, ctx.key), { type: "expire", id: output.id });
 }

@@ -4,7 +4,7 @@
  */
 
 import { deliveryFailed } from "../../host/delivery_retries.ts";
-import { streamOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../store/turn.ts";
 import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";
 import { envelopeOf, type Inbox, type KeptMessage, selects } from "../history/inbox.ts";
@@ -26,7 +26,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
   );
   for (const { message } of lost) {
     const failure = { source, messageType: message.type, tries: 1, isRetried: false, error } as const;
-    host.emit(deliveryFailed(streamOf(host.name, ctx.key), failure));
+    host.emit(deliveryFailed(entityIdOf(host.name, ctx.key), failure));
   }
 }
 

@@ -10,7 +10,7 @@ import { HostedKind } from "../../actor/hosted_kind.ts";
 import type { TurnContext } from "../../actor/turn/turn_context.ts";
 import { KEY_LENGTH_MAX } from "../../common/limits.ts";
 import type { BuiltIn } from "../../host/built_ins.ts";
-import { OUTPUT_KIND, streamOf } from "../../store/turn.ts";
+import { entityIdOf, OUTPUT_KIND } from "../../store/turn.ts";
 import type { StepResult } from "../history/commands.ts";
 import type { WriteToken } from "../history/history.ts";
 import type { WorkflowEnded } from "../history/watcher.ts";
@@ -114,15 +114,15 @@ class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, Out
  *
  * @throws {RangeError} If the key is too long.
  */
-export function checkOutputKey(stream: string): string {
-  if (stream.length <= KEY_LENGTH_MAX) return stream;
-  const rule = `its kind and key may have ${KEY_LENGTH_MAX - 1} characters together, but have ${stream.length - 1}`;
+export function checkOutputKey(entityId: string): string {
+  if (entityId.length <= KEY_LENGTH_MAX) return entityId;
+  const rule = `its kind and key may have ${KEY_LENGTH_MAX - 1} characters together, but have ${entityId.length - 1}`;
   throw new RangeError(`Cannot use the output of a workflow: ${rule}`);
 }
 
 /** Identifies the expiry timer of a workflow's output, which has the longest index key of the output's rows. */
-export function outputTimerOf(workflow: string): [stream: string, name: Expire["type"]] {
-  return [streamOf(OUTPUT_KIND, workflow), "expire"];
+export function outputTimerOf(workflow: string): [entityId: string, name: Expire["type"]] {
+  return [entityIdOf(OUTPUT_KIND, workflow), "expire"];
 }
 
 /** Prefixes a step's name for use as an object key, because the name may be `__proto__`. */

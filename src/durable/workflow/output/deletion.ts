@@ -7,7 +7,7 @@ import { waitAtMost } from "../../../internal/waiting/delay.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import { DELIVERY_TIMEOUT_MS } from "../../common/limits.ts";
 import type { Shard } from "../../host/shard.ts";
-import { streamOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../store/turn.ts";
 import { OUTPUTS } from "./actor.ts";
 
 /**
@@ -17,7 +17,7 @@ import { OUTPUTS } from "./actor.ts";
 export async function awaitOutputDeleted(shard: Shard, workflow: string): Promise<void> {
   const { builtIns, tells, clock } = shard;
   builtIns.need(OUTPUTS);
-  const output = streamOf(OUTPUTS.name, workflow);
+  const output = entityIdOf(OUTPUTS.name, workflow);
   const time = shard.now() + 1;
   const handled = async (): Promise<void> => {
     while (tells.hasEarlier(output, time)) await tells.progress(output, time);

@@ -141,7 +141,7 @@ export class Overview {
   async #recall(count: number): Promise<void> {
     const isUnknown = (key: string): boolean => !this.#runs.has(key) && !this.#suspended.has(key);
     const oldest = await this.#sources.shard.store.runs(this.#sources.name, "running", undefined);
-    const keys = oldest.map(({ stream }) => keyOf(stream)).filter(isUnknown).slice(0, count);
+    const keys = oldest.map(({ stream: entityId }) => keyOf(entityId)).filter(isUnknown).slice(0, count);
     await Promise.all(keys.map(async (key) => {
       const summary = await this.#sources.look(key);
       if (phaseOf(summary) === "ended" || !isUnknown(key)) return;

@@ -24,16 +24,16 @@ export class ResultWaiters<T> {
 
   /** Calls `look` now and after each wake-up, until it finds something. Returns nothing if `signal` aborts first. */
   async wait(
-    stream: string,
+    entityId: string,
     look: () => Promise<T | undefined>,
     { ticket, signal }: { readonly ticket?: number; readonly signal: AbortSignal | undefined },
   ): Promise<T | undefined> {
     for (;;) {
       // After `close()`, nothing would wake this caller.
-      if (this.#isClosed) throw closedError(stream, "the entities are closed");
+      if (this.#isClosed) throw closedError(entityId, "the entities are closed");
       const { promise: woken, resolve: wake } = Promise.withResolvers<T | undefined>();
-      const waiting = this.#waiting.get(stream) ?? new Map();
-      this.#waiting.set(stream, waiting.set(wake, ticket));
+      const waiting = this.#waiting.get(entityId) ?? new Map();
+      this.#waiting.set(entityId, waiting.set(wake, ticket));
       const forget = signal && onAbort(signal, () => wake(undefined));
       let retry: ClockTimer | undefined;
       try {
@@ -48,19 +48,19 @@ export class ResultWaiters<T> {
         retry?.cancel();
         forget?.();
         waiting.delete(wake);
-        if (waiting.size === 0) this.#waiting.delete(stream);
+        if (waiting.size === 0) this.#waiting.delete(entityId);
       }
     }
   }
 
   /** Wakes the callers waiting for a workflow. With a `ticket`, wakes only those waiting for that reply. */
-  wake(stream: string, { found, ticket }: { readonly found?: T; readonly ticket?: number | undefined }): void {
-    this.#waiting.get(stream)?.forEach((own, wake) => (ticket === undefined || ticket === own) && wake(found));
+  wake(entityId: string, { found, ticket }: { readonly found?: T; readonly ticket?: number | undefined }): void {
+    this.#waiting.get(entityId)?.forEach((own, wake) => (ticket === undefined || ticket === own) && wake(found));
   }
 
   /** Fails all waits. */
   close(): void {
     this.#isClosed = true;
-    for (const stream of this.#waiting.keys()) this.wake(stream, {});
+    for (const entityId of this.#waiting.keys()) this.wake(entityId, {});
   }
 }

@@ -170,7 +170,15 @@ test("the end of an outage does not end a postponement", () => {
   const afterOutage = (listener: () => void) => void listeners.push(listener);
   const retries = new DeliveryRetries("tell", { timers, emit() {}, probe: undefined, afterOutage });
   const error = new Postponement("It is a suspect", timers, 60_000);
-  const pending = { id: "1", stream: TELL.target, row: TELL, failures: 1, handlerFailures: 0, isSetAside: true, error };
+  const pending = {
+    id: "1",
+    entityId: TELL.target,
+    row: TELL,
+    failures: 1,
+    handlerFailures: 0,
+    isSetAside: true,
+    error,
+  };
   retries.pause(pending, () => {});
   for (const listener of listeners) listener();
   assertEquals(error.isOver, false);

@@ -16,7 +16,7 @@ function recordCounts(sim: CrashingService): number[] {
 function commitOnlyNotes(sim: CrashingService): void {
   sim.interceptor = {
     commit: (commit, { actors }) =>
-      actors.keys().every((stream) => stream.startsWith("cinema.shard/")) ? commit() : new Promise(() => {}),
+      actors.keys().every((entityId) => entityId.startsWith("cinema.shard/")) ? commit() : new Promise(() => {}),
   };
 }
 

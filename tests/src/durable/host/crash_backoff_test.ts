@@ -268,8 +268,8 @@ async function killWhileRendering(sim: CrashingService, count: number): Promise<
   sim.downtimeMs = 2 * LEASE_MS;
   sim.interceptor = {
     commit(commit, { actors }) {
-      for (const [stream, { answered }] of actors) {
-        if (stream.startsWith("cinema.shard/")) notes.set(stream, answered.get("crashes")!.until - sim.now);
+      for (const [entityId, { answered }] of actors) {
+        if (entityId.startsWith("cinema.shard/")) notes.set(entityId, answered.get("crashes")!.until - sim.now);
       }
       return commit();
     },

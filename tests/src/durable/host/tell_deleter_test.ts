@@ -167,7 +167,7 @@ test("a process forgets the oldest of more than 100,000 undeleted tells", () => 
 async function attemptTimes(outcomes: TurnOutcome[], outageEndsAt?: number): Promise<number[]> {
   const clock = new ManualClock();
   const times: number[] = [];
-  const push: Gate["push"] = (_stream, _turn, onOutcome) => {
+  const push: Gate["push"] = (_entityId, _turn, onOutcome) => {
     times.push(clock.now());
     onOutcome(outcomes.shift() ?? { kind: "stored", position: 0 });
   };
@@ -193,7 +193,7 @@ test("the end of an outage ends the backoff of a deletion", async () => {
 
 test("the end of its shard ends the backoff of a deletion, and the tell is remembered", async () => {
   const clock = new ManualClock();
-  const push: Gate["push"] = (_stream, _turn, onOutcome) => onOutcome({ kind: "refused", cause: undefined });
+  const push: Gate["push"] = (_entityId, _turn, onOutcome) => onOutcome({ kind: "refused", cause: undefined });
   const shard = new AbortController();
   const undeleted = new UndeletedTells();
   new TellDeleter({ gate: { push }, clock, ended: shard.signal, afterOutage: undefined, undeleted }).delete(ORIGIN);

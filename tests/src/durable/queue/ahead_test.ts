@@ -231,9 +231,9 @@ test("a pre-admitted job notifies its queue of a sleep in the commit that stores
   const { clock, store: inner } = newWorld();
   const store = interceptedStore(inner, {
     commit(commit, { actors, tells }) {
-      for (const [stream, { events }] of actors) {
+      for (const [entityId, { events }] of actors) {
         if (!events.some(({ text }) => text.includes('"sleep"'))) continue;
-        reports.set(stream, [...tells].some(({ text }) => text.includes("changeWork")));
+        reports.set(entityId, [...tells].some(({ text }) => text.includes("changeWork")));
       }
       return commit();
     },

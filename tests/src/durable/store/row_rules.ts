@@ -16,16 +16,16 @@ function rule(...rule: typeof ROW_RULES[number]): void {
 }
 
 /** A turn that writes these texts to a collection; `null` deletes. */
-export function rowsTurn(stream: string, name: string, texts: [string, string | null][], isCleared = false): Turn {
+export function rowsTurn(entityId: string, name: string, texts: [string, string | null][], isCleared = false): Turn {
   const rows = new Map(texts.map(([key, text]) => [key, text === null ? null : { key, version: 3, text }]));
-  return turn(stream, { state: state("{}"), collections: new Map([[name, { isCleared, rows }]]) });
+  return turn(entityId, { state: state("{}"), collections: new Map([[name, { isCleared, rows }]]) });
 }
 
 const ALL: Span = { low: "", high: END, isReverse: false, limit: PAGE_ROWS };
 const [A, B, C, D] = ["a", "b", "c", "d"].map(encodeKey) as [string, string, string, string];
 
-async function textsIn(engine: RowStore, stream: string, name: string, span: Partial<Span> = {}, max = PAGE_LENGTH) {
-  return (await engine.rowsIn(stream, name, { ...ALL, ...span }, max)).map(({ text }) => text);
+async function textsIn(engine: RowStore, entityId: string, name: string, span: Partial<Span> = {}, max = PAGE_LENGTH) {
+  return (await engine.rowsIn(entityId, name, { ...ALL, ...span }, max)).map(({ text }) => text);
 }
 
 rule("A store keeps the last write to each row, and the exact size of each collection", async (engine) => {
@@ -55,8 +55,8 @@ rule(
   "A store drops earlier rows, and only those, when a collection is cleared or its actor deleted",
   async (engine) => {
     const writer = await Writer.of(engine);
-    for (const stream of ["k/a", "k/b"]) {
-      await writer.write(rowsTurn(stream, "x", [[A, "1"], [B, "2"]]), rowsTurn(stream, "y", [[A, "3"]]));
+    for (const entityId of ["k/a", "k/b"]) {
+      await writer.write(rowsTurn(entityId, "x", [[A, "1"], [B, "2"]]), rowsTurn(entityId, "y", [[A, "3"]]));
     }
     await writer.write(
       rowsTurn("k/a", "x", [[C, "4"]]),

@@ -26,7 +26,7 @@ async function taken(shard: SharedShard, node: string, over?: number): Promise<C
   return claim;
 }
 
-const written = (stream: string, text = "{}") => turn(stream, { state: state(text) });
+const written = (entityId: string, text = "{}") => turn(entityId, { state: state(text) });
 
 rule(
   "take() of an owned shard returns the current owner until its lease expires",

@@ -233,7 +233,7 @@ rule(
     );
     const due = await engine.dueTimers(10.5, undefined);
     const names = ["k/c x", "k/a z", "k/b x", "k/b y", "k/d x"];
-    assertEquals(due.map(({ stream, name }) => `${stream} ${name}`), names);
+    assertEquals(due.map(({ stream: entityId, name }) => `${entityId} ${name}`), names);
     for (const [at, timer] of due.entries()) {
       assertEquals((await engine.dueTimers(10.5, timer)).length, names.length - 1 - at);
     }
@@ -308,7 +308,7 @@ async function checkPages(engine: ExclusiveStore, count: number): Promise<readon
   const tells = await pages((after: TellRow | undefined) => engine.tells(after));
   assertEquals(tells.flat().length, count);
   const due = await pages((after: DueTimer | undefined) => engine.dueTimers(0, after));
-  assertEquals(new Set(due.flat().map(({ stream }) => stream)).size, count);
+  assertEquals(new Set(due.flat().map(({ stream: entityId }) => entityId)).size, count);
   const told: number[] = [];
   for (let [afterId, isLast] = [0, false]; !isLast;) {
     const page = await engine.history("k", afterId);
@@ -358,7 +358,7 @@ rule(
     await writer.write(turn("k/a", { events: [event(1), event(2)] }), turn("kk/a", { events: [event(1)] }));
     await writer.write(turn("k/b", { events: [event(1)] }), turn("k/a", { events: [event(3)] }));
     const { events, lastId, isLast } = await engine.history("k", 0);
-    assertEquals(events.map(({ stream, seq }) => `${stream} ${seq}`), ["k/a 1", "k/a 2", "k/b 1", "k/a 3"]);
+    assertEquals(events.map(({ stream: entityId, seq }) => `${entityId} ${seq}`), ["k/a 1", "k/a 2", "k/b 1", "k/a 3"]);
     assertEquals([events.at(-1)!.id, isLast], [lastId, true]);
     assertEquals(events.map(({ id }) => id), events.map(({ id }) => id).toSorted((a, b) => a - b));
     assertEquals((await engine.history("k", events[1]!.id)).events.map(({ seq }) => seq), [1, 3]);
@@ -378,10 +378,10 @@ rule(
 
 rule("a store lists the states that the actors of a kind had before their first events", async (engine) => {
   const writer = await Writer.of(engine);
-  await writer.write(...["k/c", "k/", "l/a"].map((stream) => turn(stream, { state: state('{"n":1}') })));
+  await writer.write(...["k/c", "k/", "l/a"].map((entityId) => turn(entityId, { state: state('{"n":1}') })));
   await writer.write(turn("k/b", { events: [event(1)], state: state("{}", 1), isCompacted: true }));
   const read = async (from: string) =>
-    (await engine.firstStates("k", from, 4)).map(({ stream, text }) => stream + text);
+    (await engine.firstStates("k", from, 4)).map(({ stream: entityId, text }) => entityId + text);
   assertEquals([await read("k/"), await read("k/b\x01")], [['k/{"n"', "k/b", 'k/c{"n"'], ['k/c{"n"']]);
 });
 
@@ -483,7 +483,7 @@ rule("RunStore finds and counts workflows by status, tag and time, newest first"
   );
   const all: RunRange = { kind: "k", tag: undefined, since: 0, before: { startedAt: 99, stream: "" }, limit: 9 };
   const keys = async (range: Partial<RunRange>, statuses = STATUSES) =>
-    (await engine.findRuns({ ...all, ...range }, statuses)).map(({ stream }) => stream.slice(2)).join("");
+    (await engine.findRuns({ ...all, ...range }, statuses)).map(({ stream: entityId }) => entityId.slice(2)).join("");
   assertEquals([await keys({}), await keys({ limit: 2 }), await keys({ since: 20 })], ["dcBa", "dc", "dcB"]);
   assertEquals([await keys({ tag }), await keys({ tag: "old" }), await keys({ tag: "new" })], ["dBa", "", "a"]);
   assertEquals([await keys({}, ["running"]), await keys({ tag }, ["running", "held"])], ["ca", "Ba"]);

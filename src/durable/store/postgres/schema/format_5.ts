@@ -12,8 +12,8 @@ import { FIXED_PLANS } from "./sql.ts";
 export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
 
 /** SQL that hashes a stream name for the index of pending starts, because the name may be too long to index. */
-export function startHash(stream: string): string {
-  return `hashtextextended((${stream}) collate "C", 0)`;
+export function startHash(entityId: string): string {
+  return `hashtextextended((${entityId}) collate "C", 0)`;
 }
 
 /** The id under which `cinema.answered` keeps the idempotency key of a row. */

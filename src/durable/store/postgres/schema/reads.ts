@@ -68,7 +68,7 @@ export type ItemFields = [key: string, version: number];
 
 /** The columns of a workflow's `run` row, without its error text. */
 type RunFields = [
-  stream: string,
+  entityId: string,
   status: string,
   version: string,
   startedAt: number,
@@ -77,7 +77,7 @@ type RunFields = [
 ];
 
 /** A count of workflows, and the sort key of the oldest one counted. */
-type TallyFields = [count: number, startedAt: number, stream: string];
+type TallyFields = [count: number, startedAt: number, entityId: string];
 
 /** The result columns of each type of read, except the potentially large text, which is returned separately. */
 export interface ReadFields {
@@ -93,11 +93,11 @@ export interface ReadFields {
     | ["timer", ...TimerFields]
     | ["event", ...EventFields];
   events: EventFields;
-  dueTimers: [stream: string, ...TimerFields];
+  dueTimers: [entityId: string, ...TimerFields];
   tells: [position: number, n: number, target: string, at: number, version: number, tries: number];
-  runs: [stream: string, startedAt: number];
-  streams: [stream: string, isEndedWorkflow: boolean | null];
-  history: [stream: string, ...EventFields];
+  runs: [entityId: string, startedAt: number];
+  streams: [entityId: string, isEndedWorkflow: boolean | null];
+  history: [entityId: string, ...EventFields];
   collections: [name: string, size: number];
   itemsAt: ItemFields;
   itemsUp: ItemFields;

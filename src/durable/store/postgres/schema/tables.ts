@@ -47,6 +47,6 @@ export const OBJECTS: Readonly<Record<"table" | "function" | "index" | "trigger"
 export const EARLIER_FUNCTIONS: readonly string[] = ["commit", "commit_2", "read_2"];
 
 /** Returns the id of an actor's shard, `kind/index`. */
-export function shardIdOf(stream: string, shards: number): string {
-  return `${kindOf(stream)}/${shardOf(keyOf(stream), shards)}`;
+export function shardIdOf(entityId: string, shards: number): string {
+  return `${kindOf(entityId)}/${shardOf(keyOf(entityId), shards)}`;
 }

@@ -133,8 +133,8 @@ Deno.test("any number of timers that fail or whose kind is not hosted keep their
   const text = JSON.stringify(note("x".repeat(RETRIES_LENGTH_MAX / 128)));
   const timer = (dueAt: number, text = "{}") => ({ name: "note", dueAt, text });
   const writer = await Writer.of(store);
-  const streams = ["gone", "bad"].flatMap((kind) => Array.from({ length: 140 }, (_, n) => `${kind}/${n}`));
-  await writer.write(...streams.map((stream) => turn(stream, { timers: new Map([["note", timer(1, text)]]) })));
+  const entityIds = ["gone", "bad"].flatMap((kind) => Array.from({ length: 140 }, (_, n) => `${kind}/${n}`));
+  await writer.write(...entityIds.map((entityId) => turn(entityId, { timers: new Map([["note", timer(1, text)]]) })));
   const clock = new ManualClock(1_000);
   const tries = new Map<string, number>();
   let rowsRead = 0;
@@ -144,19 +144,19 @@ Deno.test("any number of timers that fail or whose kind is not hosted keep their
       nextTimerAt: (now) => store.nextTimerAt(now),
       dueTimers: (now, after) => store.dueTimers(now, after).then((rows) => (rowsRead += rows.length, rows)),
     },
-    isHosted: ({ stream }) => !stream.startsWith("gone"),
-    deliver: async ({ stream }) => {
-      tries.set(stream, (tries.get(stream) ?? 0) + 1);
-      if (stream !== "good/a") throw new Error("A bug");
+    isHosted: ({ stream: entityId }) => !entityId.startsWith("gone"),
+    deliver: async ({ stream: entityId }) => {
+      tries.set(entityId, (tries.get(entityId) ?? 0) + 1);
+      if (entityId !== "good/a") throw new Error("A bug");
       const next = timer(clock.now() + 100);
-      await writer.write(turn(stream, { timers: new Map([["note", next]]) }));
-      timers.add(stream, next);
+      await writer.write(turn(entityId, { timers: new Map([["note", next]]) }));
+      timers.add(entityId, next);
     },
   });
   await writer.write(turn("good/a", { timers: new Map([["note", timer(1_100)]]) }));
   timers.restart();
   await clock.advance(10_000);
-  assertEquals([tries.get("good/a"), rowsRead], [100, streams.length + 100]);
+  assertEquals([tries.get("good/a"), rowsRead], [100, entityIds.length + 100]);
   tries.delete("good/a");
   assertEquals([tries.size, new Set(tries.values())], [140, new Set([1, 4])]);
   await clock.advance(51_000);

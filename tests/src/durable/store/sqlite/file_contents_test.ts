@@ -79,26 +79,26 @@ Deno.test("compact() erases every trace of deleted actors while others are writt
     const writer = await Writer.of(engineOf(store));
     const random = new SeededRandom(1);
     const below = (n: number) => Math.floor(random.next() * n);
-    const streamOf = (n: number) => `k/${n % 2 === 0 ? "public" : "SECRET"}${n}`;
+    const entityIdOf = (n: number) => `k/${n % 2 === 0 ? "public" : "SECRET"}${n}`;
     const seqs = new Map<string, number>();
     const expected = new Map<string, string>();
     /** Rows of all sizes, so that they move between pages and spill into overflow pages. */
     function change(n: number) {
-      const stream = streamOf(n);
-      const text = JSON.stringify({ type: stream.repeat(below([10, 40, 1_000][below(3)]!)) });
-      const seq = (seqs.get(stream) ?? 0) + 1;
-      seqs.set(stream, seq);
-      expected.set(stream, text);
+      const entityId = entityIdOf(n);
+      const text = JSON.stringify({ type: entityId.repeat(below([10, 40, 1_000][below(3)]!)) });
+      const seq = (seqs.get(entityId) ?? 0) + 1;
+      seqs.set(entityId, seq);
+      expected.set(entityId, text);
       const timers = new Map([["t", { name: "t", dueAt: seq, text }]]);
-      return turn(stream, { state: state(text), events: [event(seq, text)], timers });
+      return turn(entityId, { state: state(text), events: [event(seq, text)], timers });
     }
     for (let round = 0; round < 20; round++) {
       await writer.write(...Array.from({ length: 100 }, () => change(below(800))));
     }
-    const deleted = [...seqs].filter(([stream]) => stream.includes("SECRET"));
-    await writer.write(...deleted.map(([stream, seq]) => {
-      expected.delete(stream);
-      return turn(stream, { isDeleted: true, state: state("", seq + 1), events: [event(seq + 1, "{}", DELETED)] });
+    const deleted = [...seqs].filter(([entityId]) => entityId.includes("SECRET"));
+    await writer.write(...deleted.map(([entityId, seq]) => {
+      expected.delete(entityId);
+      return turn(entityId, { isDeleted: true, state: state("", seq + 1), events: [event(seq + 1, "{}", DELETED)] });
     }));
 
     let isOver = false;
@@ -116,7 +116,7 @@ Deno.test("compact() erases every trace of deleted actors while others are writt
     for (const table of ["state", "timer", latestEvents]) {
       const rows = copy.prepare(`select stream, text from ${table}`).all();
       assertEquals(rows.length, expected.size);
-      for (const { stream, text } of rows) assertEquals(text, expected.get(`${stream}`));
+      for (const { stream: entityId, text } of rows) assertEquals(text, expected.get(`${entityId}`));
     }
   }));
 

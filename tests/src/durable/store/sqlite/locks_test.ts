@@ -234,9 +234,9 @@ class Scene {
     const random = this.#random;
     const text = () => JSON.stringify({ n: this.#serial++, text: "x".repeat(random.below(6_000)) });
     const changes = new Map(Array.from({ length: 1 + random.below(20) }, () => [`k/${random.below(60)}`, text()]));
-    const turns = Array.from(changes, ([stream, text]) => turn(stream, { state: state(text) }));
+    const turns = Array.from(changes, ([entityId, text]) => turn(entityId, { state: state(text) }));
     assertEquals(await this.#writer!.write(...turns), "stored");
-    for (const [stream, text] of changes) this.answered.set(stream, text);
+    for (const [entityId, text] of changes) this.answered.set(entityId, text);
   }
 
   async useStore(): Promise<void> {

@@ -69,8 +69,8 @@ Deno.test("SqliteStore.export() followed by import() reproduces the store", () =
     assertEquals(progress.at(-1), lines.length - 1);
     assertEquals(await linesOf(two), lines);
     const [from, to] = [engineOf(one), engineOf(two)];
-    for (const stream of ["plain/a/b", "kept/ada", "kept/bob"]) {
-      const [expected, found] = await Promise.all([from, to].map((engine) => engine.load(stream)));
+    for (const entityId of ["plain/a/b", "kept/ada", "kept/bob"]) {
+      const [expected, found] = await Promise.all([from, to].map((engine) => engine.load(entityId)));
       assertEquals({ ...found!, events: found!.events.map(({ seq }) => seq) }, {
         ...expected!,
         events: expected!.events.map(({ seq }) => seq),
@@ -78,7 +78,7 @@ Deno.test("SqliteStore.export() followed by import() reproduces the store", () =
     }
     // A projection goes on behind the same event.
     const told = await to.history("kept", await to.cursor("sums"));
-    assertEquals(told.events.map(({ stream, seq }) => `${stream} ${seq}`), ["kept/ada 3", "kept/bob 2"]);
+    assertEquals(told.events.map(({ stream: entityId, seq }) => `${entityId} ${seq}`), ["kept/ada 3", "kept/bob 2"]);
     assertEquals((await to.tells(undefined)).map(({ target }) => target), ["kept/bob", "plain/x"]);
     // And what is written next comes after all of it.
     const writer = await Writer.of(to);

@@ -56,12 +56,12 @@ function queuesWith(ms: Record<string, number>) {
     new Map<string, string>(),
     [] as string[],
   ];
-  const ownerOf = (stream: string) => moved.get(stream) ?? stream[0]!;
+  const ownerOf = (entityId: string) => moved.get(entityId) ?? entityId[0]!;
   const queues = new CallQueues(clock, { workload: () => workload, pacing: () => new Set(), ownerOf });
-  const call = (stream: string, type: string, length: number) =>
-    queues.run({ stream, type, length }, () => {
-      sent.push(`${type} ${stream}`);
-      return new Promise<void>((resolve) => clock.schedule(ms[ownerOf(stream)]!, resolve));
+  const call = (entityId: string, type: string, length: number) =>
+    queues.run({ entityId, type, length }, () => {
+      sent.push(`${type} ${entityId}`);
+      return new Promise<void>((resolve) => clock.schedule(ms[ownerOf(entityId)]!, resolve));
     });
   return { clock, moved, sent, call };
 }
@@ -120,11 +120,11 @@ Deno.test("small starts do not overtake large ones that wait, but other calls do
   const host = { workload: () => new LoadShedder(), pacing: () => new Set<CallQueues>(), ownerOf: () => undefined };
   const queues = new CallQueues(new ManualClock(), host);
   const sent: string[] = [];
-  const call = (stream: string, type: string, length: number) =>
-    queues.run({ stream, type, length }, () => Promise.resolve(sent.push(stream)));
+  const call = (entityId: string, type: string, length: number) =>
+    queues.run({ entityId, type, length }, () => Promise.resolve(sent.push(entityId)));
   const keys = Array.from({ length: 100 }, (_, n) => `${n}`);
   const starts = keys.map((key, n) => call(key, "start", n % 2 === 0 ? 100_000 : 100));
   await Promise.all([...starts, call("status", "status", 0)]);
-  assertEquals(sent.filter((stream) => stream !== "status"), keys);
+  assertEquals(sent.filter((entityId) => entityId !== "status"), keys);
   assertEquals(sent.indexOf("status") < 50, true);
 });
