@@ -30,7 +30,7 @@ const PERIOD = { minMs: 4_000, factor: 4, maxMs: 1_024_000 } as const;
 /** The most actors of a shard with a wait of their own. Further ones share a wait, or a backlog would fill the heap. */
 const WAITS_MAX = 1_000;
 
-/** The name of the shared wait. No stream has this name. */
+/** The name of the shared wait. It differs from every entity id. */
 const FURTHER_ACTORS = "";
 
 type MessageRow = TimerRow | TellRow;
@@ -55,7 +55,7 @@ type Deliver = (write?: AwaitedWrite) => Promise<unknown>;
 /** Counts the crashes that a shard's leftovers have outlasted, and postpones those that have outlasted several. */
 export class CrashBackoff {
   readonly #options: CrashBackoffOptions;
-  /** The actors with suspects, by stream. Each actor is postponed once at most. */
+  /** The actors with suspects, by entity id. Each actor is postponed once at most. */
   readonly #waits: Map<string, ActorWait | "admitted"> = new Map();
   /** The actors with messages that have outlasted a crash, by whether they have finished one in this process. */
   readonly #unfinished: Set<string> = new Set();

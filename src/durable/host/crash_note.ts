@@ -1,7 +1,7 @@
 /**
  * The stored record of the crashes that a shard's overdue messages have outlasted; see `crash_backoff.ts`.
  *
- * It is one row of the answers table, with the stream `cinema.shard/<shard id>` and the id `crashes`, so earlier
+ * It is one row of the answers table, with the entity id `cinema.shard/<shard id>` and the id `crashes`, so earlier
  * releases ignore it. It has no key or data of the program, and expires a day after the last crash. It is valid only in
  * its own store, so exports and imports leave it out.
  *
@@ -33,7 +33,7 @@ type NoteHost = Pick<EntityHost, "store" | "gate" | "now">;
 
 /** A shard's record of crashes. A process cannot record its death, so it records a crash ahead, and retracts it. */
 export class CrashNote implements AwaitedWrite {
-  /** The stream of the note. No actor has this name. */
+  /** The entity id of the note. No actor has this name. */
   readonly entityId: string;
   /** When this process opened the shard. */
   readonly openedAt: number;

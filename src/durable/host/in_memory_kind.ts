@@ -76,7 +76,7 @@ export class InMemoryKind {
     return this.#className;
   }
 
-  /** Starts the actor of a stream. `previous` is the stream's last actor, if that is still stopping. */
+  /** Starts the actor of an entity id. `previous` is the last actor with that id, if that is still stopping. */
   start(context: HomeContext, entityId: string, previous?: Addr<AnyMessage>): Addr<AnyMessage> {
     const { system, clock, features: { changes } } = context;
     const key = keyOf(entityId);

@@ -1,5 +1,5 @@
 /**
- * How indexes are stored. Each shard has a stream that belongs to no actor, with these collections:
+ * How indexes are stored. Each shard has an entity id that belongs to no actor, with these collections:
  *
  * - `~` has a stamp for each kind with indexes;
  * - `~kind/index` has the entries, as keys;

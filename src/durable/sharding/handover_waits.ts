@@ -42,12 +42,12 @@ export class HandoverWaits {
   /** For each shard that is being handed over, the senders of its tells, by their own shard. */
   readonly #senders: WeakMap<LocalShard, Map<LocalShard, Senders>> = new WeakMap();
 
-  /** `heldShard` returns the shard of a stream, if it is open on this node or is being handed over. */
+  /** `heldShard` returns the shard of an entity id, if it is open on this node or is being handed over. */
   constructor(heldShard: (entityId: string) => LocalShard | undefined) {
     this.#heldShard = heldShard;
   }
 
-  /** Records that `sender` waits for the shard of `stream`, unless that shard cannot move before `sender` goes on. */
+  /** Records that `sender` waits for the shard of `entityId`, unless that shard cannot move before `sender` goes on. */
   addWait(sender: Cell, entityId: string): "waits" | "deadlock" {
     const target = this.#heldShard(entityId);
     if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";

@@ -16,7 +16,7 @@ export interface CommitRecordRows {
   readonly outcome: AnsweredId;
 }
 
-/** Returns the row ids for the step with idempotency key `id` in the workflow `stream`. */
+/** Returns the row ids for the step with idempotency key `id` in the workflow `entityId`. */
 export function commitRecordRowsOf(entityId: string, id: string): CommitRecordRows {
   return {
     mark: { stream: entityId, id: `transaction ${id}` },

@@ -35,6 +35,7 @@ export type IncomingRow = readonly [
 /** The columns of an {@linkcode IncomingRow} by their names. Each part sets only those that it uses. */
 interface RowColumns {
   readonly part: string;
+  /** The entity id, under the name of its SQL column. */
   readonly stream?: string;
   readonly name?: string;
   readonly seq?: number;

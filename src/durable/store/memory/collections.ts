@@ -13,7 +13,7 @@ interface Rows {
   readonly keys: SortedSet;
 }
 
-/** The rows of collections in a `MemoryStore`, by stream, collection and key. Its reads are those of `RowStore`. */
+/** The rows of collections in a `MemoryStore`, by entity id, collection and key. Its reads are those of `RowStore`. */
 export class MemoryCollections {
   readonly #actors: Map<string, Map<string, Rows>> = new Map();
 

@@ -16,7 +16,7 @@ import {
 } from "../runs.ts";
 import { type EventRow, kindOf } from "../turn.ts";
 
-/** Keeps the rows of workflows by stream. It has no index, so every read visits all of them. */
+/** Keeps the rows of workflows by entity id. It has no index, so every read visits all of them. */
 export class MemoryRuns {
   readonly #rows: Map<string, FoundRun> = new Map();
 

@@ -67,7 +67,7 @@ const DELETE_TAGS = `delete from tag where kind = old.kind and tag in (select va
     and status = old.status and started_at = old.started_at and stream = old.stream;`;
 
 const FORMAT_3: readonly string[] = [
-  // The collections of actors. One without a stream was cleared or deleted, and waits for its items to be removed.
+  // The collections of actors. One without an entity id was cleared or deleted, and waits for its items to be removed.
   "create table collection(id integer primary key, stream text, name text not null, size integer not null default 0)",
   "create unique index collection_of on collection(stream, name)",
   "create table item(collection integer not null, key text not null, version integer not null, text text not null)",

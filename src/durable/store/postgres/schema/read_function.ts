@@ -114,7 +114,7 @@ const READS_2 = {
     ),
     paged: "true",
   },
-  // Filter by stream prefix, because a condition on `kind` would let the planner pick the index over all shards.
+  // Filter by entity id prefix, because a condition on `kind` would let the planner pick the index over all shards.
   runs: {
     request: "shard text, kind text, status text, started_at bigint, stream text",
     query: page(

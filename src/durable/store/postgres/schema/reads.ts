@@ -39,7 +39,7 @@ export interface ReadRequests {
   dueTimers: { shard: string; now: number; "due_at": number; stream: string; name: string };
   tells: { shard: string; position: number; n: number };
   runs: { shard: string; kind: string; status: string; "started_at": number; stream: string };
-  /** Lists the actors whose stream name is at least `first` and `next`, and less than `beyond`. */
+  /** Lists the actors whose entity id is at least `first` and `next`, and less than `beyond`. */
   streams: { first: string; next: string; beyond: string; count: number };
   history: { shard: string; id: number };
   collections: { stream: string };

@@ -48,7 +48,7 @@ for (const options of [{}, { timeout: 60_000 }]) {
   });
 }
 
-/** Calls that take `ms[owner]`. The owner of a stream is its first letter, until `moved` names another. */
+/** Calls that take `ms[owner]`. The owner of an entity id is its first letter, until `moved` names another. */
 function queuesWith(ms: Record<string, number>) {
   const [clock, workload, moved, sent] = [
     new ManualClock(),
