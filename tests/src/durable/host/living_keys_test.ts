@@ -50,7 +50,7 @@ test("keys() lists each range of in-memory actors in code point order, across sh
   await sim.run(openRooms(entities, MIXED));
   for (const prefix of ["", "b/", "a1", "z", "😀", "😀"[0]!, 7 as never]) {
     for (const from of [0, 700, 2_499]) {
-      for (const limit of [2, 1_001, Infinity]) {
+      for (const limit of [2.5, 1_001, Infinity]) {
         const listed = await Array.fromAsync(entities.keys(Rooms, { prefix, after: SORTED[from - 1], limit }));
         assertEquals(listed, SORTED.slice(from).filter((key) => key.startsWith(prefix)).slice(0, limit));
       }
@@ -105,4 +105,20 @@ test("a listing of one page is complete although the entities close meanwhile", 
   await listing.next();
   await entities.close();
   assertEquals(await Array.fromAsync(listing), ["b", "c"]);
+});
+
+test("keys() repeats no key after a page whose actors have all ended, and finds an actor that started last", async () => {
+  const clock = new ManualClock();
+  const keys = Array.from({ length: 5_500 }, (_, n) => `${1_000 + n}`);
+  await using entities = await startRooms(clock, keys);
+  const ended = keys.splice(1_000, 1_000);
+  const listed: string[] = [];
+  for await (const key of entities.keys(Rooms)) {
+    if (listed.push(key) === 1) {
+      for (const each of ended) await ask(entities.at(Rooms, each)).end();
+      await clock.settle();
+    }
+    if (key === "5500") await openRooms(entities, ["9999"]);
+  }
+  assertEquals(listed, [...keys, "9999"]);
 });
