@@ -1,14 +1,16 @@
 // Ordinary actors by key, in one process.
 
-import { assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertInstanceOf, assertLess, assertRejects, assertThrows } from "@std/assert";
 import {
   Actor,
+  ActorFailedError,
   type Context,
   MailboxClosedError,
   type Message,
   Rejection,
   SupervisorStrategy,
 } from "../../../../mod.ts";
+import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
@@ -157,6 +159,52 @@ Deno.test("a stored tell that an in-memory actor of another node has handled doe
     await nodes.run(sender.close());
   }
   assertEquals(heard, [1, 2, 3, 3]);
+});
+
+/** Passes its messages on to a kind that may not be hosted yet. */
+class Forwarder extends Actor<Add> {
+  readonly #entities: Entities;
+  constructor(entities: Entities) {
+    super();
+    this.#entities = entities;
+  }
+  add(message: Add): Promise<string> {
+    return this.#entities.at(Totals, "a").send(message);
+  }
+}
+const Totals = entity<Add>("total");
+
+Deno.test('the "not-delivered" of a handler\'s own ask is passed on to a query, but not to an ask', async () => {
+  await using system = new VirtualSystem();
+  await using entities = await Entities.open(system);
+  entities.hostInMemory(Sums, () => new Forwarder(entities), RESUMES);
+  const { cause } = await assertRejects(() => entities.at(Sums, "a").send(add(1)), ActorFailedError);
+  assertInstanceOf(cause, MailboxClosedError);
+  await assertRejects(() => feedsOf(entities).query(Sums, "a", add(1)), MailboxClosedError);
+});
+
+Deno.test("a stored tell keeps its tries while the ask of its in-memory handler is not delivered", async () => {
+  using _ = recordLog();
+  await using system = new VirtualSystem();
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
+  entities.hostInMemory(Sums, () => new Forwarder(entities), RESUMES);
+  entities.host(Senders, () => new Sender({}));
+  await entities.at(Senders, "a").send(add(2));
+  await system.clock.advance(30_000);
+  entities.hostInMemory(Totals, (key) => new Sum(key));
+  await system.clock.advance(60_000);
+  assertEquals(await entities.at(Totals, "a").send(add(0)), "a: 3");
+});
+
+Deno.test("a message to a node whose system has shut down is not delivered", async () => {
+  using _ = recordLog();
+  await using nodes = new Nodes(null);
+  const host = await nodes.start("host", (entities) => entities.hostInMemory(Sums, (key) => new Sum(key)));
+  const sum = (await nodes.start("caller", () => {})).at(Sums, "a");
+  await nodes.run(sum.send(add(1)));
+  await nodes.run(host.system.shutdown());
+  await assertRejects(() => nodes.run(sum.send(add(1))), MailboxClosedError, "the system is shut down");
+  assertEquals(await nodes.run(sum.doSend(add(1))), "closed");
 });
 
 Deno.test("close() leaves the stored tells in the store that wait in the mailbox of an in-memory actor", async () => {
