@@ -13,9 +13,9 @@ import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import { backoffMs } from "../../internal/waiting/backoff.ts";
 import { Delay } from "../../internal/waiting/delay.ts";
 import type { Gate, TurnOutcome } from "../actor/gate.ts";
-import type { TellOrigin } from "../actor/messages/delivery.ts";
+import { nameOfTell, type TellOrigin } from "../actor/messages/delivery.ts";
 import { RETRY } from "../common/limits.ts";
-import { idOf, Turn } from "../store/turn.ts";
+import { Turn } from "../store/turn.ts";
 import type { AfterOutage } from "./delivery_retries.ts";
 
 /** A placeholder actor name for the commits that delete a tell. No real kind can have this name. */
@@ -29,19 +29,14 @@ export class UndeletedTells {
   readonly #names: Set<string> = new Set();
 
   add(origin: TellOrigin): void {
-    this.#names.add(nameOf(origin));
+    this.#names.add(nameOfTell(origin));
     if (this.#names.size > UNDELETED_TELLS_MAX) this.#names.delete(this.#names.keys().next().value!);
   }
 
   /** Forgets a tell, and returns whether it was remembered. */
   take(origin: TellOrigin): boolean {
-    return this.#names.size > 0 && this.#names.delete(nameOf(origin));
+    return this.#names.size > 0 && this.#names.delete(nameOfTell(origin));
   }
-}
-
-/** The name includes the send time, because a store that has lost commits gives their ids to new tells. */
-function nameOf({ id, at }: TellOrigin): string {
-  return `${idOf(id)} ${at}`;
 }
 
 export interface TellDeleterOptions {
