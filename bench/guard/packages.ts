@@ -13,8 +13,7 @@ import { SideProcess } from "./side_process.ts";
 
 const RUNTIMES: Readonly<Record<string, Runtime>> = {
   deno: { ...DENO, run: "deno run --quiet --allow-all" },
-  // A recent release, because each one brings a newer SQLite.
-  node: { ...NODE, package: "node@24.24.0" },
+  node: NODE,
   bun: BUN,
 };
 
