@@ -18,7 +18,7 @@ jobs:
           - test:slow large-rows
           - test:slow large-values
           - test:slow small-heap
-          - test:slow stores 6085af3a # The latest release.
+          - test:slow stores 5c479e3a # The latest release.
           - test:slow upgrade
     runs-on: ubuntu-latest
     timeout-minutes: 90

@@ -5,7 +5,7 @@
  * ```sh
  * deno task test:slow releases                       # all scenarios
  * deno task test:slow releases failing/ /kill        # those whose names match one of these regular expressions
- * deno task test:slow releases --against=6085af3a    # only one of the releases
+ * deno task test:slow releases --against=5c479e3a    # only one of the releases
  * deno task test:slow releases --seed=2 --cache=DIR  # DIR keeps the outcomes of the earlier releases for the next run
  * ```
  *

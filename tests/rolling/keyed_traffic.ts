@@ -18,7 +18,7 @@ import { until } from "../support/patience.ts";
 import { toLines } from "../support/to_lines.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
-const COMMIT = "6085af3a";
+const COMMIT = "5c479e3a";
 const PROGRAM = "tests/rolling/keyed_traffic.ts";
 const ROOMS = 40;
 const CALL_EVERY_MS = 20;

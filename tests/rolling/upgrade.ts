@@ -16,6 +16,7 @@ import { Trial, verdict } from "../postgres/chaos/trial.ts";
 
 /** The released commits, and whether their tables need the script. */
 const RELEASED: Readonly<Record<string, boolean>> = {
+  "5c479e3a": false,
   "6085af3a": false,
   "5c11644e": false,
   "37166f08": false,
