@@ -43,6 +43,8 @@ async function perform(step: Step): Promise<Tally> {
   progress.steps.delete(step.name);
   const skipped = result.success ? /^skipped: (.*)/m.exec(result.output)?.[1] : undefined;
   if (skipped !== undefined) return skip(step, skipped);
+  const skippedPart = /^skipped in part: .*/m.exec(result.output)?.[0];
+  if (skippedPart !== undefined) progress.print(`${step.name}: ${skippedPart}`);
   const problems = judge(step, result);
   const seconds = ((performance.now() - start) / 1000).toFixed(1);
   const tests = step.countsTests ? countTests(result.output) : undefined;
