@@ -17,9 +17,9 @@ needs("read");
 
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
-/** Spawns the service of "Children", whose parts connect with the statement `connect`. Each poll of a part fails. */
+/** Spawns the service of "Start children in order". Its parts connect with the statement `connect`, and polls fail. */
 async function startService({ run }: RecipeContext, connect: string): Promise<{ service: Untyped; lines: string[] }> {
-  const block = await blockOf("actors/actors", "class Service", "await using");
+  const block = await blockOf("recipes/actors", "class Service", "await using");
   const code = edited(block.slice(block.indexOf("class Part")), {
     "await ctx.sleep(10);": connect,
     "ping()": "async poll() { await new Promise((resolve) => clock.schedule(100, resolve)); boom(); } $&",
@@ -83,7 +83,7 @@ recipeTest("the pool of loaders recovers from a hung request on each worker", as
 
 recipeTest("the downloader aborts a fetch at its ask's timeout or abort, and survives errors", async (test) => {
   const aborted: string[] = [];
-  const code = await blockOf("actors/actors", "class Downloader", "console.log");
+  const code = await blockOf("recipes/actors", "class Downloader", "console.log");
   const [downloader, controller] = await test.run(code, "[downloader, controller]", { fetch: fakeFetch(aborted) });
   const timedOut = assertRejects(() => downloader.download({ url: "hang" }), AskTimeoutError);
   const cancelled = assertRejects(() => downloader.download({ url: "hang" }, { signal: controller.signal }));
@@ -118,7 +118,7 @@ recipeTest("the stops of a slow pipeline lose no row, even if the writer's mailb
   const writer = test.system.spawn(() => new Scripted(), { capacity: 4 });
   const parser = test.system.spawn(() => new Scripted());
   for (const _ of range(20)) parser.trySend(act(() => writer.doSend(write)));
-  const code = await blockOf("actors/actors", "system.stop(parser");
+  const code = await blockOf("recipes/actors", "system.stop(parser");
   const drain = await test.run(code, "drain", { parser, writer });
   // The listener of SIGTERM calls it twice, during the first call or after it.
   await Promise.all([
@@ -159,7 +159,7 @@ recipeTest("an upload whose write fails is not confirmed", async ({ run }) => {
 });
 
 recipeTest("a fast reader of the news gets a whole burst", async ({ run, system }) => {
-  const news = await run(await blockOf("actors/streams", "class News", "const slow"), "news");
+  const news = await run(await blockOf("recipes/streams", "class News", "const slow"), "news");
   const read = Array.fromAsync(await news.subscribe()).catch(String);
   await Promise.all(range(1_000).map((headline) => news.publish({ headline })));
   await system.shutdown();

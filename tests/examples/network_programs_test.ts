@@ -7,6 +7,7 @@ import { MemoryNetwork, type Protocol, protocol, RemoteClient, RemoteServer } fr
 import { readText } from "../../.tools/lint/source_tree.ts";
 import { until } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
+import { edited } from "./edited.ts";
 import { blockOf, recipeTest, type Untyped } from "./recipes.ts";
 
 needs("net", "read", "write");
@@ -39,12 +40,14 @@ recipeTest("the protocol from the manual's .proto file carries asks and replies"
 });
 
 recipeTest("the manual's echo server ends the actor of each socket, and closes the rest at its stop", async (test) => {
-  const code = await blockOf("actors/streams", "class Connection", "const server");
-  const counting = code.replace(
-    "class Server extends MethodActor {",
-    "$& count(_, ctx) { return ctx.children.length; }",
-  );
-  const [server, port] = await test.run(counting, "[system.spawn(() => new Server()), await port.promise]");
+  const code = edited(await blockOf("actors/streams", "class Connection"), {
+    "class Server extends MethodActor {": "$& count(_, ctx) { return ctx.children.length; }",
+    "port: 7000": "port: 0",
+    "ctx.addStream(listener": "listening.resolve(listener.addr.port); $&",
+  });
+  const listening = Promise.withResolvers<number>();
+  const server = await test.run(code, "system.spawn(() => new Server())", { listening });
+  const port = await listening.promise;
   const idle = await Deno.connect({ port });
   const talker = await Deno.connect({ port });
   const text = "Hello".repeat(100_000);

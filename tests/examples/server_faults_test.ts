@@ -16,7 +16,7 @@ needs("net", "read", "run");
 
 const LOOPBACK = { hostname: "127.0.0.1", port: 0 };
 
-/** Serves HTTP with the listener of "Stop", whose timer follows the test's clock. `terminate` calls that listener. */
+/** Serves HTTP with the manual's listener of SIGTERM, whose timer follows the test's clock. `terminate` calls it. */
 async function serve({ run, clock }: RecipeContext, handler: Deno.ServeHandler) {
   const server = Deno.serve({ ...LOOPBACK, onListen() {} }, handler);
   let terminate!: () => void;
@@ -60,11 +60,15 @@ type LoadServer = (test: RecipeContext, ports: number[], edits: Record<string, s
 
 const ECHO_SERVERS: Record<string, LoadServer> = {
   async Deno({ run }, ports, edits) {
-    const code = edited(await blockOf("actors/streams", "class Connection", "const port"), edits);
-    return await run(code, "Server", { boom, port: { resolve: (port: number) => ports.push(port) } });
+    const code = edited(await blockOf("actors/streams", "class Connection"), {
+      "port: 7000": "port: 0",
+      "ctx.addStream(listener": "ports.push(listener.addr.port); $&",
+      ...edits,
+    });
+    return await run(code, "Server", { boom, ports });
   },
   async "node:net"({ run }, ports, edits) {
-    const code = edited(await blockOf("reference/actors", "createServer"), {
+    const code = edited(await blockOf("recipes/streams", "createServer"), {
       "port: 7000": "port: 0",
       "server.listen(": 'server.on("listening", () => ports.push(server.address().port)); $&',
       ...edits,
@@ -112,16 +116,17 @@ for (const [api, load] of Object.entries(ECHO_SERVERS)) {
   });
 }
 
-recipeTest("the echo server's program exits with 1 if it cannot listen", async ({ run, clock }) => {
+recipeTest("the echo server's program exits with 1 if it cannot listen", async ({ run, clock, system }) => {
   const codes: number[] = [];
   const Deno = { listen: boom, exit: (code: number) => codes.push(code) };
-  await run(await blockOf("actors/streams", "class Connection", "const client"), "undefined", { Deno });
+  const main = edited(await blockOf("actors/streams", "new Server()"), { "new ActorSystem()": "testSystem" });
+  await run(await blockOf("actors/streams", "class Connection") + main, "undefined", { Deno, testSystem: system });
   await clock.settle();
   assertEquals(codes, [1]);
 });
 
 posixTest("the manual's shell command throws if it fails, and ends at an abort", "process groups", async () => {
-  const program = `${await blockOf("reference/actors", "outputOf")}
+  const program = `${await blockOf("recipes/streams", "outputOf")}
     for (const command of ["exit 3", "sleep 600 & echo started; wait"]) {
       const controller = new AbortController();
       try {

@@ -70,9 +70,9 @@ test("a group waits for each started() in a restart, but not at its first start"
   assertEquals(startsAt, [0, 0, 100, 110]);
 });
 
-/** The classes of the section "Children", with a method by which a test makes a part fail. */
+/** The classes of the recipe "Start children in order", with a method by which a test makes a part fail. */
 async function serviceCode(): Promise<string> {
-  const code = await blockOf("actors/actors", "class Service", "await using");
+  const code = await blockOf("recipes/actors", "class Service", "await using");
   return code.slice(code.indexOf("class Part")).replace("ping()", "fail() { throw new Error('boom'); } ping()")
     .replace("pause(", "poller() { return this.#poller; } pause(");
 }
