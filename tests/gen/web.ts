@@ -3,6 +3,7 @@
 await import("../support/quiet.ts");
 await import("../src/web/browser/short_polls_test.ts");
 await import("../src/web/browser/store_test.ts");
+await import("../src/web/browser/streams_test.ts");
 await import("../src/web/check_latency_test.ts");
 await import("../src/web/client_test.ts");
 await import("../src/web/disconnects_test.ts");

@@ -1,0 +1,87 @@
+// Each loop runs with the iterator of the runtime, and with the one that the client supplies in Safari.
+
+import { assertEquals, assertFalse, assertRejects, assertStrictEquals } from "@std/assert";
+import { CallError } from "../../../../src/web/browser/mod.ts";
+import { collect, Site, textsOf } from "../site.ts";
+
+/** Opens a stream while streams have no iterator, as before Safari 27. The stream never gets the runtime's. */
+function openInSafari<S extends ReadableStream>(open: () => S): S {
+  const { prototype } = ReadableStream;
+  const native = Object.getOwnPropertyDescriptor(prototype, Symbol.asyncIterator)!;
+  Reflect.deleteProperty(prototype, Symbol.asyncIterator);
+  try {
+    const stream = open();
+    const own = stream[Symbol.asyncIterator];
+    return Object.defineProperty(stream, Symbol.asyncIterator, { value: own });
+  } finally {
+    Object.defineProperty(prototype, Symbol.asyncIterator, native);
+  }
+}
+
+async function firstOf<T>(stream: ReadableStream<T>): Promise<T | undefined> {
+  for await (const item of stream) return item;
+  return undefined;
+}
+
+const RUNTIMES: Record<string, typeof openInSafari> = { "Deno": (open) => open(), "Safari": openInSafari };
+
+for (const [runtime, opened] of Object.entries(RUNTIMES)) {
+  Deno.test(`for await reads each kind of stream of the client in ${runtime}`, async () => {
+    await using site = await Site.open();
+    const page = site.page("ada");
+    const room = page.at("room", "r");
+    const answer = page.at("answer", "a");
+    await site.run(Promise.all([room.send({ type: "say", text: "Hello" }), answer.start("Why?")]));
+    const first = (open: () => ReadableStream) => site.run(firstOf(opened(open)));
+    assertEquals({
+      follow: textsOf([await first(() => room.follow({ last: 1 }))]),
+      live: await first(() => room.live({ type: "count" })),
+      presence: await first(() => room.presence()),
+      output: (await first(() => answer.output())).type,
+    }, { follow: ["Hello"], live: 1, presence: { values: ["ada"], total: 1 }, output: "begun" });
+  });
+
+  Deno.test(`leaving a loop ends the subscription, and a second loop is empty, in ${runtime}`, async () => {
+    await using site = await Site.open();
+    const lists = collect(site.page("bob").at("room", "r").presence());
+    const stream = opened(() => site.page("ada").at("room", "r").presence());
+    await site.run(firstOf(stream));
+    await site.clock.advance(1_000);
+    assertFalse(stream.locked);
+    assertEquals(lists.at(-1).values, ["bob"]);
+    assertEquals(await site.run(Array.fromAsync(stream)), []);
+  });
+
+  Deno.test(`a loop gets all items of a stream that ends, and unlocks it, in ${runtime}`, async () => {
+    await using site = await Site.open();
+    const answer = site.page("ada").at("answer", "a");
+    await site.run(answer.start("Why?"));
+    await site.run(answer.send({ type: "say", text: "Thanks" }));
+    const stream = opened(() => answer.output());
+    const items = await site.run(Array.fromAsync(stream)) as { type: string }[];
+    assertEquals(items.map(({ type }) => type), ["begun", "wrote", "ended"]);
+    assertFalse(stream.locked);
+  });
+
+  Deno.test(`each loop over a refused stream throws the stream's CallError in ${runtime}`, async () => {
+    await using site = await Site.open();
+    const stream = opened(() => site.page("ada").at("room", "@bob").subscribe());
+    const error = await assertRejects(() => site.run(firstOf(stream)), CallError);
+    assertFalse(stream.locked);
+    assertStrictEquals(await site.error(firstOf(stream)), error);
+  });
+
+  Deno.test(`a concurrent loop throws a TypeError, and the first loop continues, in ${runtime}`, async () => {
+    await using site = await Site.open();
+    const stream = opened(() => site.page("ada").at("room", "r").live({ type: "count" }));
+    const first = firstOf(stream);
+    await assertRejects(() => firstOf(stream), TypeError);
+    assertEquals(await site.run(first), 0);
+  });
+}
+
+Deno.test("the client's streams keep the iterator of a runtime that has one", async () => {
+  await using site = await Site.open();
+  const room = site.page("ada").at("room", "r");
+  for (const stream of [room.follow(), room.presence()]) assertFalse(Object.hasOwn(stream, Symbol.asyncIterator));
+});
