@@ -9,6 +9,10 @@
  * Each actor waits for a different share of a growing period. Innocent suspects therefore soon come before the culprit,
  * and fewer of them remain after each crash. Nothing is held, so a release with a fix needs no repair.
  *
+ * A crash does not count if the process had finished another leftover of an earlier crash in that shard, or if all
+ * suspects were still postponed. The count returns to zero once every affected actor has handled a leftover, unless
+ * the shard has more than `WAITS_MAX` such actors.
+ *
  * @module
  */
 
