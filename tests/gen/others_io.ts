@@ -23,6 +23,7 @@ await import("../examples/server_faults_test.ts");
 await import("../examples/service_template_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../examples/shop_test.ts");
+await import("../examples/singleton_test.ts");
 await import("../examples/tracing_test.ts");
 await import("../examples/undos_test.ts");
 await import("../examples/web_recipes_test.ts");

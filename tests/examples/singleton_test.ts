@@ -1,0 +1,278 @@
+// The recipe for a singleton without a database, in virtual time. `tests/runtimes/singleton.ts` runs it in real
+// processes and threads.
+
+import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
+import { ClusterNode } from "../../cluster/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
+import { ActorSystem, MethodActor, SupervisorStrategy } from "../../mod.ts";
+import { protocol } from "../../remote/mod.ts";
+import { Entities, entity } from "../../src/durable/mod.ts";
+import { sampleOf } from "../support/long.ts";
+import { needs } from "../support/permissions.ts";
+import { recordLog } from "../support/recorded_log.ts";
+import { blockOf } from "./recipes.ts";
+
+needs("read");
+
+const HOSTS: readonly string[] = ["one", "two", "three"];
+/** Longer than the pause before a new instance's first poll, which would otherwise hide an overlap. */
+const JOB_MS = 2_500;
+
+/** Replaces a text of the recipe. */
+type Edit = readonly [text: string, replacement: string];
+
+const WITHOUT_NAME: Edit = ["else if (owner === node.id) await", "await"];
+const WITHOUT_WAIT: Edit = ["else if (owner === node.id)", 'if (node.lookupActor("mailer")?.node === node.id)'];
+/** Gives each node a kind of its own, so that all have an instance, as they can during a move. */
+const ON_EACH_NODE: Edit = ['entity<Mailer>("mailer")', "entity<Mailer>(node.id)"];
+const WITH_RESTARTS: Edit = ["always:", "strategy: SupervisorStrategy.restart(10, 60_000), always:"];
+
+/** Compiles the part of the recipe that follows its setup. The function takes the names that this part uses. */
+async function compile(...edits: readonly Edit[]): Promise<(scope: object) => void> {
+  const block = await blockOf("recipes/actors", "sendNextMail");
+  let code = block.slice(block.indexOf("class Mailer"));
+  for (const [text, replacement] of edits) {
+    assertStringIncludes(code, text);
+    code = code.replace(text, replacement);
+  }
+  const names = "MethodActor, SupervisorStrategy, protocol, entity, node, entities, sendNextMail";
+  const module = `export default ({ ${names} }) => { ${code} }`;
+  return (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default;
+}
+
+/** Nodes that run the recipe, and the outbox that they share. */
+class Mailers implements Disposable {
+  readonly sim: Simulation;
+  readonly nodes: Map<string, ClusterNode> = new Map();
+  /** The number of each mail that was sent, with its node and time. */
+  readonly sent: { readonly mail: number; readonly host: string; readonly at: number }[] = [];
+  /** What the next job does instead of sending a mail. */
+  fault: (() => Promise<void>) | undefined;
+  readonly #recipe: (scope: object) => void;
+  readonly #stops: Map<string, () => Promise<void>> = new Map();
+  readonly #log = recordLog();
+  #oldestUnsent = 0;
+
+  constructor(recipe: (scope: object) => void, seed: number) {
+    this.#recipe = recipe;
+    this.sim = new Simulation({ seed });
+  }
+
+  /** How many mails were sent again. */
+  get doubled(): number {
+    return this.sent.length - new Set(this.sent.map(({ mail }) => mail)).size;
+  }
+
+  /** The node that has sent the latest mail. */
+  get worker(): string {
+    return this.sent.at(-1)!.host;
+  }
+
+  /** Starts nodes at the same moment. */
+  async start(...hosts: readonly string[]): Promise<void> {
+    const processes: SimulatedProcess[] = [];
+    for (const host of hosts) processes.push(await this.sim.start(host, (process) => process));
+    await this.sim.run(Promise.all(processes.map((process) => this.#serve(process))));
+  }
+
+  /** Shuts a node down, as the recipe says. */
+  async stop(host: string): Promise<void> {
+    await this.sim.run(this.#stops.get(host)!());
+    this.sim.crash(host);
+  }
+
+  /** Waits until another three mails have been sent. */
+  async assertWorks(withinMs = 20_000): Promise<void> {
+    const count = this.sent.length + 3;
+    await this.sim.until(() => this.sent.length >= count, withinMs);
+  }
+
+  async #serve(process: SimulatedProcess): Promise<void> {
+    const { host, clock } = process;
+    const system = new ActorSystem(process);
+    const node = new ClusterNode(host, process.addr, process);
+    await node.join(HOSTS.map((seed) => `${seed}:7000`), { firstAfter: 1_000 });
+    const entities = await Entities.open(system, { node });
+    const sendNextMail = async (): Promise<void> => {
+      const { fault } = this;
+      this.fault = undefined;
+      if (fault !== undefined) return await fault();
+      const mail = this.#oldestUnsent;
+      await new Promise<void>((resolve) => clock.schedule(JOB_MS, resolve));
+      this.sent.push({ mail, host, at: this.sim.now });
+      this.#oldestUnsent = mail + 1;
+    };
+    this.#recipe({ MethodActor, SupervisorStrategy, protocol, entity, node, entities, sendNextMail });
+    this.nodes.set(host, node);
+    this.#stops.set(host, () => entities.close().then(() => node.leave()).then(() => system.shutdown()));
+  }
+
+  [Symbol.dispose](): void {
+    for (const host of this.sim.running) this.sim.crash(host);
+    this.#log[Symbol.dispose]();
+  }
+}
+
+/** Plays a story with several seeds, and returns how many mails were sent twice. */
+async function doubledIn(
+  story: (mailers: Mailers, seed: number) => Promise<void>,
+  ...edits: readonly Edit[]
+): Promise<number> {
+  const recipe = await compile(...edits);
+  let doubled = 0;
+  for (let seed = 1; seed <= sampleOf(15); seed++) {
+    using mailers = new Mailers(recipe, seed);
+    await story(mailers, seed);
+    doubled += mailers.doubled;
+  }
+  return doubled;
+}
+
+/** Starts three nodes, and returns when they work. The seed shifts what follows against the running job. */
+async function startAll(mailers: Mailers, seed: number): Promise<void> {
+  await mailers.start(...HOSTS);
+  await mailers.assertWorks();
+  await mailers.sim.advance(seed * 883 % JOB_MS);
+}
+
+Deno.test("the singleton sends no mail twice while its nodes are replaced, unlike one without the name", async () => {
+  const deploy = async (mailers: Mailers, seed: number): Promise<void> => {
+    await startAll(mailers, seed);
+    for (const host of HOSTS) {
+      await mailers.stop(host);
+      await mailers.assertWorks();
+      await mailers.sim.advance(seed * 611 % JOB_MS);
+      await mailers.start(host);
+      await mailers.assertWorks();
+    }
+  };
+  assertEquals(await doubledIn(deploy), 0);
+  assertGreater(await doubledIn(deploy, WITHOUT_NAME), 0);
+});
+
+Deno.test("the singleton sends no mail twice while its cluster grows from one node, and shrinks to one", async () => {
+  const doubled = await doubledIn(async (mailers, seed) => {
+    for (const host of HOSTS) {
+      await mailers.start(host);
+      await mailers.assertWorks();
+      await mailers.sim.advance(seed * 883 % JOB_MS);
+    }
+    for (const _ of HOSTS.slice(1)) {
+      await mailers.stop(mailers.worker);
+      await mailers.assertWorks();
+    }
+  });
+  assertEquals(doubled, 0);
+});
+
+Deno.test("the singleton sends no mail twice if its nodes start together on slow links", async () => {
+  const start = async (mailers: Mailers): Promise<void> => {
+    mailers.sim.setDelay([20, 100]);
+    await mailers.start(...HOSTS);
+    await mailers.assertWorks();
+    await mailers.stop(mailers.worker);
+    await mailers.assertWorks();
+  };
+  assertEquals(await doubledIn(start), 0);
+  assertEquals(await doubledIn(start, ON_EACH_NODE), 0);
+  assertGreater(await doubledIn(start, ON_EACH_NODE, WITHOUT_WAIT), 0);
+});
+
+Deno.test("the singleton continues if a node joins and leaves again during one job", async () => {
+  const doubled = await doubledIn(async (mailers, seed) => {
+    await startAll(mailers, seed);
+    const { worker, sim } = mailers;
+    await mailers.stop(worker);
+    await mailers.assertWorks();
+    const job = Promise.withResolvers<void>();
+    mailers.fault = () => job.promise;
+    await sim.until(() => mailers.fault === undefined);
+    await mailers.start(worker);
+    await sim.advance(300);
+    await mailers.stop(worker);
+    await sim.advance(300);
+    job.resolve();
+    await mailers.assertWorks();
+  });
+  assertEquals(doubled, 0);
+});
+
+const FAULTS: Record<string, () => Promise<void>> = {
+  "throws": () => Promise.reject(new Error("The mail server is down")),
+  "hangs": () => new Promise(() => {}),
+};
+for (const [does, fault] of Object.entries(FAULTS)) {
+  for (const [actor, edits] of Object.entries({ ends: [], restarts: [WITH_RESTARTS] })) {
+    Deno.test(`the singleton continues after a job that ${does}, if its actor then ${actor}`, async () => {
+      using mailers = new Mailers(await compile(...edits), 1);
+      await startAll(mailers, 1);
+      mailers.fault = fault;
+      await mailers.assertWorks(30_000);
+      assertEquals({ fault: mailers.fault, doubled: mailers.doubled }, { fault: undefined, doubled: 0 });
+    });
+  }
+}
+
+for (const isFast of [true, false]) {
+  Deno.test(`the singleton continues after its node was killed and its port ${isFast ? "closed" : "went silent"}`, async () => {
+    const doubled = await doubledIn(async (mailers, seed) => {
+      await startAll(mailers, seed);
+      const { worker } = mailers;
+      mailers.sim.crash(worker, { isFast });
+      await mailers.assertWorks(60_000);
+      await mailers.start(worker);
+      await mailers.assertWorks();
+      // This time, the node returns before the others have missed it.
+      const next = mailers.worker;
+      mailers.sim.crash(next, { isFast });
+      await mailers.start(next);
+      await mailers.assertWorks(60_000);
+    });
+    assertEquals(doubled, 0);
+  });
+}
+
+Deno.test("the singleton takes its name again after that was unregistered", async () => {
+  using mailers = new Mailers(await compile(), 1);
+  await startAll(mailers, 1);
+  assertEquals(mailers.nodes.get(mailers.worker)!.unregisterActor("mailer"), true);
+  await mailers.assertWorks();
+  assertEquals(mailers.doubled, 0);
+});
+
+Deno.test("the singleton pauses while an earlier registration has its name, and continues when that ends", async () => {
+  using mailers = new Mailers(await compile(), 1);
+  const { sim, sent } = mailers;
+  const rival = await sim.start("rival", async (process) => {
+    const node = new ClusterNode("rival", process.addr, process);
+    node.registerActor("mailer", "rival");
+    await node.join([]);
+    return node;
+  });
+  await startAll(mailers, 1);
+  await sim.run(rival.join(["one:7000"]));
+  await sim.advance(3_000 + JOB_MS);
+  const count = sent.length;
+  await sim.advance(10_000);
+  assertEquals(sent.length, count);
+  rival.unregisterActor("mailer");
+  await mailers.assertWorks();
+  assertEquals(mailers.doubled, 0);
+});
+
+Deno.test("the singleton works on each side of a partition, and on one node after that has healed", async () => {
+  using mailers = new Mailers(await compile(), 1);
+  await startAll(mailers, 1);
+  const { sim, sent, worker } = mailers;
+  const workersWithin = async (ms: number): Promise<number> => {
+    const from = sent.length;
+    await sim.advance(ms);
+    return new Set(sent.slice(from).map(({ host }) => host)).size;
+  };
+  const partition = sim.partition([worker], HOSTS.filter((host) => host !== worker));
+  assertEquals(await workersWithin(40_000), 2);
+  partition.heal();
+  await sim.advance(60_000);
+  assertEquals(await workersWithin(10_000), 1);
+  assertLess(sim.now - sent.at(-1)!.at, 2 * JOB_MS);
+});
