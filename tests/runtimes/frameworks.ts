@@ -3,6 +3,8 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
+import { edited } from "../examples/edited.ts";
+import { assertClosesCleanly } from "./closing.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
@@ -45,6 +47,12 @@ const REPAIRS = `import { workflow } from "@cinema/cinema/durable"; import { ent
     await entities.at(workflow("refund"), c.req.param("key"))[c.req.param("action")]();
     return c.body(null);
   });`;
+
+/** The routes that `assertClosesCleanly` requests. NestJS takes that of Express. */
+const CLOSING_ROUTES = {
+  hono: 'app.get("/test/:name", async (c) => c.body(await bodyOf(c.req.param("name"), server)));',
+  express: 'app.use("/test/:name", async ({ params }, response) => response.send(await bodyOf(params.name, server)));',
+};
 
 /** The blocks that begin with the name of a file, for a server on this port. */
 async function filesOfManual(port: number): Promise<Record<string, string>> {
@@ -123,6 +131,16 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   await t.step("the NestJS example builds and serves", async () => {
     await builds(`${TSC.replace("--noEmit", "--outDir dist --rewriteRelativeImportExtensions")} nest.ts`);
     await serves("node dist/nest.js", "none");
+  });
+  for (const [framework, route] of Object.entries(CLOSING_ROUTES)) {
+    await t.step(`${framework} closes a busy connection at a signal, and finishes a download`, async () => {
+      await assertClosesCleanly(project, "closing.ts", files[`${framework}.ts`] + route);
+    });
+  }
+  await t.step("NestJS closes a busy connection at a signal, and finishes a download", async () => {
+    const built = await Deno.readTextFile(`${project.folder}/dist/nest.js`);
+    const code = edited(built, { "await app.listen": `${CLOSING_ROUTES.express} $&` });
+    await assertClosesCleanly(project, "dist/closing.js", code);
   });
   await t.step("the SvelteKit example builds and serves", async () => {
     await addOpsRoute("src/routes/api/[...path]/+server.ts");
