@@ -3,9 +3,13 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
+import { edited } from "../examples/edited.ts";
+import { until } from "../support/patience.ts";
+import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
-const PACKAGES = "next@16.5.3 react@19 react-dom@19 vite@8.4.6";
+const VITE = "vite@8.4.6";
+const PACKAGES = `next@16.5.3 react@19 react-dom@19 ${VITE}`;
 
 /** Ms after which a server that has not started or reloaded has hung. */
 const LIMIT_MS = 120_000;
@@ -276,4 +280,42 @@ export async function testHotReload(t: Deno.TestContext, project: Project, datab
     }
   }
   if (name === "Bun") await t.step("reopening a store on hot reload fails clearly", () => testOwnStore(project));
+}
+
+/** Edits a module that has the manual's lines for a system and a server of its own, with Vite or `bun --hot`. */
+export async function testOwnSystem(t: Deno.TestContext, project: Project): Promise<void> {
+  const isBun = project.runtime.name === "Bun";
+  if (!isBun) await project.sh(`npm install ${VITE}`);
+  const lines = blocks(await read("examples/guide/development/hot_reload.md"), "ts ignore")
+    .find((code) => code.includes("AsyncDisposableStack"))!;
+  /** Its reply is its version, and how many actors of all loads are alive. */
+  async function start(edits: Record<string, string>): Promise<Site> {
+    await project.write({
+      ...FILES,
+      ...counter("one"),
+      "cinema.js": 'export { answer } from "./own_system.ts";',
+      "own_system.ts": `import { ActorSystem, MethodActor } from "@cinema/cinema";
+        import { RemoteServer } from "@cinema/cinema/remote";
+        import { VERSION } from "./counter.js";
+        ${edited(lines, { "7000": `${freePort()}`, ...edits })}
+        (globalThis.actors ??= []).push(system.spawn(() => new (class Idle extends MethodActor {})()));
+        export const answer = () => VERSION + " " + globalThis.actors.filter(({ isAlive }) => isAlive).length;`,
+    });
+    return new Site(project, isBun ? "bun --hot serve.js" : "node vite.js");
+  }
+  await t.step("each load frees the port of the last one, and ends its actors", async () => {
+    await using site = await start({});
+    await site.reach("one", { mayBeDown: true });
+    for (const version of ["two", "three"]) {
+      await project.write(counter(version));
+      await site.reach(version);
+      await until(async () => await site.get("/") === `${version} 1`, "Only the latest actor is alive");
+    }
+  });
+  await t.step("without the disposal, the second load cannot bind its port", async () => {
+    await using site = await start({ "await kept.running?.disposeAsync();": "" });
+    await site.reach("one", { mayBeDown: true });
+    await project.write(counter("two"));
+    await until(async () => (await site.get("/").catch(String) + site.output).includes("BindError"));
+  });
 }

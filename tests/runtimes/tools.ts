@@ -1,11 +1,15 @@
 // The package under the tools that people use on Node.js: loaders, test runners, bundlers, and flags that threads
 // inherit. Each runs the program in `tools/`.
 
-import { assertEquals, assertMatch } from "@std/assert";
-import { read } from "./pages.ts";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { edited } from "../examples/edited.ts";
+import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
 const RESULT = "1 2 hello";
+
+const ESBUILD = "esbuild@0.28.2";
+const WEBPACK = "webpack@5.114.2 webpack-cli@7.3.3";
 
 const PACKAGES = [
   "tsx@4.23.16",
@@ -13,10 +17,9 @@ const PACKAGES = [
   "jest-environment-jsdom@30.5.2",
   "vitest@5.1.2",
   "sinon@22.1.0",
-  "esbuild@0.28.2",
+  ESBUILD,
   "vite@8.4.6",
-  "webpack@5.114.2",
-  "webpack-cli@7.3.3",
+  WEBPACK,
 ];
 
 const THREADED = 'import { runThreaded } from "./threaded.js";';
@@ -191,4 +194,43 @@ export async function testThreads(project: Project): Promise<void> {
   const flag =
     { "Deno": "--v8-flags=--max-old-space-size=256", "Node.js": "--max-old-space-size=256", "Bun": "" }[name];
   assertMatch(await project.run(`${flag} ${limited}`), /^Cannot limit threads to a heapMbMax of 64: .*\n1 2 hello$/);
+}
+
+/** Builds the manual's threads with webpack, and runs them where only the build is deployed. */
+export async function testThreadsWithWebpack(t: Deno.TestContext, project: Project): Promise<void> {
+  const page = await read("examples/guide/actors/threads.md");
+  const reference = await read("examples/guide/reference/remote_actors_and_clusters.md");
+  const bundle = blocks(reference, "sh").find((command) => command.includes("esbuild"))!;
+  const startsBundle = blocks(reference, "ts ignore").find((code) => code.includes("pathToFileURL"))!;
+  const main = edited(blocks(page, "ts ignore")[0]!, { "./primes.ts": "./primes.js", "await using": "const" });
+  const primes = blocks(page, "ts")[0]!;
+  await project.write({ "primes.ts": primes });
+  await project.sh(`npm install --save-dev ${ESBUILD} ${WEBPACK} pg@8 && npx esbuild primes.ts --outfile=primes.js`);
+  await project.write({
+    "primes.ts": `import "pg";\n${primes}`,
+    "by_source.js": `${main} await threads.shutdown();`,
+    "by_bundle.js": `import { pathToFileURL } from "node:url";
+      ${main.replace(/^const threads.*$/m, startsBundle)} await threads.shutdown();`,
+  });
+  // Node.js prints the line of an uncaught error first, so the message would be lost behind minified code.
+  await project.sh(`for name in by_source by_bundle; do
+      npx webpack ./$name.js --mode production --target node --no-optimization-minimize \\
+        --output-path out/$name --output-filename [name].cjs
+    done
+    rm primes.js`);
+  /** Runs a build, beside the thread module that `command` makes, in a folder without sources or packages. */
+  async function deploy(name: string, command: string): Promise<string> {
+    await project.sh(command);
+    return await project.sh(`deployed=$(mktemp -d ../deployed_XXXXXX)
+      cp -R out/${name}/. threads "$deployed" && cd "$deployed" && node main.cjs`);
+  }
+  await t.step("the threads start from the manual's bundle", async () => {
+    assertEquals(await deploy("by_bundle", bundle), "[ false, true ]");
+  });
+  await t.step("without its URL, they look for the source file", async () => {
+    await assertRejects(() => deploy("by_source", bundle), Error, `${project.folder}/primes.js`);
+  });
+  await t.step("without the banner, pg cannot load", async () => {
+    await assertRejects(() => deploy("by_bundle", bundle.replace(/--banner.*/, "")), Error, "Dynamic require");
+  });
 }
