@@ -289,15 +289,24 @@ longTest("a handlerTimeout keeps in-memory actors with even more tells from bloc
   assertEquals(await bookedBesideHungActors(13_000, remedy), 130);
 });
 
-/** Stores 2,000 large tells for as many in-memory actors, which each need `ms`. Returns the log of the next minute. */
-async function logOfLargeTells(kind: string, ms: number): Promise<{ code: string; subject: string }[]> {
+/** Stores large tells for `count` in-memory actors, which each need `msOf` their key. Returns the next minute's log. */
+async function logOfLargeTells(
+  kind: string,
+  msOf: (key: string) => number,
+  count = 2_000,
+): Promise<{ code: string; subject: string }[]> {
   using log = recordLog();
   await using system = new VirtualSystem();
   const entities = await Entities.open(system, { store: new AuditedStore() });
   const Mailers = entity<Add & { readonly html?: string }>(kind);
   class Mailer extends Actor<Add> {
+    readonly #ms: number;
+    constructor(ms: number) {
+      super();
+      this.#ms = ms;
+    }
     async add(_: Add, ctx: Context<Add>): Promise<string> {
-      await ctx.sleep(ms);
+      await ctx.sleep(this.#ms);
       return "";
     }
   }
@@ -308,8 +317,8 @@ async function logOfLargeTells(kind: string, ms: number): Promise<{ code: string
     }
   }
   entities.host(Senders, () => new Campaign({}));
-  entities.hostInMemory(Mailers, () => new Mailer());
-  for (let n = 0; n < 20; n++) await entities.at(Senders, "a").send(add(n));
+  entities.hostInMemory(Mailers, (key) => new Mailer(msOf(key)));
+  for (let n = 0; n < count / 100; n++) await entities.at(Senders, "a").send(add(n));
   await system.clock.advance(65_000);
   const records = log.records.map(({ code, subject }) => ({ code, subject }));
   await Promise.all([entities.close(), system.clock.advance(60_000)]);
@@ -319,7 +328,11 @@ async function logOfLargeTells(kind: string, ms: number): Promise<{ code: string
 longTest(
   "in-memory actors whose stored tells hold up all others for 30 s are logged, once for their kind",
   async () => {
-    assertEquals(await logOfLargeTells("slow", 70_000), [{ code: "tells-stuck", subject: "/slow" }]);
-    assertEquals(await logOfLargeTells("quick", 20_000), []);
+    assertEquals(await logOfLargeTells("slow", () => 70_000), [{ code: "tells-stuck", subject: "/slow" }]);
+    assertEquals(await logOfLargeTells("quick", () => 20_000), []);
   },
 );
+
+longTest("a few slow in-memory actors are not logged while a burst to quicker ones keeps the outbox full", async () => {
+  assertEquals(await logOfLargeTells("mixed", (key) => key.endsWith("0") ? 70_000 : 20_000, 4_000), []);
+});

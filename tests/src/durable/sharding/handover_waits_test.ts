@@ -2,12 +2,13 @@
 
 import { assertEquals, assertLess } from "@std/assert";
 import { Actor, type Message, type SendResult } from "../../../../mod.ts";
-import { type Entities, entity, type EntityRef } from "../../../../src/durable/mod.ts";
+import { type DurableEvent, type Entities, entity, type EntityRef } from "../../../../src/durable/mod.ts";
 import { HandoverWaits } from "../../../../src/durable/sharding/handover_waits.ts";
 import { InMemoryShard } from "../../../../src/durable/sharding/in_memory_shard.ts";
 import { RELEASED_TELLS_MAX } from "../../../../src/durable/sharding/limits.ts";
 import type { Cell } from "../../../../src/internal/life/cell.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Work extends Message {
@@ -117,7 +118,7 @@ const IDLE: Work = { type: "work", ms: 0 };
  * Runs `act` in the handler of an actor whose shard is moving, and lets that handler go on for a second. Returns the
  * result of `act`, and how many messages the next owner has handled.
  */
-async function inMovingShard(act: (own: EntityRef<Work>, entities: Entities) => unknown) {
+async function inMovingShard(act: (own: EntityRef<Work>, nodes: Nodes) => unknown) {
   await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const sleep = (ms: number) => new Promise<void>((resolve) => void nodes.clock.schedule(ms, resolve));
   const outcome = { result: "pending" as unknown, moved: 0 };
@@ -128,7 +129,7 @@ async function inMovingShard(act: (own: EntityRef<Work>, entities: Entities) => 
         if (ms === 0) return;
         await sleep(ms);
         let result: unknown = "pending";
-        Promise.resolve(act(entities.at(Workers, "key"), entities)).then((settled) => result = settled);
+        Promise.resolve(act(entities.at(Workers, "key"), nodes)).then((settled) => result = settled);
         await sleep(1_000);
         outcome.result = result;
       }
@@ -159,6 +160,22 @@ Deno.test("a signal aborts a tell to the sender's own moving shard only before i
     return result;
   });
   assertEquals({ before, after }, { before: { result: "aborted", moved: 0 }, after: { result: "sent", moved: 1 } });
+});
+
+Deno.test("a released tell that is lost is reported as a failed delivery, and not also logged", async () => {
+  using log = recordLog();
+  let events: readonly DurableEvent[] = [];
+  const outcome = await inMovingShard(async (own, nodes) => {
+    events = nodes.events.get("a")!;
+    const result = await own.doSend(IDLE);
+    nodes.network.cut("a", "b", true);
+    return result;
+  });
+  assertEquals({
+    ...outcome,
+    failed: events.filter(({ kind }) => kind === "delivery-failed").length,
+    logged: log.records.filter(({ code }) => code === "tells-dropped").length,
+  }, { result: "sent", moved: 0, failed: 1, logged: 0 });
 });
 
 Deno.test("a message of trySend() makes no cycle, because its sender does not wait", async () => {

@@ -33,17 +33,22 @@ class Chat implements Disposable {
     chat.owner = await chat.#open("owner");
     chat.sender = await chat.#open("sender");
     if (room === "unhosted") return chat;
-    class Room extends Actor<Say> {
-      async say(): Promise<void> {
-        chat.#handled++;
-        if (room === "hung") await new Promise(() => {});
-      }
-    }
-    chat.owner.hostInMemory(Rooms, () => new Room(), { capacity: 2 });
+    chat.host(chat.owner, room);
     await chat.sim.run(chat.say(1));
     await chat.sim.advance(1_000);
     chat.#handled = 0;
     return chat;
+  }
+
+  host(entities: Entities, room: "quick" | "hung"): void {
+    const count = (): number => this.#handled++;
+    class Room extends Actor<Say> {
+      async say(): Promise<void> {
+        count();
+        if (room === "hung") await new Promise(() => {});
+      }
+    }
+    entities.hostInMemory(Rooms, () => new Room(), { capacity: 2 });
   }
 
   #open(name: string): Promise<Entities> {
@@ -142,6 +147,24 @@ test("a tell by key that its former owner sends back after its timeout is logged
   const said = chat.say(10, { timeout: 100 });
   await chat.sim.run(Promise.all([said, chat.owner.close()]));
   assertEquals(await chat.outcome(), TEN_LOGGED);
+});
+
+test("a tell by key that its former owner sends back in time reaches the next owner, and is not logged", async () => {
+  using chat = await Chat.start("quick");
+  chat.sim.setDelay([200, 200], ["sender"], ["owner"]);
+  const said = chat.say(10);
+  const closed = chat.owner.close();
+  chat.host(chat.sender, "quick");
+  await chat.sim.run(Promise.all([said, closed]));
+  assertEquals(await chat.outcome(), { handled: 10, logged: 0, reported: [] });
+});
+
+test("an ask by key that its former owner sends back after its timeout is not logged as a dropped tell", async () => {
+  using chat = await Chat.start("quick");
+  chat.sim.setDelay([200, 200], ["sender"], ["owner"]);
+  const asked = assertRejects(() => chat.sender.at(Rooms, "lobby").send(SAY, { timeout: 100 }));
+  await chat.sim.run(Promise.all([asked, chat.owner.close()]));
+  assertEquals(await chat.outcome(), { handled: 0, logged: 0, reported: [] });
 });
 
 for (const end of ENDS) {

@@ -1,11 +1,21 @@
 // The order and the fate of messages to other nodes, however they are sent. In virtual time.
 
 import { assertEquals, assertRejects, assertStrictEquals, assertStringIncludes } from "@std/assert";
-import { Actor, AskTimeoutError, MailboxClosedError, type Message, SupervisorStrategy } from "../../../../mod.ts";
-import { type Entities, entity } from "../../../../src/durable/mod.ts";
+import {
+  Actor,
+  AskTimeoutError,
+  type Context,
+  MailboxClosedError,
+  type Message,
+  SupervisorStrategy,
+} from "../../../../mod.ts";
+import { Entities, entity } from "../../../../src/durable/mod.ts";
 import { TRIED_KEPT_MS } from "../../../../src/durable/common/limits.ts";
 import { TRIED_MAX } from "../../../../src/durable/sharding/limits.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { VirtualSystem } from "../../../support/virtual.ts";
+import { onlyShared, sharedStoreOf } from "../engines.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Note extends Message {
@@ -144,9 +154,22 @@ Deno.test("a timeout that is the reason of a signal reaches the asker unchanged"
   ready.resolve();
 });
 
+Deno.test("a timeout that the actor's node notices first is not blamed on an ask of the handler", async () => {
+  await using nodes = new Nodes(null);
+  const ready = Promise.withResolvers<void>();
+  const clockOfHost = new ManualClock();
+  await nodes.start("a", hosting([], ready.promise), clockOfHost);
+  const log = (await nodes.start("sender", () => {})).at(Logs, "ada");
+  const failure = assertRejects(() => log.send(note(0), { timeout: 5_000 }), AskTimeoutError);
+  await nodes.clock.advance(1_000);
+  await clockOfHost.advance(5_000);
+  const { message } = await nodes.run(failure, 1_000);
+  ready.resolve();
+  assertStringIncludes(message, "within 5000 ms: it was sent, but the receiver did not answer in time");
+});
+
 Deno.test("the timeout of a handler's own ask is named to other nodes, and never changed", async () => {
-  const store = Object.assign(new AuditedStore({ shards: 1 }), { trouble: () => new Error("The store is congested") });
-  await using nodes = new Nodes(store);
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const facts = { messageType: "print", timeoutMs: 100, started: true, queued: 0, busyMs: 100 };
   const inner = Object.freeze(new AskTimeoutError({ ...facts, target: "/printer" }));
   class Log extends Actor<Note> {
@@ -163,4 +186,26 @@ Deno.test("the timeout of a handler's own ask is named to other nodes, and never
   const reason = Object.freeze(new AskTimeoutError({ ...facts, target: "/log/ada" }));
   const aborted = assertRejects(() => a.at(Logs, "ada").send(note(0), { signal: AbortSignal.abort(reason) }));
   assertStrictEquals(await nodes.run(aborted), reason);
+});
+
+Deno.test("the trouble of the store is added to an ask's own timeout, and not to that of its handler's ask", async () => {
+  await using system = new VirtualSystem();
+  const shared = sharedStoreOf(new AuditedStore({ shards: 1 }), system.clock);
+  const store = onlyShared(Object.assign(shared, { trouble: () => new Error("The store is congested") }));
+  await using entities = await Entities.open(system, { store });
+  const facts = { messageType: "print", timeoutMs: 100, started: true, queued: 0, busyMs: 100 };
+  const inner = new AskTimeoutError({ ...facts, target: "/printer" });
+  const { message } = inner;
+  class Log extends Actor<Note> {
+    async note({ n }: Note, ctx: Context<Note>): Promise<void> {
+      if (n === 0) throw inner;
+      await ctx.sleep(1_000);
+    }
+  }
+  entities.hostInMemory(Logs, () => new Log(), { strategy: SupervisorStrategy.resume });
+  const log = entities.at(Logs, "ada");
+  assertStrictEquals(await assertRejects(() => log.send(note(0))), inner);
+  assertEquals({ message: inner.message, cause: inner.cause }, { message, cause: undefined });
+  const own = assertRejects(() => log.send(note(1), { timeout: 500 }), AskTimeoutError, "The store is congested");
+  await Promise.all([own, system.clock.advance(1_000)]);
 });
