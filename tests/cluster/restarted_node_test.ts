@@ -7,6 +7,8 @@ import { engineOf } from "../../cluster/node/cluster_node.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { type ActorRef, ActorSystem, ask, type MessagesOf, MethodActor } from "../../mod.ts";
 import { protocol } from "../../remote/mod.ts";
+import { Cluster } from "../support/cluster_nodes.ts";
+import { DeskProtocol } from "../support/desk.ts";
 import { sampleOf } from "../support/long.ts";
 import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
@@ -38,6 +40,14 @@ function start(sim: Simulation, host: string): Promise<ClusterNode> {
   });
 }
 
+/** Makes a node raise its uid as a restarted thread does, which gets the records from the main thread. */
+function addPreviousRun(node: ClusterNode): void {
+  const engine = engineOf(node);
+  const { self } = engine.core;
+  engine.perform((now) => engine.core.add({ ...self, uid: self.uid + 1, status: "down" }, now));
+  assertGreater(engine.core.self.uid, self.uid);
+}
+
 for (const [name, addressesOf] of Object.entries(ADDRESSES)) {
   test(`a restarted node reaches its own workers through ${name} while and after it makes contact`, async () => {
     using _log = recordLog();
@@ -66,7 +76,6 @@ for (const [name, addressesOf] of Object.entries(ADDRESSES)) {
     assertEquals(failures, []);
   });
 
-  // A restarted thread gets the records from the main thread in this way, and no other event need follow.
   test(`a node reaches its own workers through ${name} after it was given the record of its previous run`, async () => {
     const sim = new Simulation();
     const node = await start(sim, "a");
@@ -75,11 +84,25 @@ for (const [name, addressesOf] of Object.entries(ADDRESSES)) {
     const askAll = (all: readonly WorkerRef[]): Promise<unknown> =>
       sim.run(Promise.all(all.flatMap((addr) => Array.from({ length: 4 }, () => ask(addr).work()))));
     await askAll(addresses);
-    const engine = engineOf(node);
-    const { self } = engine.core;
-    engine.perform((now) => engine.core.add({ ...self, uid: self.uid + 1, status: "down" }, now));
-    assertGreater(engine.core.self.uid, self.uid);
+    addPreviousRun(node);
     await askAll([...addresses, ...addressesOf(client)]);
     sim.crash("a");
   });
 }
+
+test("a pool skips a stopping worker of its own node after that node has raised its uid", async () => {
+  await using cluster = new Cluster();
+  const node = (await cluster.start("a"))[0]!;
+  const desks = [cluster.desk(), cluster.desk()];
+  for (const desk of desks) node.register("desks", desk, DeskProtocol, { group: true });
+  const pool = new ClusterClient(node).pool("desks", DeskProtocol);
+  await cluster.run(pool.send({ type: "note", n: 0 }));
+  addPreviousRun(node);
+  desks[0]!.trySend({ type: "wait", gate: "last" });
+  const stopped = cluster.system.stop(desks[0]!, { drain: true });
+  await cluster.clock.settle();
+  for (const n of [1, 2]) await cluster.run(pool.send({ type: "note", n }));
+  cluster.gates.open("last");
+  await cluster.run(stopped);
+  assertEquals(cluster.notes, [0, 1, 2]);
+});

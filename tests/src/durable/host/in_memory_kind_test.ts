@@ -200,11 +200,14 @@ Deno.test("a message to a node whose system has shut down is not delivered", asy
   using _ = recordLog();
   await using nodes = new Nodes(null);
   const host = await nodes.start("host", (entities) => entities.hostInMemory(Sums, (key) => new Sum(key)));
-  const sum = (await nodes.start("caller", () => {})).at(Sums, "a");
+  const caller = await nodes.start("caller", () => {});
+  const sum = caller.at(Sums, "a");
   await nodes.run(sum.send(add(1)));
   await nodes.run(host.system.shutdown());
   await assertRejects(() => nodes.run(sum.send(add(1))), MailboxClosedError, "the system is shut down");
   assertEquals(await nodes.run(sum.doSend(add(1))), "closed");
+  // An operation, such as a query, is not promised to have had no effect.
+  await assertRejects(() => nodes.run(feedsOf(caller).query(Sums, "a", add(1))), ActorFailedError, "shut down");
 });
 
 Deno.test("close() leaves the stored tells in the store that wait in the mailbox of an in-memory actor", async () => {

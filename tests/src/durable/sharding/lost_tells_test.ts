@@ -51,6 +51,15 @@ class Chat implements Disposable {
     entities.hostInMemory(Rooms, () => new Room(), { capacity: 2 });
   }
 
+  /** Moves the hung room to the sender, which hears of that late. Its next messages wait for the owner's drain. */
+  async startSlowMove(): Promise<void> {
+    this.sim.setDelay([200, 200], ["owner"], ["sender"]);
+    this.owner.close();
+    await this.sim.advance(10);
+    // The sender must not host the room before its messages are on their way.
+    this.sender.system.clock.schedule(1_000, () => this.host(this.sender, "quick"));
+  }
+
   #open(name: string): Promise<Entities> {
     return this.sim.start(name, async (process) => {
       const system = new ActorSystem({
@@ -150,21 +159,21 @@ test("a tell by key that its former owner sends back after its timeout is logged
 });
 
 test("a tell by key that its former owner sends back in time reaches the next owner, and is not logged", async () => {
-  using chat = await Chat.start("quick");
-  chat.sim.setDelay([200, 200], ["sender"], ["owner"]);
-  const said = chat.say(10);
-  const closed = chat.owner.close();
-  chat.host(chat.sender, "quick");
-  await chat.sim.run(Promise.all([said, closed]));
-  assertEquals(await chat.outcome(), { handled: 10, logged: 0, reported: [] });
+  using chat = await Chat.start("hung");
+  await chat.startSlowMove();
+  assertEquals(await chat.sim.run(chat.say(10)), ["sent"]);
+  assertEquals(await chat.outcome(), { handled: 10, logged: 0, reported: ["owner"] });
 });
 
-test("an ask by key that its former owner sends back after its timeout is not logged as a dropped tell", async () => {
-  using chat = await Chat.start("quick");
-  chat.sim.setDelay([200, 200], ["sender"], ["owner"]);
-  const asked = assertRejects(() => chat.sender.at(Rooms, "lobby").send(SAY, { timeout: 100 }));
-  await chat.sim.run(Promise.all([asked, chat.owner.close()]));
-  assertEquals(await chat.outcome(), { handled: 0, logged: 0, reported: [] });
+test("an ask by key that its former owner sends back after an abort is not logged as a dropped tell", async () => {
+  using chat = await Chat.start("hung");
+  await chat.startSlowMove();
+  const stop = new AbortController();
+  const asked = assertRejects(() => chat.sender.at(Rooms, "lobby").send(SAY, { signal: stop.signal }));
+  await chat.sim.advance(100);
+  stop.abort();
+  await asked;
+  assertEquals(await chat.outcome(), { handled: 0, logged: 0, reported: ["owner"] });
 });
 
 for (const end of ENDS) {
