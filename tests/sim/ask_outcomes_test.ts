@@ -73,8 +73,8 @@ const FAILURES = {
 } satisfies Record<string, (world: World) => Promise<unknown>>;
 
 /**
- * The ways in which such a failure leaves an actor. With `started`, the first instance fails before its handler can run.
- * With `started late`, the ask times out before the actor is ready.
+ * The ways in which such a failure leaves an actor. With `started`, the first instance fails before its handler can
+ * run. With `started late`, the ask times out before the actor is ready.
  */
 const WAYS = ["awaited", "in a Rejection", "late reject", "late resolve", "piped", "started", "started late"] as const;
 const DURABLE_WAYS = ["awaited", "in a Rejection"] as const;

@@ -79,3 +79,26 @@ Deno.test("an actor listed in `always` stops on a node that loses the store befo
   await nodes.clock.advance(20_000);
   assertEquals(log.slice(-2), [`-${first}`, `+${other}`]);
 });
+
+Deno.test("with a store, a sender keeps calling a key's known owner when another host joins", async () => {
+  await using nodes = new Nodes(new AuditedStore({ shards: 32 }));
+  const open = (entities: Entities, id: string) => entities.hostInMemory(Rooms, () => new Room(id));
+  const sender = await nodes.start("sender", () => {});
+  const owners = async (): Promise<Set<string>> => {
+    await nodes.clock.advance(1_000);
+    const asks = Array.from(
+      { length: 100 },
+      (_, n) => sender.at(Rooms, `${n}`).send({ type: "where" }, { timeout: 500 }),
+    );
+    return new Set(await nodes.run(Promise.all(asks)));
+  };
+  await nodes.start("a", open);
+  assertEquals(await owners(), new Set(["a"]));
+  // Some keys are now assigned to "b", but stay until the cluster has been stable for a while.
+  await nodes.start("b", open);
+  assertEquals(await owners(), new Set(["a"]));
+  // From now on, "b" would be too slow to look the owner up.
+  nodes.link("b").slowMs = 400;
+  await nodes.start("c", open);
+  assertEquals(await owners(), new Set(["a"]));
+});
