@@ -3,6 +3,8 @@
  * @module
  */
 
+import { findProgram, isFile } from "./programs.ts";
+
 /** The names that it has on different systems. */
 const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /** What installs packages on Debian. */
@@ -10,29 +12,20 @@ const APT = "/usr/bin/apt-get";
 
 /** Where it is; undefined where there is none, and none could be had. */
 export async function findChromium(): Promise<string | undefined> {
-  const given = Deno.env.get("CHROMIUM");
-  if (given !== undefined && given !== "") return given;
-  const found = inPath();
+  const found = installedChromium();
   if (found !== undefined || !await install()) return found;
-  return inPath();
+  return installedChromium();
 }
 
-/** What it must be told where it runs as root, as in a container: there its sandbox does not start. */
+/** The program that the variable CHROMIUM names, or else the system's. */
+export function installedChromium(): string | undefined {
+  return Deno.env.get("CHROMIUM") || findProgram(...NAMES);
+}
+
+/** Arguments that leave Chromium only this machine to reach. As root, as in a container, its sandbox does not start. */
 export function chromiumArgs(): string[] {
-  return isRoot() ? ["--no-sandbox"] : [];
-}
-
-function inPath(): string | undefined {
-  const folders = (Deno.env.get("PATH") ?? "").split(":").filter((folder) => folder !== "");
-  return NAMES.flatMap((name) => folders.map((folder) => `${folder}/${name}`)).find(isFile);
-}
-
-function isFile(path: string): boolean {
-  try {
-    return Deno.statSync(path).isFile;
-  } catch {
-    return false;
-  }
+  const rules = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost";
+  return isRoot() ? [rules, "--no-sandbox"] : [rules];
 }
 
 function isRoot(): boolean {

@@ -1,15 +1,16 @@
 /**
- * Looks at the observer's page, the web demo and the quick start in a real browser.
+ * Looks at all that runs in a page, in real browsers. The checks in `engines/` run in Chromium, Firefox and WebKit, and
+ * the other checks of pages in Chromium alone.
  *
- * `deno task test:slow browser` runs every check, or those with a word of the command line in their name. It needs
- * Chromium: that of the system, or the one that the variable CHROMIUM names. Where there is none it is installed if
- * that is possible without asking; otherwise nothing is checked, and the last line says so.
+ * `deno task test:slow browser` runs every check, or those that have all words of the command line in their name, as in
+ * `webkit client`. Chromium is that of the system, or the one that the variable CHROMIUM names. Where there is none it
+ * is installed if that is possible without asking. A missing browser is skipped, except in a GitHub workflow, where
+ * it is a failure. The variable SCREENSHOTS names a folder for pictures of the examples and of failures in `engines/`.
  *
  * @module
  */
 
 import { chromium } from "playwright-core";
-import type { Browser } from "playwright-core";
 import type { Check } from "./check.ts";
 import { ADMIN_CHECKS } from "./checks_admin.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
@@ -24,17 +25,18 @@ import { SERVICE_CHECKS } from "./checks_service.ts";
 import { SIGHT_CHECKS } from "./checks_sight.ts";
 import { TREE_CHECKS } from "./checks_tree.ts";
 import { chromiumArgs, findChromium } from "./chromium.ts";
+import { ACTOR_CHECKS } from "./engines/checks_actors.ts";
+import { CLIENT_CHECKS } from "./engines/checks_client.ts";
+import { EXAMPLE_CHECKS } from "./engines/checks_examples.ts";
+import { ISOLATION_CHECKS } from "./engines/checks_isolation.ts";
+import { MANUAL_CHECKS } from "./engines/checks_manual.ts";
+import { OBSERVER_CHECKS } from "./engines/checks_observer.ts";
+import { DrivenBrowser } from "./engines/driven_browser.ts";
+import { type Engine, ENGINES } from "./engines/engines.ts";
+import { VERSION_CHECKS } from "./versions/checks.ts";
 import { World } from "./world.ts";
 
-const executablePath = await findChromium();
-if (executablePath === undefined) {
-  console.log("skipped: there is no Chromium here; install it, or name one in the variable CHROMIUM");
-  Deno.exit(0);
-}
-
-const browser = await chromium.launch({ executablePath, args: chromiumArgs(), headless: true });
-const words = Deno.args;
-const checks = [
+const CHROMIUM_CHECKS = [
   TREE_CHECKS,
   PAGE_CHECKS,
   SIGHT_CHECKS,
@@ -47,29 +49,90 @@ const checks = [
   GATEWAY_CHECKS,
   QUICK_START_CHECKS,
   SERVICE_CHECKS,
-]
-  .flat().filter((
-    { name },
-  ) => words.every((word) => name.includes(word)));
-let failed = 0;
-for (const check of checks) failed += await perform(browser, check) ? 0 : 1;
-await browser.close();
-console.log(`${checks.length - failed} passed, ${failed} failed`);
-Deno.exit(failed === 0 && checks.length > 0 ? 0 : 1);
+].flat();
+const ENGINE_CHECKS = [ISOLATION_CHECKS, ACTOR_CHECKS, CLIENT_CHECKS, MANUAL_CHECKS, EXAMPLE_CHECKS, OBSERVER_CHECKS]
+  .flat();
 
-/** Runs one check in a world of its own; returns whether all was well. */
-async function perform(browser: Browser, check: Check): Promise<boolean> {
-  const start = performance.now();
-  let problem: unknown;
-  try {
-    await using world = await World.open(browser, check);
-    await check.run(world);
-    if (world.complaints.length > 0) problem = new Error(`The browser complains: ${world.complaints.join("; ")}`);
-  } catch (error) {
-    problem = error;
+const counts = { passed: 0, failed: 0, skipped: 0 };
+
+for (const { name, run } of VERSION_CHECKS.filter(isChosen)) await perform(name, run);
+await runInChromium(CHROMIUM_CHECKS.filter(isChosen));
+for (const engine of ENGINES) await runInEngine(engine);
+
+const { passed, failed, skipped } = counts;
+console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
+Deno.exit(failed === 0 && passed + skipped > 0 ? 0 : 1);
+
+function isChosen({ name }: { readonly name: string }): boolean {
+  return Deno.args.every((word) => name.includes(word));
+}
+
+/** Runs each check in a world of its own. */
+async function runInChromium(checks: readonly Check[]): Promise<void> {
+  if (checks.length === 0) return;
+  const executablePath = await findChromium();
+  if (executablePath === undefined) {
+    return skip(checks.length, "there is no Chromium here; install it, or name one in the variable CHROMIUM");
   }
-  const seconds = ((performance.now() - start) / 1_000).toFixed(1);
-  console.log(`${check.name} ... ${problem === undefined ? "ok" : "FAILED"} (${seconds} s)`);
-  if (problem !== undefined) console.log(problem);
-  return problem === undefined;
+  await using browser = await chromium.launch({ executablePath, args: chromiumArgs(), headless: true });
+  for (const check of checks) {
+    await perform(check.name, async () => {
+      await using world = await World.open(browser, check);
+      await check.run(world);
+      if (world.complaints.length > 0) throw new Error(`The browser complains: ${world.complaints.join("; ")}`);
+    });
+  }
+}
+
+/** Runs the shared checks in one browser of this engine. */
+async function runInEngine(engine: Engine): Promise<void> {
+  const checks = ENGINE_CHECKS.map(({ name, run }) => ({ name: `${engine.name}: ${name}`, run })).filter(isChosen);
+  if (checks.length === 0) return;
+  const launch = engine.find();
+  if (launch === undefined) {
+    return skip(checks.length, `${engine.name} or its driver is not on PATH; on Debian, run ${engine.installation}`);
+  }
+  const start = performance.now();
+  let browser: DrivenBrowser | undefined;
+  for (const { name, run } of checks) {
+    const hasPassed = await perform(name, async () => {
+      browser ??= await DrivenBrowser.open(engine.name, launch);
+      await run(browser);
+      await browser.reset();
+    });
+    if (hasPassed) continue;
+    if (browser === undefined) return; // The engine does not start, so each further check would fail in the same way.
+    // The browser may have crashed or hung, so the next check gets a new one.
+    await browser.screenshot(`failure_${counts.failed}`).catch(console.log);
+    await browser[Symbol.asyncDispose]();
+    browser = undefined;
+  }
+  await browser?.[Symbol.asyncDispose]();
+  console.log(`The checks in ${engine.name} took ${secondsSince(start)} s.`);
+}
+
+function skip(count: number, reason: string): void {
+  const isRequired = Deno.env.get("GITHUB_ACTIONS") === "true";
+  counts[isRequired ? "failed" : "skipped"] += count;
+  console.log(`${isRequired ? "FAILED" : "skipped"}: ${reason}`);
+}
+
+/** Runs one check, prints and counts its result, and returns whether it has passed. */
+async function perform(name: string, run: () => Promise<void>): Promise<boolean> {
+  const start = performance.now();
+  try {
+    await run();
+    console.log(`${name} ... ok (${secondsSince(start)} s)`);
+    counts.passed++;
+    return true;
+  } catch (error) {
+    console.log(`${name} ... FAILED (${secondsSince(start)} s)`);
+    console.log(error);
+    counts.failed++;
+    return false;
+  }
+}
+
+function secondsSince(start: number): string {
+  return ((performance.now() - start) / 1_000).toFixed(1);
 }

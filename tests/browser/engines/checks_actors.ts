@@ -1,0 +1,72 @@
+/**
+ * Ordinary actors in a page and in a worker.
+ * @module
+ */
+
+import { assertEquals, assertLess, assertMatch } from "@std/assert";
+import { blocks, GREETING, read } from "../../runtimes/pages.ts";
+import { bundle, bundleFile } from "../bundle.ts";
+import type { EngineCheck } from "./check.ts";
+import type { DrivenBrowser } from "./driven_browser.ts";
+import { RECORDER, respond, serve } from "./site.ts";
+
+/** The last line that each of the README's programs with only ordinary actors prints. */
+const LAST_LINES = [GREETING, "Ready!", "42"];
+
+/** Runs the script `program` in a worker, and prints what that has printed. */
+const WORKER_HOST = `
+  const worker = new Worker("/program.js", { type: "module" });
+  worker.onmessage = ({ data }) => data.forEach((line) => console.log(line));
+  worker.onerror = ({ message }) => console.log("Uncaught " + message);
+`;
+
+async function readmePrograms(): Promise<string[]> {
+  const programs = blocks(await read("README.md"), "ts").filter((code) => !code.includes("@cinema/cinema/"));
+  assertEquals(programs.length, LAST_LINES.length);
+  return programs;
+}
+
+/** Opens the page with the trials, and returns the result of one. */
+async function runTrial(browser: DrivenBrowser, name: string): Promise<unknown> {
+  const page = await bundleFile(`${import.meta.dirname}/pages/actors.ts`);
+  using site = serve((request) => respond(request, { page }));
+  await browser.goto(`${site.origin}/page`);
+  await browser.reaches("typeof trials", "object");
+  return await browser.evaluate(`trials.${name}()`);
+}
+
+export const ACTOR_CHECKS: readonly EngineCheck[] = [
+  {
+    name: "actors: the README's programs run as they are printed, in a page and in a worker",
+    async run(browser) {
+      for (const [index, source] of (await readmePrograms()).entries()) {
+        const page = await bundle(`${source}console.log("end");`);
+        const program = `${RECORDER}${page};postMessage(printed);`;
+        using site = serve((request) => respond(request, { page, program, host: WORKER_HOST }));
+        for (const path of ["page", "host"]) {
+          await browser.goto(`${site.origin}/${path}`);
+          await browser.reaches("printed.slice(-2)", [LAST_LINES[index], "end"]);
+        }
+      }
+    },
+  },
+  {
+    name: "actors: a failure is logged with its frames, and its repeats are grouped by where they were thrown",
+    async run(browser) {
+      await runTrial(browser, "fail");
+      const printed = await browser.evaluate<string[]>("printed");
+      const log = printed.join("\n");
+      assertMatch(printed[0]!, /^Actor \/rows failed: Error: Row 0 is damaged.*\n +(at )?parseRow\b.*page\.js:\d+:\d+/);
+      assertEquals(printed[0]!.match(/@mail/g)!.length, 1, log);
+      assertMatch(log, /The header is missing\n +(at )?parseHeader\b/);
+      assertLess(printed.length, 10, log);
+    },
+  },
+  {
+    name: "actors: an actor with a timer and a stream stops after a late polyfill of Symbol.dispose",
+    async run(browser) {
+      assertEquals(await runTrial(browser, "stopAfterPolyfill"), ["cancelled", "stopped"]);
+      assertEquals(await browser.evaluate("printed"), []);
+    },
+  },
+];

@@ -1,0 +1,64 @@
+/**
+ * The page of `checks_actors.ts`, which calls these trials.
+ * @module
+ */
+
+import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "@cinema/cinema";
+
+/** The second line of each message looks like a frame of Firefox. */
+function parseRow(row: number): void {
+  if (row >= 0) throw new Error(`Row ${row} is damaged:\nuser${row}@mail.example:25:1`);
+}
+
+function parseHeader(): void {
+  throw new Error("The header is missing");
+}
+
+class Importer extends MethodActor {
+  readonly #happened: string[];
+
+  constructor(happened: string[] = []) {
+    super();
+    this.#happened = happened;
+  }
+  read({ row }: { row: number }): void {
+    parseRow(row);
+  }
+  readHeader(): void {
+    parseHeader();
+  }
+  watch(_: object, ctx: ContextOf<Importer>): void {
+    ctx.runInterval(1_000, { type: "ping" });
+    ctx.addStream(new ReadableStream({ cancel: () => void this.#happened.push("cancelled") }), { item(): void {} });
+  }
+  ping(): void {}
+  override stopped(): void {
+    this.#happened.push("stopped");
+  }
+}
+
+const trials = {
+  /** Fails 300 times at one place, and then once at another. */
+  async fail(): Promise<void> {
+    const system = new ActorSystem();
+    const importer = system.spawn(() => new Importer(), { name: "rows", strategy: SupervisorStrategy.resume });
+    for (let row = 0; row < 300; row++) await tell(importer).read({ row });
+    await tell(importer).readHeader();
+    await ask(importer).ping();
+    await system.shutdown();
+  },
+
+  /** Adds the symbols of disposal where they are missing, and then stops an actor with a timer and a stream. */
+  async stopAfterPolyfill(): Promise<string[]> {
+    const symbols: { dispose?: symbol; asyncDispose?: symbol } = Symbol;
+    symbols.dispose ??= Symbol("Symbol.dispose");
+    symbols.asyncDispose ??= Symbol("Symbol.asyncDispose");
+    const happened: string[] = [];
+    const system = new ActorSystem();
+    await ask(system.spawn(() => new Importer(happened))).watch();
+    await system.shutdown();
+    return happened.sort();
+  },
+};
+
+Object.assign(globalThis, { trials });
