@@ -48,7 +48,7 @@ export class LossReporter {
 
   /** Logs trouble that concerns the operator, whether or not the program reads the events. */
   warn(record: Omit<LogRecord, "level">, origin?: string): void {
-    this.#reports.log({ level: "warn", ...record }, origin);
+    this.#reports.warn(record, origin);
   }
 
   /** Reports the losses that have only been counted so far. */

@@ -14,7 +14,6 @@ import {
   scheduleInBackground,
   STUCK_AFTER_MS,
   STUCK_CHECK_MS,
-  warnOnce,
 } from "../../src/spi.ts";
 import { PendingTell } from "./pending.ts";
 import type { RemoteTarget } from "./target.ts";
@@ -51,10 +50,11 @@ export class StallCheck {
     if (this.#quietMs < STUCK_AFTER_MS || peer === undefined) return this.#schedule();
     const sender = waitingActorsOf(this.#target).find((cell) => holdsBack(cell, peer.node, window!.serial));
     if (sender === undefined) return this.#schedule();
-    const text = `${sender.id} waits for room at ${id}, which has accepted nothing for ${STUCK_AFTER_MS / 1_000} s, ` +
+    const message =
+      `${sender.id} waits for room at ${id}, which has accepted nothing for ${STUCK_AFTER_MS / 1_000} s, ` +
       "while its own full mailbox holds back tells from that node. If the two actors await tells to each other, they " +
       "are deadlocked: send the results to a second actor.";
-    warnOnce("tells-stuck", id, text);
+    sender.runtime.reports.warn({ code: "tells-stuck", subject: id, message }, "remote cycle");
   }
 }
 

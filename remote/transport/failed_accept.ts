@@ -3,14 +3,14 @@
  * @module
  */
 
-import { textOf, warnOnce } from "../../src/spi.ts";
+import { type Reports, textOf } from "../../src/spi.ts";
 import type { Address } from "./transport.ts";
 
-/** Logs a failed accept once for each address, because the listener retries many times a second. */
-export function warnOfFailedAccept({ hostname, port }: Address, error: unknown): void {
+/** Logs a failed accept, or counts it as a repeat, because the listener retries many times a second. */
+export function warnOfFailedAccept(reports: Reports, { hostname, port }: Address, error: unknown): void {
   const address = `${hostname}:${port}`;
-  const text =
+  const message =
     `Cannot accept a connection on ${address}: ${textOf(error)}. The server keeps trying. If it has run out ` +
     "of file descriptors, raise the limit with ulimit -n";
-  warnOnce("accept-failed", address, text);
+  reports.warn({ code: "accept-failed", subject: address, message });
 }

@@ -36,7 +36,8 @@ function connect(name: string, rate: number) {
   }
   return {
     link,
-    warnings: () => log.records.filter(({ code }) => code === "slow-link").length,
+    /** The calls of these tests are 100 s apart, so a second slow one is logged as a new incident. */
+    warnings: () => log.records.filter(({ code, repeats }) => code === "slow-link" && !repeats).length,
     upload: () => timed(database.write("upload", [VALUE.repeat(20)]).then(({ fault }) => fault?.outcome ?? "stored")),
     /** Returns how many have been read. */
     load(count: number) {
@@ -47,11 +48,11 @@ function connect(name: string, rate: number) {
   };
 }
 
-Deno.test("An upload that keeps timing out gets more time until the link is fast again, which is logged once", async () => {
+Deno.test("An upload that keeps timing out gets more time until the link is fast again, which is logged", async () => {
   using server = connect("slow uploads", 250);
   const outcomes = [];
   for (let n = 0; n < 4; n++) outcomes.push((await server.upload())[0]);
-  assertEquals([outcomes, server.warnings()], [["lost", "lost", "stored", "stored"], 1]);
+  assertEquals([outcomes, server.warnings()], [["lost", "lost", "stored", "stored"], 2]);
   server.link.rate = 100_000;
   await server.upload();
   server.link.silences = 1;
@@ -91,4 +92,15 @@ Deno.test("A large reply that is slow but never times out is not logged", async 
   using server = connect("slow but in time", 2_000);
   const [count, seconds] = await server.load(40);
   assertEquals({ count, seconds, warnings: server.warnings() }, { count: 40, seconds: 2, warnings: 0 });
+});
+
+Deno.test("A link that is slow again after a quiet time is logged again", async () => {
+  using server = connect("slow twice", 500);
+  for (const warnings of [1, 2]) {
+    server.link.rate = 500;
+    for (let n = 0; n < 2; n++) await server.load(40);
+    assertEquals(server.warnings(), warnings);
+    server.link.rate = 100_000;
+    for (let n = 0; n < 3; n++) await server.load(1);
+  }
 });

@@ -8,7 +8,7 @@
 import type { Connection } from "../../../remote/mod.ts";
 import { StoreError } from "../../../src/durable/spi.ts";
 import type { PacketTable } from "../../../src/durable/store/postgres/packet_table.ts";
-import { type Clock, Delay, ignore, onAbort, textOf, waitAtMost, warnOnce } from "../../../src/spi.ts";
+import { type Clock, Delay, ignore, onAbort, Reports, textOf, waitAtMost } from "../../../src/spi.ts";
 import { GONE_MS, LAST_PACKETS_MS, PACKET_LIFE_MS, TUNNEL_RETRY_MS } from "../limits.ts";
 import { TunnelConnection } from "./connection.ts";
 import { Pace } from "./pace.ts";
@@ -31,6 +31,7 @@ export class Tunnel implements AsyncDisposable {
   readonly #options: TunnelOptions;
   readonly #packets: Packets;
   readonly #pace: Pace;
+  readonly #reports: Reports;
   readonly #connections: Map<string, TunnelConnection> = new Map();
   /** What makes the next packet, for each connection that has one to send. */
   readonly #due: Map<string, () => Packet> = new Map();
@@ -47,6 +48,7 @@ export class Tunnel implements AsyncDisposable {
     this.#options = options;
     this.#packets = new Packets(options.table, options.self);
     this.#pace = new Pace(options.clock);
+    this.#reports = new Reports(options.clock);
     this.#running = this.#run();
   }
 
@@ -75,6 +77,7 @@ export class Tunnel implements AsyncDisposable {
   /** Closes all connections, and sends what was written to them. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed.abort();
+    this.#reports.close();
     for (const connection of this.#connections.values()) connection.close();
     this.#pace.wake();
     await waitAtMost(this.#options.clock, LAST_PACKETS_MS, this.#running);
@@ -133,7 +136,9 @@ export class Tunnel implements AsyncDisposable {
     if (this.#closed.signal.aborted) return;
     for (const packet of lost) this.#connections.get(keyOf(packet))?.reset(textOf(cause), { cause });
     const isReportedByHeartbeat = cause instanceof StoreError && cause.reason === "unreachable";
-    if (!isReportedByHeartbeat) warnOnce("replica-unreachable", this.#options.self, textOf(cause));
+    if (!isReportedByHeartbeat) {
+      this.#reports.warn({ code: "replica-unreachable", subject: this.#options.self, message: textOf(cause) });
+    }
     await new Delay(this.#options.clock, TUNNEL_RETRY_MS).over;
   }
 

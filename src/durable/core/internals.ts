@@ -34,8 +34,8 @@ export interface EntitiesInternals {
   canStoreTimer(entityId: string, name: string): Promise<boolean>;
   /** Reports an event, as `EventReporter.emit` does. */
   emit(event: DurableEvent): void;
-  /** Logs a record, or counts it as a repeat. */
-  log(record: LogRecord): void;
+  /** Logs a record, or counts it as a repeat from its `origin`. */
+  log(record: LogRecord, origin?: string): void;
 }
 
 const internals: WeakMap<object, EntitiesInternals> = new WeakMap();
@@ -54,7 +54,7 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
     keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,
     canStoreTimer: async (entityId, name) => await backend()?.canStoreTimer?.(entityId, name) ?? true,
     emit: (event) => routes.core.emit(event),
-    log: (record) => runtimeOf(routes.core.system).reports.log(record),
+    log: (record, origin) => runtimeOf(routes.core.system).reports.log(record, origin),
   });
 }
 

@@ -6,7 +6,6 @@
 
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { BLOCKED_AFTER_MS, STUCK_AFTER_MS, STUCK_CHECK_MS } from "../../limits.ts";
-import { warnOnce } from "../../log.ts";
 import type { Cell } from "../life/cell.ts";
 import { scheduleInBackground } from "../waiting/background_timer.ts";
 import type { Waiter } from "./waiter.ts";
@@ -21,8 +20,11 @@ interface Progress {
 /** The tells whose receiver has made no progress for a long time. A cycle can span several systems. */
 const stuck: WeakSet<Wait> = new WeakSet();
 
-/** The actors of the cycles that were logged. One deadlock can have many cycles, as between a boss and its workers. */
-const logged: WeakSet<Cell> = new WeakSet();
+/**
+ * The actors of the cycles that were logged, and how many messages each had taken by then. One deadlock can have many
+ * cycles, as between a boss and its workers. An actor that has taken another message has left that deadlock.
+ */
+const logged: WeakMap<Cell, number> = new WeakMap();
 
 /** Follows the blocked tells of a system's actors, with one timer that keeps neither a process nor a test alive. */
 export class StuckTells {
@@ -81,10 +83,10 @@ function warnIfGroupWaits(cell: Cell): void {
   if (!cell.isBusy || !parent?.childrenIfAny?.group?.awaited?.includes(cell)) return;
   const tell = waitsOf(cell).find(isStuck);
   if (tell === undefined) return;
-  const text = `The children of ${parent.id} cannot finish their restart before ${cell.id} does, whose tell has ` +
+  const message = `The children of ${parent.id} cannot finish their restart before ${cell.id} does, whose tell has ` +
     `waited ${STUCK_AFTER_MS / 1_000} s for room in the mailbox of ${tell.to.id}. If its started hook awaits that ` +
     "tell, send it from a handler instead, or give it a timeout.";
-  warnOnce("tells-stuck", cell.id, text);
+  cell.runtime.reports.warn({ code: "tells-stuck", subject: cell.id, message }, "group restart");
 }
 
 /** Warns if each actor of a cycle still waits for the next one, with a stuck tell or for a reply. */
@@ -93,10 +95,11 @@ function warnIfStuck(cycle: readonly Cell[]): void {
     const next = cycle[(index + 1) % cycle.length];
     return waitsOf(cell).some((wait) => wait.to === next && (wait.isForRoom ? isStuck(wait) : !wait.isDone));
   };
-  if (cycle.some((cell) => logged.has(cell)) || !cycle.every(waitsForNext)) return;
-  for (const cell of cycle) logged.add(cell);
-  const text = `Tells have waited ${STUCK_AFTER_MS / 1_000} s for room in a cycle that Cinema cannot break: ` +
+  if (cycle.some((cell) => logged.get(cell) === cell.mailbox.taken) || !cycle.every(waitsForNext)) return;
+  for (const cell of cycle) logged.set(cell, cell.mailbox.taken);
+  const message = `Tells have waited ${STUCK_AFTER_MS / 1_000} s for room in a cycle that Cinema cannot break: ` +
     `${describeCycle(cycle)}. If the handlers await them, that is a deadlock. Let an actor call its own method ` +
     "instead of telling itself, or send the results to a second actor.";
-  warnOnce("tells-stuck", cycle[0]!.id, text);
+  const { id, runtime } = cycle[0]!;
+  runtime.reports.warn({ code: "tells-stuck", subject: id, message }, "cycle");
 }

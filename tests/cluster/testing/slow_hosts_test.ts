@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { ActorSystem } from "../../../mod.ts";
 import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
 import type { Connection } from "../../../remote/transport/transport.ts";
-import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 
 function endAtReset(): undefined {}
 
@@ -132,3 +132,21 @@ Deno.test("setBandwidth() and compute() throw for invalid arguments", async () =
   for (const ms of [-1, NaN, Infinity, "1"]) assertThrows(() => sim.compute("a", ms as never), RangeError, "as ms");
   assertThrows(() => sim.compute("d", 1), TypeError, 'Cannot find the host "d"');
 });
+
+for (const delay of ["compute", "pause"] as const) {
+  Deno.test(`a workflow whose step calls ${delay}() for its process is not held`, async () => {
+    const sim = new Simulation();
+    const Reports = workflow(`${delay}d report`, async (_: void, { step }) => {
+      await step("render", () => sim[delay]("worker", 20));
+    });
+    const entities = await sim.start("worker", (process) => {
+      return Entities.open(new ActorSystem(process), { store: process.reach(new MemoryStore()) });
+    });
+    entities.host(Reports);
+    const report = entities.at(Reports, "march");
+    await sim.run(report.start());
+    await sim.advance(500);
+    assertEquals((await sim.run(report.status())).kind, "done");
+    sim.crash("worker");
+  });
+}

@@ -81,10 +81,15 @@ Deno.test("tcp: an accept that fails is logged once and tried again, and a close
   const accepting = listener.accept();
   await clock.advance(1_000);
   assert(tries > 10 && tries <= 100, `${tries} tries in a second`);
-  assertEquals(log.records.map(({ code }) => code), ["accept-failed"]);
   assert(log.records[0]!.message.includes("Too many open files"));
   listener.close();
   assertEquals(await accepting, undefined);
+  await clock.settle();
+  assertEquals(log.records.map(({ code, repeats }) => ({ code, repeats })), [
+    { code: "accept-failed", repeats: undefined },
+    { code: "accept-failed", repeats: 9 },
+    { code: "accept-failed", repeats: tries - 10 },
+  ]);
 });
 
 Deno.test("a connection that is accepted just as the listener is closed is closed too", async () => {

@@ -300,4 +300,6 @@ Deno.test("onPresence on an in-memory kind logs a warning, and calls still work"
   });
   await site.run(enter(site.page("ada")).at("table", "t").send({ type: "count" }));
   assertStringIncludes(log.records[0]!.message, "onPresence needs a durable actor");
+  await site.clock.advance(120_000);
+  assertStringIncludes(log.records.at(-1)!.message, "[9 more like this, 10 in all]");
 });

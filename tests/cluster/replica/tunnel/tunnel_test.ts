@@ -11,6 +11,7 @@ import { setLogger } from "../../../../mod.ts";
 import type { Connection } from "../../../../remote/mod.ts";
 import { StoreError } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/manual_clock.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { MemoryPacketTable, type StoredRow } from "../memory_packet_table.ts";
 
 type Ends = readonly [client: Connection, server: Connection];
@@ -197,4 +198,17 @@ test("The connections of a replica without a lease are reset once it is silent t
   await pair.clock.advance(GONE_MS);
   pair.b.expect([]);
   await assertRejects(() => ends[1].read(), Error, "that replica has gone");
+});
+
+test("A tunnel whose statements fail again after a minute is logged again", async (pair) => {
+  using log = recordLog();
+  await pair.connect();
+  for (let incident = 0; incident < 2; incident++) {
+    pair.table.before = (self) => self === "a" && Promise.reject(new StoreError("damaged", "No table"));
+    await pair.clock.advance(3_000);
+    pair.table.before = () => {};
+    await pair.clock.advance(61_000);
+  }
+  const firstLines = log.records.filter(({ repeats }) => repeats === undefined);
+  assertEquals(firstLines.map(({ code }) => code), ["replica-unreachable", "replica-unreachable"]);
 });

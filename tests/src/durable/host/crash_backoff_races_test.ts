@@ -11,6 +11,7 @@ import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { SuspectLog } from "../../../../src/durable/host/suspect_log.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import type { Turn } from "../../../../src/durable/store/turn.ts";
+import { Reports } from "../../../../src/internal/reporting/reports.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
@@ -109,6 +110,7 @@ test("a wait for a tell ends its postponement, even before the tell's queue has 
   const clock = new ManualClock();
   const postponement = new Postponement("It may crash", clock, 60_000);
   const outbox = new Outbox({
+    reports: new Reports(clock),
     clock,
     timers: clock,
     store: { tells: () => Promise.resolve([]) },

@@ -8,6 +8,7 @@ import { QUEUED_DELIVERIES_MAX } from "../../../../src/durable/host/limits.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 import { UNASKED_MOVES_MAX } from "../../../../src/durable/sharding/limits.ts";
+import { Reports } from "../../../../src/internal/reporting/reports.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
@@ -238,6 +239,7 @@ Deno.test("handled() opens a shard again that is lost while it is being opened",
 Deno.test("the receivers of an outbox include those of tells that it has not read", async () => {
   const clock = new ManualClock();
   const outbox = new Outbox({
+    reports: new Reports(clock),
     ...{ clock, timers: clock, shard: undefined, busy: undefined, probe: undefined, emit: () => {} },
     store: { tells: () => new Promise(() => {}) },
     isHosted: () => true,

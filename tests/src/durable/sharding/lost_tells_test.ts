@@ -91,7 +91,7 @@ class Chat implements Disposable {
     assertEquals(await this.sim.run(results), [end]);
   }
 
-  /** What has become of the tells after a while. The log's count is complete at 1, 10, 100 and so on. */
+  /** What has become of the tells after a while. */
   async outcome(): Promise<{ handled: number; logged: number; reported: string[] }> {
     await this.sim.advance(30_000);
     const drops = this.#log.records.filter(({ code }) => code === "tells-dropped");
@@ -242,4 +242,18 @@ test("2,000 tells with different keys and timeouts take only a few lines of the 
   for (let n = 1; n <= 2_000; n++) chat.sender.at(Rooms, `${n}`).doSend(SAY, { timeout: n });
   assertEquals((await chat.outcome()).logged, 1_000);
   assertLess(chat.lines.length, 10);
+});
+
+test("the tells by key that are lost with a connection are counted at once", async () => {
+  using chat = await Chat.start("quick");
+  chat.sim.crash("owner", { isFast: false });
+  await chat.sim.run(chat.say(9));
+  await chat.sim.advance(90_000);
+  assertEquals(await chat.outcome(), { handled: 0, logged: 9, reported: [] });
+});
+
+test("a steady loss of tells by key takes a few lines", async () => {
+  using chat = await Chat.start("unhosted");
+  for (let n = 0; n < 300; n++) await chat.sayUntil("timeout", 5);
+  assertLess(chat.lines.length, 7);
 });

@@ -1,4 +1,4 @@
-// Cycles whose overflow is used up. A warning comes once for each actor's id, so every test has names of its own.
+// Cycles whose overflow is used up.
 
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { ActorSystem, type Addr, type Context, type SendOptions, SupervisorStrategy } from "../../../../mod.ts";
@@ -87,6 +87,20 @@ test("a cycle that maxWaiting keeps from being broken is logged once after 30 s,
   assertEquals(log.records.map(({ code }) => code), ["tells-stuck"]);
   for (const part of ["/ping -> /pong", "a second actor"]) assertStringIncludes(log.records[0]!.message, part);
   assertEquals(stage.unobserved, []);
+});
+
+test("a later deadlock of the same actors is logged too", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const options = { ...TINY, handlerTimeout: 100_000, strategy: SupervisorStrategy.restart(9, 1_000) };
+  const ping = await stage.spawn("ping", {}, options);
+  const pong = await stage.spawn("pong", {}, options);
+  for (let round = 0; round < 2; round++) {
+    ping.doSend(act(() => tellMany(pong, 6)));
+    pong.doSend(act(() => tellMany(ping, 6)));
+    await stage.clock.advance(200_000);
+  }
+  assertEquals(log.records.filter(({ code }) => code === "tells-stuck").length, 2);
 });
 
 test("a cycle is logged only when its youngest tell has waited 30 s", async () => {

@@ -1,0 +1,194 @@
+// Stored tells whose deliveries time out because they wait in a backlog, on a shared store. In virtual time.
+
+import { assertEquals, assertGreaterOrEqual } from "@std/assert";
+import { ClusterNode } from "../../../../../cluster/mod.ts";
+import { Simulation } from "../../../../../cluster/testing/mod.ts";
+import { ActorSystem, ask, MethodActor } from "../../../../../mod.ts";
+import { LATE_TELLS_MAX } from "../../../../../src/durable/actor/limits.ts";
+import type { TellOrigin } from "../../../../../src/durable/actor/messages/delivery.ts";
+import { LateTells } from "../../../../../src/durable/actor/messages/late_tells.ts";
+import {
+  Collection,
+  type DurableContextOf,
+  DurableMethodActor,
+  Entities,
+  entity,
+  MemoryStore,
+} from "../../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { test } from "../../../../support/pure.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
+import { Nodes } from "../../sharding/nodes.ts";
+import { ReplicatedStore } from "../../sharding/replicated_store.ts";
+
+const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, n) => from + n);
+
+/** Each tell reads a row, which takes a round trip to the store unless the row is in memory. */
+class Ledger extends DurableMethodActor<{ seen: number[] }> {
+  readonly #rows = new Collection<number, number>(this, "rows");
+  readonly #onAdd: (id: number) => void;
+  constructor(onAdd: (id: number) => void = () => {}) {
+    super({ seen: [] });
+    this.#onAdd = onAdd;
+  }
+  fill({ ids }: { ids: number[] }): void {
+    for (const id of ids) this.#rows.set(id, 0);
+  }
+  add({ id }: { id: number }): void {
+    this.#rows.set(id, (this.#rows.get(id) ?? 0) + 1);
+    this.#onAdd(id);
+    this.state.seen.push(id);
+  }
+  clear(_: object, ctx: DurableContextOf<Ledger>): void {
+    ctx.delete();
+  }
+  list(): number[] {
+    return this.state.seen;
+  }
+}
+class Device extends MethodActor {
+  push(): Promise<void> {
+    return new Promise(() => {});
+  }
+}
+class Sender extends DurableMethodActor<object> {
+  send({ ids }: { ids: number[] }, ctx: DurableContextOf<Sender>): void {
+    for (const id of ids) ctx.tell(Ledgers, "main", { type: "add", id });
+  }
+  notify({ ids }: { ids: number[] }, ctx: DurableContextOf<Sender>): void {
+    for (const id of ids) ctx.tell(Devices, `${id}`, { type: "push" });
+  }
+}
+const Ledgers = entity<Ledger>("ledger");
+const Devices = entity<Device>("device");
+const Senders = entity<Sender>("sender");
+
+/** Replicas with one store, each of which hosts the senders. */
+class Service implements Disposable {
+  readonly sim = new Simulation();
+  readonly store = new MemoryStore({ forgets: false, shards: 4 });
+  readonly #log = recordLog();
+
+  async start(host: string): Promise<Entities> {
+    const [seed = host] = this.sim.running;
+    const entities = await this.sim.start(host, async (process) => {
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join([`${seed}:7000`], { firstAfter: 100 });
+      return await Entities.open(new ActorSystem(process), { store: process.reach(this.store), node });
+    });
+    entities.host(Senders, () => new Sender({}));
+    return entities;
+  }
+
+  [Symbol.dispose](): void {
+    for (const host of this.sim.running) this.sim.crash(host);
+    this.#log[Symbol.dispose]();
+  }
+}
+
+test("a backlog of stored tells keeps its receiver's pace after their deliveries have timed out", async () => {
+  using service = new Service();
+  const { sim } = service;
+  const before = await service.start("before");
+  before.host(Ledgers, () => new Ledger());
+  await sim.run(ask(before.at(Ledgers, "main")).fill({ ids: range(0, 600) }));
+  await sim.run(before.close());
+  sim.crash("before");
+
+  const handled: number[] = [];
+  const entities = await service.start("after");
+  entities.host(Ledgers, () => new Ledger((id) => handled.push(id)));
+  sim.setDelay([250, 250]);
+  await sim.run(
+    Promise.all(range(0, 200).map((n) => ask(entities.at(Senders, `${n}`)).send({ ids: range(3 * n, 3) }))),
+  );
+  for (let period = 0; period < 8; period++) {
+    const earlier = new Set(handled).size;
+    await sim.advance(30_000);
+    // A round trip of 500 ms allows 60.
+    assertGreaterOrEqual(new Set(handled).size - earlier, 45, `Period ${period}`);
+  }
+  sim.setDelay([1, 1]);
+  await sim.advance(120_000);
+  const seen = await sim.run(ask(entities.at(Ledgers, "main")).list());
+  const bySender = seen.toSorted((a, b) => Math.floor(a / 3) - Math.floor(b / 3));
+  assertEquals(bySender, range(0, 600));
+});
+
+test("old tells count once and in order through failed handlers, failed commits and a deletion", async () => {
+  using service = new Service();
+  const { sim } = service;
+  const entities = await service.start("one");
+  const failed = new Set<number>();
+  function failOnce(id: number): void {
+    if (id % 10 !== 3 || failed.has(id)) return;
+    failed.add(id);
+    throw new Error("Not this time");
+  }
+  async function assertSeen(ids: number[]): Promise<void> {
+    const seen = await sim.run(ask(entities.at(Ledgers, "main")).list());
+    assertEquals(seen.toSorted((a, b) => a - b), ids);
+    assertEquals(seen.filter((id) => !failed.has(id)), ids.filter((id) => !failed.has(id)));
+  }
+  await sim.run(ask(entities.at(Senders, "a")).send({ ids: range(0, 40) }));
+  await sim.advance(60_000);
+  service.store.failCommits(2);
+  entities.host(Ledgers, () => new Ledger(failOnce));
+  await sim.advance(30_000);
+  await assertSeen(range(0, 40));
+  await sim.run(ask(entities.at(Ledgers, "main")).clear({}));
+  await sim.run(ask(entities.at(Senders, "a")).send({ ids: range(40, 40) }));
+  await sim.advance(10_000);
+  await assertSeen(range(40, 40));
+});
+
+test("a tell to a healthy actor arrives behind 1,100 tells to actors that hang", async () => {
+  using service = new Service();
+  const { sim } = service;
+  const entities = await service.start("one");
+  entities.hostInMemory(Devices, () => new Device());
+  entities.host(Ledgers, () => new Ledger());
+  const sender = ask(entities.at(Senders, "a"));
+  for (const from of [0, 550]) await sim.run(sender.notify({ ids: range(from, 550) }));
+  await sim.run(sender.send({ ids: [1] }));
+  await sim.advance(120_000);
+  assertEquals(await sim.run(ask(entities.at(Ledgers, "main")).list()), [1]);
+});
+
+test("a late tell is handled again if a failover loses its turn, and its receiver notices after its sender", async () => {
+  const clock = new ManualClock(1_000);
+  const database = new ReplicatedStore(clock, 2);
+  await using nodes = new Nodes(database.store, clock);
+  const sending = await nodes.start("a", (entities) => entities.host(Senders, () => new Sender({})));
+  await nodes.run(ask(sending.at(Senders, "a")).send({ ids: [1] }));
+  await clock.advance(20_000);
+  database.fallBehind();
+  let runs = 0;
+  await nodes.start("b", (entities) => entities.host(Ledgers, () => new Ledger(() => runs++)));
+  await clock.advance(5_000);
+  assertEquals(runs, 1);
+  nodes.link("b").slowMs = 1_500;
+  database.failOver();
+  await clock.advance(10_000);
+  nodes.link("b").slowMs = 0;
+  await clock.advance(10_000);
+  assertEquals(await nodes.run(ask(sending.at(Ledgers, "main")).list()), [1]);
+});
+
+function tellOf(n: number, at = 0): TellOrigin {
+  return { kind: "tell", id: { shard: "sender/0", position: 1, n }, at, version: 0, after: undefined };
+}
+
+test("LateTells takes no new tell for a duplicate because a failover has given it the id of a lost one", () => {
+  const tells = new LateTells();
+  tells.stored(tellOf(0), 60_000);
+  assertEquals({ lost: tells.has(tellOf(0)), next: tells.has(tellOf(0, 70_000)) }, { lost: true, next: false });
+});
+
+test("LateTells remembers no tell that was stored in time, and only the latest of the others", () => {
+  const tells = new LateTells();
+  tells.stored(tellOf(0), 1_000);
+  assertEquals(tells.has(tellOf(0)), false);
+  for (const n of range(0, LATE_TELLS_MAX + 1)) tells.stored(tellOf(n), 60_000);
+  assertEquals({ first: tells.has(tellOf(0)), second: tells.has(tellOf(1)) }, { first: false, second: true });
+});

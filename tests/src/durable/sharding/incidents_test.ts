@@ -1,0 +1,130 @@
+// What a replica logs about the outages of its store, and about a move on a slow one. In virtual time.
+
+import { assertEquals, assertLessOrEqual, assertMatch } from "@std/assert";
+import { ClusterNode } from "../../../../cluster/mod.ts";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { ActorSystem, type ActorSystemOptions } from "../../../../mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+
+const SILENT = "error entities.store-silent";
+const ANSWERS = "warn entities.store-answers";
+
+/** Replicas with one store, and their log. */
+class Service implements Disposable {
+  readonly sim = new Simulation({ seed: 1 });
+  readonly log = recordLog();
+  readonly #store = new MemoryStore({ forgets: false, shards: 4 });
+
+  start(host: string, options: ActorSystemOptions = {}): Promise<Entities> {
+    return this.sim.start(host, async (process) => {
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join(["one:7000"]);
+      const system = new ActorSystem({ ...process, ...options });
+      return await Entities.open(system, { store: process.reach(this.#store), node });
+    });
+  }
+
+  /** Cuts the replica "one" off from the store, waits after its return, and takes the lines of the log. */
+  async outage(ms: number, afterMs: number): Promise<string[]> {
+    const partition = this.sim.partition(["one"], ["store"]);
+    await this.sim.advance(ms);
+    partition.heal();
+    await this.sim.advance(afterMs);
+    return this.takeLines();
+  }
+
+  /** Takes the records of the log, and returns those about the store's silence. */
+  takeLines(): string[] {
+    const lines = this.log.records.splice(0).map(({ level, code }) => `${level} ${code}`);
+    return lines.filter((line) => line.includes("entities.store-"));
+  }
+
+  [Symbol.dispose](): void {
+    for (const host of this.sim.running) this.sim.crash(host);
+    this.log[Symbol.dispose]();
+  }
+}
+
+test("each of two outages of the store is logged, and so is its end", async () => {
+  using service = new Service();
+  await service.start("one");
+  assertEquals(await service.outage(20_000, 120_000), [SILENT, ANSWERS]);
+  assertEquals(await service.outage(20_000, 15_000), [SILENT, ANSWERS]);
+});
+
+test("the end of a logged outage is logged, although the previous one has ended within a minute", async () => {
+  using service = new Service();
+  await service.start("one");
+  assertEquals(await service.outage(90_000, 15_000), [SILENT, ANSWERS]);
+  assertEquals(await service.outage(20_000, 15_000), [SILENT, ANSWERS]);
+});
+
+test("an outage that was only counted is logged within ten minutes if it lasts", async () => {
+  using service = new Service();
+  await service.start("one");
+  await service.outage(20_000, 15_000);
+  const partition = service.sim.partition(["one"], ["store"]);
+  await service.sim.advance(300_000);
+  assertEquals(service.takeLines(), []);
+  await service.sim.advance(300_000);
+  assertMatch(service.log.records[0]!.message, /[^)] \[1 more like this, 2 in all\]$/);
+  partition.heal();
+  await service.sim.advance(15_000);
+  assertEquals(service.takeLines(), [SILENT, ANSWERS]);
+});
+
+test("a store that comes and goes takes a few lines an hour", async () => {
+  using service = new Service();
+  await service.start("one");
+  const lines = [];
+  for (let n = 0; n < 24; n++) lines.push(...await service.outage(20_000, 130_000));
+  const outages = lines.filter((line) => line === SILENT);
+  assertLessOrEqual(outages.length, 10);
+  assertEquals(lines, outages.flatMap(() => [SILENT, ANSWERS]));
+});
+
+test("a shutdown says how long ago the outage was whose count it logs", async () => {
+  using service = new Service();
+  const entities = await service.start("one");
+  await service.outage(20_000, 15_000);
+  assertEquals(await service.outage(20_000, 120_000), []);
+  await service.sim.run(entities.close().then(() => entities.system.shutdown()));
+  await service.sim.advance(1);
+  assertEquals(service.log.records.map(({ message }) => /\(last seen .*?\)/.exec(message)?.[0]), [
+    "(last seen 2 min ago)",
+  ]);
+});
+
+test("the end of an outage is not logged if its beginning went to onUnobservedFailure", async () => {
+  using service = new Service();
+  const failures: string[] = [];
+  await service.start("one", { onUnobservedFailure: ({ error }) => failures.push(`${error}`) });
+  assertEquals(await service.outage(20_000, 15_000), []);
+  assertMatch(failures.at(-1)!, /The store does not respond/);
+});
+
+test("steps that a move interrupts are not blamed on a close", async () => {
+  using service = new Service();
+  const { sim, log } = service;
+  const Imports = workflow<number, void>("import");
+  async function start(host: string): Promise<Entities> {
+    const entities = await service.start(host);
+    entities.host(Imports, async (ms, { step }) => {
+      const parse = () => new Promise<void>((resolve) => entities.system.clock.schedule(ms, resolve));
+      await Promise.all([0, 1, 2].map(async (part) => {
+        for (let n = 0; n < 5; n++) await step(`parse ${part}.${n}`, parse);
+      }));
+    });
+    return entities;
+  }
+  const one = await start("one");
+  await sim.run(Promise.all(Array.from({ length: 16 }, (_, n) => one.at(Imports, `${n}`).start(5_000 + 700 * n))));
+  sim.setDelay([6_000, 6_000], ["one"], ["store"]);
+  await start("two");
+  await sim.advance(120_000);
+  const messages = log.records.filter(({ code }) => code === "steps-aborted").map(({ message }) => message);
+  assertMatch(messages.join("\n"), /is moving to another node/);
+  assertEquals(messages.filter((message) => message.includes("close")), []);
+});
