@@ -103,6 +103,7 @@ export const HEAVY: readonly string[] = [
   "tests/sim/process_faults_",
   "tests/sim/scenarios_",
   "tests/sim/sharding_",
+  "tests/src/durable/actor/messages/late_tells_",
   "tests/src/durable/actor/upgrade/deployments_",
   "tests/src/durable/collection/model_",
   "tests/src/durable/feed/cluster_",

@@ -2,10 +2,12 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
-import { Caller, Entities, workflow } from "@cinema/cinema/durable";
+import postgres from "postgres";
+import { Caller, Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { TcpProxy } from "../../../.tools/proxy.ts";
 import { connectTo } from "../../../cluster/replica/database_url.ts";
+import { ignore } from "../../../src/internal/waiting/ignore.ts";
 import { postgresJs } from "../clients.ts";
 import { until } from "../../support/patience.ts";
 
@@ -72,4 +74,39 @@ Deno.test("connect_timeout waits for a server that wakes after 15 s, unless a ca
     assertRejects(() => Caller.open(url, { timeout: 500 }), Error, "unavailable"),
     delay(15_000).then(() => sleeper.set("pass")),
   ]);
+});
+
+Deno.test("Entities.open() quotes the refusal of a server that has no free connection", async () => {
+  await using server = await PostgresServer.start({
+    settings: ["max_connections=4", "superuser_reserved_connections=0"],
+  });
+  await using others = postgresJs(server.url, { max: 4 });
+  const sql = others.client as postgres.Sql;
+  const held = await Promise.all(Array.from({ length: 4 }, () => sql.reserve()));
+  await assertRejects(() => Entities.open(server.url), Error, "too many clients");
+  for (const connection of held) connection.release();
+});
+
+Deno.test("a store waits for a full server, and blames neither a past refusal nor that of another role", async () => {
+  await using server = await PostgresServer.start();
+  await using admin = postgresJs(server.url);
+  for (const role of ["app", "other"]) {
+    await admin.run(`create role ${role} login password 'secret' connection limit 0`);
+  }
+  await admin.run("grant create on database postgres to app");
+  await using stack = new AsyncDisposableStack();
+  function connect(username: string): postgres.Sql {
+    const url = Object.assign(new URL(server.url), { username, password: "secret" }).href;
+    return stack.adopt(postgres(url, { max: 2, backoff: () => 0.2, onnotice() {} }), (sql) => sql.end({ timeout: 0 }));
+  }
+  const sql = connect("app");
+  const opening = PostgresStore.open(sql);
+  await delay(3_000);
+  await admin.run("alter role app connection limit -1");
+  const store = stack.use(await opening);
+
+  await Promise.all([sql.reserve(), sql.reserve()]);
+  connect("other")`select 1`.catch(ignore("The refusal is the subject"));
+  const { message } = await assertRejects(() => new Response(store.export()).text(), Error, "no free connection");
+  assert(!message.includes("too many"), message);
 });

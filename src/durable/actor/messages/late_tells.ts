@@ -4,24 +4,53 @@
  * @module
  */
 
-import { DELIVERY_TIMEOUT_MS } from "../../common/limits.ts";
-import { LATE_TELLS_MAX } from "../limits.ts";
+import { DELIVERY_TIMEOUT_MS, RETRY } from "../../common/limits.ts";
 import { nameOfTell, type TellOrigin } from "./delivery.ts";
 
+/** A delivery that has taken this long may time out before its reply reaches a sender on another node. */
+const LATE_MS = DELIVERY_TIMEOUT_MS / 2;
+
+/** How long a duplicate may take to come: the rest of the timeout, the longest back-off, and its own delivery. */
+const KEPT_MS = 2 * DELIVERY_TIMEOUT_MS + RETRY.maxMs;
+
 /**
- * The latest tells that a shard's actors have stored so late that their senders may have timed out. A failover can lose
- * those turns. So this must not outlive the shard's claim, and an answer that rests on it must pass the gate.
+ * The tells that a shard's actors have stored so late that their senders may have timed out. A failover can lose those
+ * turns. So this must not outlive the shard's claim, and an answer that rests on it must pass the gate.
+ *
+ * A limit on their number would forget the tells of a busy queue before their duplicates come. None is needed: each was
+ * in flight for `LATE_MS` and is kept for minutes, so the limits of the senders' outboxes bound them.
  */
 export class LateTells {
-  readonly #names: Set<string> = new Set();
+  readonly #now: () => number;
+  #recent: Set<string> = new Set();
+  #older: Set<string> = new Set();
+  #rotatedAt = -Infinity;
 
-  /** Called when the turn of a tell is committed. `now` is the store's time. */
-  stored(tell: TellOrigin, now: number): void {
-    if (now - (tell.at ?? 0) < DELIVERY_TIMEOUT_MS / 2) return;
-    if (this.#names.add(nameOfTell(tell)).size > LATE_TELLS_MAX) this.#names.delete(this.#names.keys().next().value!);
+  /** `now` returns the store's time. */
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  /** Called when the store has committed the turn of a tell, or has rejected it as a duplicate. */
+  stored(tell: TellOrigin): void {
+    if (tell.deliveredAt === undefined || this.#now() - tell.deliveredAt < LATE_MS) return;
+    this.#forgetOld();
+    this.#recent.add(nameOfTell(tell));
   }
 
   has(tell: TellOrigin): boolean {
-    return this.#names.size > 0 && this.#names.has(nameOfTell(tell));
+    if (this.#recent.size === 0 && this.#older.size === 0) return false;
+    this.#forgetOld();
+    const name = nameOfTell(tell);
+    return this.#recent.has(name) || this.#older.has(name);
+  }
+
+  #forgetOld(): void {
+    const now = this.#now();
+    const ageMs = now - this.#rotatedAt;
+    if (ageMs < KEPT_MS) return;
+    this.#older = ageMs < 2 * KEPT_MS ? this.#recent : new Set();
+    this.#recent = new Set();
+    this.#rotatedAt = now;
   }
 }

@@ -4,7 +4,6 @@ import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { ClusterNode } from "../../../../../cluster/mod.ts";
 import { Simulation } from "../../../../../cluster/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../../../../mod.ts";
-import { LATE_TELLS_MAX } from "../../../../../src/durable/actor/limits.ts";
 import type { TellOrigin } from "../../../../../src/durable/actor/messages/delivery.ts";
 import { LateTells } from "../../../../../src/durable/actor/messages/late_tells.ts";
 import {
@@ -14,8 +13,10 @@ import {
   Entities,
   entity,
   MemoryStore,
+  workflow,
 } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { longTest } from "../../../../support/long.ts";
 import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
@@ -66,7 +67,7 @@ const Senders = entity<Sender>("sender");
 /** Replicas with one store, each of which hosts the senders. */
 class Service implements Disposable {
   readonly sim = new Simulation();
-  readonly store = new MemoryStore({ forgets: false, shards: 4 });
+  readonly store = new MemoryStore({ forgets: false, shards: 64 });
   readonly #log = recordLog();
 
   async start(host: string): Promise<Entities> {
@@ -161,34 +162,69 @@ test("a late tell is handled again if a failover loses its turn, and its receive
   await using nodes = new Nodes(database.store, clock);
   const sending = await nodes.start("a", (entities) => entities.host(Senders, () => new Sender({})));
   await nodes.run(ask(sending.at(Senders, "a")).send({ ids: [1] }));
-  await clock.advance(20_000);
   database.fallBehind();
   let runs = 0;
-  await nodes.start("b", (entities) => entities.host(Ledgers, () => new Ledger(() => runs++)));
-  await clock.advance(5_000);
-  assertEquals(runs, 1);
+  class SlowLedger extends Ledger {
+    override async add({ id }: { id: number }): Promise<void> {
+      if (++runs === 1) await new Promise<void>((resolve) => clock.schedule(16_000, resolve));
+      this.state.seen.push(id);
+    }
+  }
+  await nodes.start("b", (entities) => entities.host(Ledgers, () => new SlowLedger()));
+  await clock.advance(20_000);
+  assertEquals(await nodes.run(ask(sending.at(Ledgers, "main")).list()), [1]);
   nodes.link("b").slowMs = 1_500;
   database.failOver();
   await clock.advance(10_000);
   nodes.link("b").slowMs = 0;
   await clock.advance(10_000);
-  assertEquals(await nodes.run(ask(sending.at(Ledgers, "main")).list()), [1]);
+  const seen = await nodes.run(ask(sending.at(Ledgers, "main")).list());
+  assertEquals({ seen, runs }, { seen: [1], runs: 2 });
 });
 
-function tellOf(n: number, at = 0): TellOrigin {
-  return { kind: "tell", id: { shard: "sender/0", position: 1, n }, at, version: 0, after: undefined };
+longTest("a queue with a backlog of 16,000 starts on a distant store finishes them all at its pace", async () => {
+  using service = new Service();
+  const { sim } = service;
+  const entities = await service.start("one");
+  let done = 0;
+  const Jobs = workflow("job", (_: number, { step }) => step("post", () => void done++));
+  entities.host(Jobs, { queue: { concurrency: 200, group: (n) => n, groupLimit: 1 } });
+  sim.setDelay([200, 200]);
+  const started = Promise.all(
+    range(0, 16_000).map((n) => entities.at(Jobs, `${n}`).start(n, { timeout: Infinity })),
+  );
+  await sim.advance(30_000);
+  const firstPace = done;
+  await sim.advance(30_000 * 16_000 / (0.8 * firstPace));
+  assertEquals(done, 16_000);
+  await started;
+});
+
+function tellOf(n: number, fields: Partial<TellOrigin> = {}): TellOrigin {
+  return { kind: "tell", id: { shard: "sender/0", position: 1, n }, at: 0, deliveredAt: 0, ...fields };
 }
 
 test("LateTells takes no new tell for a duplicate because a failover has given it the id of a lost one", () => {
-  const tells = new LateTells();
-  tells.stored(tellOf(0), 60_000);
-  assertEquals({ lost: tells.has(tellOf(0)), next: tells.has(tellOf(0, 70_000)) }, { lost: true, next: false });
+  const tells = new LateTells(() => 60_000);
+  tells.stored(tellOf(0));
+  assertEquals({ lost: tells.has(tellOf(0)), next: tells.has(tellOf(0, { at: 1 })) }, { lost: true, next: false });
 });
 
-test("LateTells remembers no tell that was stored in time, and only the latest of the others", () => {
-  const tells = new LateTells();
-  tells.stored(tellOf(0), 1_000);
-  assertEquals(tells.has(tellOf(0)), false);
-  for (const n of range(0, LATE_TELLS_MAX + 1)) tells.stored(tellOf(n), 60_000);
-  assertEquals({ first: tells.has(tellOf(0)), second: tells.has(tellOf(1)) }, { first: false, second: true });
+test("LateTells remembers neither an old tell whose delivery was quick, nor one of an older node", () => {
+  const tells = new LateTells(() => 60_000);
+  tells.stored(tellOf(0, { deliveredAt: 59_000 }));
+  tells.stored(tellOf(1, { deliveredAt: undefined }));
+  assertEquals({ quick: tells.has(tellOf(0)), older: tells.has(tellOf(1)) }, { quick: false, older: false });
+});
+
+test("LateTells remembers any number of tells for two minutes, and forgets them within six", () => {
+  let now = 60_000;
+  const tells = new LateTells(() => now);
+  for (const gapMs of [1_000, 119_000]) {
+    for (const n of range(0, 20_000)) tells.stored(tellOf(n));
+    const storedAt = now;
+    for (; now < storedAt + 120_000; now += gapMs) assertEquals(tells.has(tellOf(0)), true);
+    now = storedAt + 360_000;
+    assertEquals(tells.has(tellOf(0)), false);
+  }
 });
