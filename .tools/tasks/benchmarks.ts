@@ -110,6 +110,11 @@ export const BENCHMARKS: Choices = {
       "What is answered at 1.2, 2 and 5 times the capacity, on PostgreSQL, in 30 minutes; loads and factors can be named",
     commands: [`${POSTGRES} bench/durable/overload.ts`],
   },
+  "old-backlog": {
+    description:
+      "The pace of one busy actor and of a queue whose backlog is over 30 s old, on a distant PostgreSQL; in six minutes",
+    commands: [`${POSTGRES} bench/postgres/old_backlog.ts`],
+  },
   "hand-over": {
     description:
       "How long callers wait while actors on PostgreSQL move between processes, and how long 3,200 distant shards take; in a minute",
