@@ -1,5 +1,12 @@
 /**
  * Logs the tells by key that reach no mailbox. Once a tell is at its mailbox, the actor's own node reports a drop.
+ *
+ * A tell that the other node sends back after its signal has aborted is logged by that node. Two races remain:
+ *
+ * - If the signal aborts while the tell is already on its way back, only its result, `"aborted"`, shows the loss.
+ * - If the connection is lost while a tell waits on the other node, for example at a full mailbox, both nodes report
+ *   it. The other node calls it aborted, and gives the connection's error as the cause.
+ *
  * @module
  */
 
