@@ -4,7 +4,7 @@ import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { ClusterNode } from "../../../../../cluster/mod.ts";
 import { Simulation } from "../../../../../cluster/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../../../../mod.ts";
-import type { TellOrigin } from "../../../../../src/durable/actor/messages/delivery.ts";
+import { Delivery, type TellOrigin } from "../../../../../src/durable/actor/messages/delivery.ts";
 import { LateTells } from "../../../../../src/durable/actor/messages/late_tells.ts";
 import {
   Collection,
@@ -15,6 +15,8 @@ import {
   MemoryStore,
   workflow,
 } from "../../../../../src/durable/mod.ts";
+import { internalsOf } from "../../../../../src/durable/core/internals.ts";
+import type { Routes } from "../../../../../src/durable/host/routes.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
 import { test } from "../../../../support/pure.ts";
@@ -173,10 +175,10 @@ test("a late tell is handled again if a failover loses its turn, and its receive
   await nodes.start("b", (entities) => entities.host(Ledgers, () => new SlowLedger()));
   await clock.advance(20_000);
   assertEquals(await nodes.run(ask(sending.at(Ledgers, "main")).list()), [1]);
-  nodes.link("b").slowMs = 1_500;
+  nodes.link("b").isCut = true;
   database.failOver();
-  await clock.advance(10_000);
-  nodes.link("b").slowMs = 0;
+  await clock.advance(4_000);
+  nodes.link("b").isCut = false;
   await clock.advance(10_000);
   const seen = await nodes.run(ask(sending.at(Ledgers, "main")).list());
   assertEquals({ seen, runs }, { seen: [1], runs: 2 });
@@ -203,6 +205,22 @@ longTest("a queue with a backlog of 16,000 starts on a distant store finishes th
 function tellOf(n: number, fields: Partial<TellOrigin> = {}): TellOrigin {
   return { kind: "tell", id: { shard: "sender/0", position: 1, n }, at: 0, deliveredAt: 0, ...fields };
 }
+
+test("a late duplicate that the store has rejected does not run its handler a further time", async () => {
+  using service = new Service();
+  const entities = await service.start("one");
+  let runs = 0;
+  entities.host(Ledgers, () => new Ledger(() => runs++));
+  await service.sim.run(ask(entities.at(Ledgers, "main")).fill({ ids: [1] }));
+  const { routes, now } = internalsOf(entities)!;
+  const message = { type: "add", id: 1 };
+  for (let n = 0; n < 3; n++) {
+    const delivery = new Delivery(message, tellOf(0, { deliveredAt: now() - 20_000 }));
+    await service.sim.run((routes as unknown as Routes).to("ledger/main").send("ledger/main", delivery));
+  }
+  const seen = await service.sim.run(ask(entities.at(Ledgers, "main")).list());
+  assertEquals({ seen, runs }, { seen: [], runs: 1 });
+});
 
 test("LateTells takes no new tell for a duplicate because a failover has given it the id of a lost one", () => {
   const tells = new LateTells(() => 60_000);
