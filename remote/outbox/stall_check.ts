@@ -14,6 +14,7 @@ import {
   scheduleInBackground,
   STUCK_AFTER_MS,
   STUCK_CHECK_MS,
+  warnOfDeadlock,
 } from "../../src/spi.ts";
 import { PendingTell } from "./pending.ts";
 import type { RemoteTarget } from "./target.ts";
@@ -54,7 +55,7 @@ export class StallCheck {
       `${sender.id} waits for room at ${id}, which has accepted nothing for ${STUCK_AFTER_MS / 1_000} s, ` +
       "while its own full mailbox holds back tells from that node. If the two actors await tells to each other, they " +
       "are deadlocked: send the results to a second actor.";
-    sender.runtime.reports.warn({ code: "tells-stuck", subject: id, message }, "remote cycle");
+    warnOfDeadlock(sender, id, message);
   }
 }
 

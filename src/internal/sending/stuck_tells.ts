@@ -6,6 +6,7 @@
 
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { BLOCKED_AFTER_MS, STUCK_AFTER_MS, STUCK_CHECK_MS } from "../../limits.ts";
+import { warnOnce } from "../../log.ts";
 import type { Cell } from "../life/cell.ts";
 import { scheduleInBackground } from "../waiting/background_timer.ts";
 import type { Waiter } from "./waiter.ts";
@@ -73,6 +74,14 @@ export class StuckTells {
   }
 }
 
+/**
+ * Logs a deadlock of `cell`. A deadlock is reported only once, and a process that hangs is often killed before it logs
+ * its counts. So the first one of each subject is never counted as a repeat of another subject's.
+ */
+export function warnOfDeadlock(cell: Cell, subject: string, message: string): void {
+  if (!warnOnce("tells-stuck", subject, message)) cell.runtime.reports.warn({ code: "tells-stuck", subject, message });
+}
+
 function isStuck(wait: Wait): boolean {
   return isReleasable(wait) && stuck.has(wait);
 }
@@ -86,7 +95,7 @@ function warnIfGroupWaits(cell: Cell): void {
   const message = `The children of ${parent.id} cannot finish their restart before ${cell.id} does, whose tell has ` +
     `waited ${STUCK_AFTER_MS / 1_000} s for room in the mailbox of ${tell.to.id}. If its started hook awaits that ` +
     "tell, send it from a handler instead, or give it a timeout.";
-  cell.runtime.reports.warn({ code: "tells-stuck", subject: cell.id, message }, "group restart");
+  warnOfDeadlock(cell, cell.id, message);
 }
 
 /** Warns if each actor of a cycle still waits for the next one, with a stuck tell or for a reply. */
@@ -100,6 +109,5 @@ function warnIfStuck(cycle: readonly Cell[]): void {
   const message = `Tells have waited ${STUCK_AFTER_MS / 1_000} s for room in a cycle that Cinema cannot break: ` +
     `${describeCycle(cycle)}. If the handlers await them, that is a deadlock. Let an actor call its own method ` +
     "instead of telling itself, or send the results to a second actor.";
-  const { id, runtime } = cycle[0]!;
-  runtime.reports.warn({ code: "tells-stuck", subject: id, message }, "cycle");
+  warnOfDeadlock(cycle[0]!, cycle[0]!.id, message);
 }

@@ -3,10 +3,18 @@
 import { assertEquals, assertLessOrEqual, assertMatch } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
-import { ActorSystem, type ActorSystemOptions } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { ActorSystem, type ActorSystemOptions, ask } from "../../../../mod.ts";
+import {
+  Collection,
+  DurableMethodActor,
+  Entities,
+  entity,
+  MemoryStore,
+  workflow,
+} from "../../../../src/durable/mod.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
+import { sharedStoreOf } from "../engines.ts";
 
 const SILENT = "error entities.store-silent";
 const ANSWERS = "warn entities.store-answers";
@@ -81,7 +89,7 @@ test("a store that comes and goes takes a few lines an hour", async () => {
   const lines = [];
   for (let n = 0; n < 24; n++) lines.push(...await service.outage(20_000, 130_000));
   const outages = lines.filter((line) => line === SILENT);
-  assertLessOrEqual(outages.length, 10);
+  assertLessOrEqual(lines.length, 15);
   assertEquals(lines, outages.flatMap(() => [SILENT, ANSWERS]));
 });
 
@@ -94,6 +102,41 @@ test("a shutdown says how long ago the outage was whose count it logs", async ()
   await service.sim.advance(1);
   assertEquals(service.log.records.map(({ message }) => /\(last seen .*?\)/.exec(message)?.[0]), [
     "(last seen 2 min ago)",
+  ]);
+});
+
+test("the age of a count is that of its outage's end", async () => {
+  using service = new Service();
+  await service.start("one");
+  await service.outage(20_000, 15_000);
+  await service.outage(480_000, 130_000);
+  service.sim.partition(["one"], ["store"]);
+  await service.sim.advance(20_000);
+  assertMatch(service.log.records.find(({ code }) => code === "entities.store-silent")!.message, /last seen 2 min ago/);
+});
+
+test("each of two stores of one system has its own outage, whose end names it", async () => {
+  using service = new Service();
+  const { sim, log } = service;
+  await sim.start("one", async (process) => {
+    const system = new ActorSystem(process);
+    for (const [n, name] of ["east", "west"].entries()) {
+      const node = new ClusterNode(name, `one:${7_000 + n}`, process);
+      await node.join([node.addr]);
+      const store = new MemoryStore({ forgets: false, shards: 4 });
+      Object.assign(sharedStoreOf(store, process.clock), { name });
+      await Entities.open(system, { store: process.reach(store, name), node });
+    }
+  });
+  const partitions = ["east", "west"].map((name) => sim.partition(["one"], [name]));
+  for (const partition of partitions) {
+    await sim.advance(20_000);
+    partition.heal();
+  }
+  await sim.advance(15_000);
+  assertEquals(log.records.filter(({ code }) => code === "entities.store-answers").map(({ message }) => message), [
+    "The store responds again: east",
+    "The store responds again: west",
   ]);
 });
 
@@ -127,4 +170,60 @@ test("steps that a move interrupts are not blamed on a close", async () => {
   const messages = log.records.filter(({ code }) => code === "steps-aborted").map(({ message }) => message);
   assertMatch(messages.join("\n"), /is moving to another node/);
   assertEquals(messages.filter((message) => message.includes("close")), []);
+});
+
+test("steps that are aborted because their node leaves are not blamed on a move", async () => {
+  using service = new Service();
+  const { sim, log } = service;
+  const Videos = workflow("video", (_: void, { step }) => step("transcode", () => new Promise<void>(() => {})));
+  const replicas = [await service.start("one"), await service.start("two")];
+  for (const entities of replicas) entities.host(Videos);
+  await sim.advance(20_000);
+  await sim.run(Promise.all([..."abcdefgh"].map((key) => replicas[0]!.at(Videos, key).start())));
+  await sim.advance(1_000);
+  await sim.run((replicas[0]!.node as ClusterNode).leave());
+  await sim.advance(1_000);
+  assertMatch(log.records.find(({ code }) => code === "steps-aborted")!.message, /pass a timeout to entities.close/);
+});
+
+/** Reads a row for each message. */
+class Ledger extends DurableMethodActor<object> {
+  readonly #rows = new Collection<number, number>(this, "rows");
+  fill(): void {
+    for (let id = 0; id < 200; id++) this.#rows.set(id, 0);
+  }
+  add({ id }: { id: number }): void {
+    this.#rows.set(id, this.#rows.get(id)! + 1);
+  }
+}
+const Ledgers = entity<Ledger>("ledger");
+
+/** What is logged if a second node joins after `ms`, and takes the shard of an actor that has a backlog. */
+async function logOfMove(ms: number): Promise<string[]> {
+  using service = new Service();
+  const { sim, log } = service;
+  async function start(host: string): Promise<Entities> {
+    const entities = await service.start(host);
+    entities.host(Ledgers, () => new Ledger({}));
+    return entities;
+  }
+  const before = await start("one");
+  await sim.run(ask(before.at(Ledgers, "b")).fill());
+  await sim.run(before.close());
+  sim.crash("one");
+  const ledger = ask((await start("one")).at(Ledgers, "b"));
+  sim.setDelay([400, 400], ["one"], ["store"]);
+  const added = Promise.allSettled(Array.from({ length: 200 }, (_, id) => ledger.add({ id }, { timeout: Infinity })));
+  await sim.advance(ms);
+  await start("two");
+  await sim.run(added);
+  return log.records.map(({ message }) => message);
+}
+
+test("a turn that comes too late for a move is not blamed on a close", async () => {
+  const messages = [];
+  // The end of the drain must fall between a read and its commit, so the joins cover a whole round trip.
+  for (let ms = 4_600; ms < 5_400; ms += 100) messages.push(...await logOfMove(ms));
+  assertMatch(messages.join("\n"), /The shard has moved to the node two/);
+  assertEquals(messages.filter((message) => message.includes("The entities are closed")), []);
 });

@@ -1,4 +1,4 @@
-// Cycles whose overflow is used up.
+// Cycles whose overflow is used up. The first warning of an id is never grouped, so every test has names of its own.
 
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { ActorSystem, type Addr, type Context, type SendOptions, SupervisorStrategy } from "../../../../mod.ts";
@@ -93,14 +93,26 @@ test("a later deadlock of the same actors is logged too", async () => {
   using log = recordLog();
   await using stage = new Stage();
   const options = { ...TINY, handlerTimeout: 100_000, strategy: SupervisorStrategy.restart(9, 1_000) };
-  const ping = await stage.spawn("ping", {}, options);
-  const pong = await stage.spawn("pong", {}, options);
+  const ping = await stage.spawn("ping-twice", {}, options);
+  const pong = await stage.spawn("pong-twice", {}, options);
   for (let round = 0; round < 2; round++) {
     ping.doSend(act(() => tellMany(pong, 6)));
     pong.doSend(act(() => tellMany(ping, 6)));
     await stage.clock.advance(200_000);
   }
   assertEquals(log.records.filter(({ code }) => code === "tells-stuck").length, 2);
+});
+
+test("each of five unrelated deadlocks is named", async () => {
+  using log = recordLog();
+  await using stage = new Stage();
+  const names = ["orders", "export", "search", "billing", "mail"];
+  for (const name of names) {
+    const addr = await stage.spawn(name, {}, TINY);
+    addr.doSend(act(() => tellMany(addr, 6)));
+  }
+  await stage.clock.advance(60_000);
+  assertEquals(new Set(log.records.map(({ subject }) => subject)), new Set(names.map((name) => `/${name}`)));
 });
 
 test("a cycle is logged only when its youngest tell has waited 30 s", async () => {
