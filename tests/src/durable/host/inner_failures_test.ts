@@ -171,6 +171,40 @@ test("stored tells keep their order through minutes in which the asks of their h
   assertEquals(filed, [1, 2, 3, 4, 5]);
 });
 
+for (const place of ["its own node", "another node"]) {
+  test(`the upgrade step keeps a tell's tries and a live stream whose handler asks an actor on ${place}`, async () => {
+    using _log = recordLog();
+    await using site = new Site();
+    let isDown = true;
+    const Archives = entity<Clerk>("archive");
+    const archive = (): Clerk => new Clerk(() => isDown ? askEnded() : Promise.resolve());
+    const hostArchives = (entities: Entities): void => entities.hostInMemory(Archives, archive, RESUMES);
+    if (place === "another node") await site.nodes.start("host", hostArchives);
+    const filed: number[] = [];
+    let shop!: Entities;
+    async function file(n: number): Promise<string> {
+      await ask(shop.at(Archives, "main")).file({ n }).catch((error) => {
+        throw error.cause?.outcome === "not-delivered" ? new MailboxClosedError(error.message, error) : error;
+      });
+      if (n > 0) filed.push(n);
+      return "filed";
+    }
+    await site.start("a", {
+      kinds: ({ expose, accept }) => ({ clerk: expose(Clerks, { allow: () => true, live: { status: accept() } }) }),
+    }, (entities) => {
+      shop = entities;
+      hostShop(entities, file);
+      if (place === "its own node") hostArchives(entities);
+    });
+    const shown = collect(site.page("bob").at("clerk", "bob").live({ type: "status" }));
+    await site.run(ask(shop.at(Orders, "17")).pay({ tries: 2 }));
+    await site.clock.advance(20_000);
+    isDown = false;
+    await site.clock.advance(90_000);
+    assertEquals({ filed, shown }, { filed: [1], shown: ["filed"] });
+  });
+}
+
 test("a stored tell uses up its tries if its handler turns an inner failure into an error of its own", async () => {
   using _log = recordLog();
   await using system = new VirtualSystem();
