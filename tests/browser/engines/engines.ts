@@ -54,7 +54,8 @@ export const ENGINES: readonly Engine[] = [
   },
   {
     name: "firefox",
-    installation: "apt-get install firefox-esr, and micromamba install --channel conda-forge geckodriver",
+    installation:
+      "apt-get install firefox-esr, and micromamba install --channel conda-forge geckodriver, with both on the PATH",
     find(): Launch | undefined {
       const binary = findProgram("firefox-esr", "firefox");
       const driver = findProgram("geckodriver");

@@ -5,13 +5,18 @@
 
 import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "@cinema/cinema";
 
+/** Firefox and Safari have a frame for each of these constructors, which must not hide where an error was thrown. */
+class AppError extends Error {}
+class FileError extends AppError {}
+class ParseError extends FileError {}
+
 /** The second line of each message looks like a frame of Firefox. */
 function parseRow(row: number): void {
-  if (row >= 0) throw new Error(`Row ${row} is damaged:\nuser${row}@mail.example:25:1`);
+  if (row >= 0) throw new ParseError(`Row ${row} is damaged:\nuser${row}@mail.example:25:1`);
 }
 
 function parseHeader(): void {
-  throw new Error("The header is missing");
+  throw new ParseError("The header is missing");
 }
 
 class Importer extends MethodActor {

@@ -25,6 +25,25 @@ test("framesOf() returns whole frames of Firefox when the message is empty, a pa
   }
 });
 
+test("framesOf() leaves the constructors of the error out of a stack of Firefox", () => {
+  class NotFound extends Error {}
+  const error = new NotFound("No coupon");
+  const constructors = ["AppError", "HttpError", "NotFound"].map((name) => `${name}@https://shop.example/main.js:1:1`);
+  error.stack = [...constructors, ...FIREFOX].join("\n");
+  assertEquals(framesOf(error), FIREFOX);
+});
+
+test("framesOf() returns the frames of Firefox for a handler whose name has a colon", () => {
+  const frames = ["user:login@https://shop.example/main.js:3:9", ...FIREFOX];
+  assertEquals(framesOf(errorOf({ message: "Denied", stack: frames.join("\n") })), frames);
+});
+
+test("framesOf() returns no part of a message that was redacted after V8 had written the stack", () => {
+  const error = errorOf({ name: "@shop/db", message: `Cannot connect\n${LIKE_A_FRAME}` });
+  error.message = "Cannot connect";
+  assertEquals(framesOf(error), []);
+});
+
 test("framesOf() returns at most ten frames of Firefox", () => {
   assertEquals(framesOf(errorOf({ message: "Deep", stack: `${FIREFOX[0]}\n`.repeat(50) })).length, 10);
 });
