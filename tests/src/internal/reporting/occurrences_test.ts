@@ -33,6 +33,13 @@ test("framesOf() leaves the constructors of the error out of a stack of Firefox"
   assertEquals(framesOf(error), FIREFOX);
 });
 
+test("framesOf() leaves the constructors out of a stack of Safari if the error's class has none of its own", () => {
+  class NotFound extends Error {}
+  const error = new NotFound("No coupon");
+  error.stack = ["HttpError@https://shop.example/main.js:1:1", "NotFound@", ...SAFARI].join("\n");
+  assertEquals(framesOf(error), SAFARI);
+});
+
 test("framesOf() returns the frames of Firefox for a handler whose name has a colon", () => {
   const frames = ["user:login@https://shop.example/main.js:3:9", ...FIREFOX];
   assertEquals(framesOf(errorOf({ message: "Denied", stack: frames.join("\n") })), frames);
