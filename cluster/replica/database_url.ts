@@ -6,6 +6,7 @@
 
 import process from "node:process";
 import postgres from "postgres";
+import { withChainCheck } from "../../remote/transport/tls_chain.ts";
 import type { ConnectToOptions } from "../../src/durable/opening/platform.ts";
 import { SCHEMA } from "../../src/durable/store/postgres/schema/tables.ts";
 import { ignore, systemClock, textOf, waitAtMost } from "../../src/spi.ts";
@@ -64,6 +65,8 @@ export function connectTo(
     "unref_sockets": exitsWhenIdle,
     ...password !== undefined && { password: checkedPassword(password) },
   });
+  // In place, because the client has already made copies of its options.
+  if (typeof sql.options.ssl === "object") Object.assign(sql.options.ssl, withChainCheck(sql.options.ssl));
   parts.defer(() => sql.end({ timeout: 1 }));
   return { sql, schema, awaitServer: () => awaitServer(sql) };
 }
