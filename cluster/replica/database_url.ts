@@ -147,6 +147,8 @@ export function translate(
   const mayVerify = /^(require|verify)/.test(query.get("sslmode")!) && named !== "no-verify";
   const authority = mayVerify && !query.has("sslrootcert") ? rootCertificate() : undefined;
   if (authority !== undefined) query.set("sslrootcert", authority);
+  // Without an authority, the client reads verify-ca as verify-full, but checks nothing if it has a certificate itself.
+  if (query.get("sslmode") === "verify-ca" && !query.get("sslrootcert")) query.set("sslmode", "verify-full");
 
   // Prisma puts schema=public into every URL. That schema is the program's, and Supabase publishes its tables.
   const schema = take("schema") || "public";

@@ -20,6 +20,7 @@ Deno.test("providers' database URL parameters become client options", { permissi
     "?sslcert=ca.pem": { sslmode: "require", sslrootcert: "ca.pem" },
     "?sslcert=me.pem&sslkey=me.key": { sslmode: "require", sslcert: "me.pem", sslkey: "me.key" },
     "?sslmode=verify-full&sslrootcert=global-bundle.pem": { sslmode: "verify-full", sslrootcert: "global-bundle.pem" },
+    "?sslmode=verify-ca&sslcert=me.pem&sslkey=me.key": { sslmode: "verify-full", sslcert: "me.pem", sslkey: "me.key" },
     "?sslmode=no-verify": { sslmode: "require" },
     "?ssl=true": { sslmode: "verify-full" },
     "?sslmode=disable&target_session_attrs=any&gssencmode=disable\n": { sslmode: "disable" },

@@ -197,3 +197,10 @@ Deno.test("a 64-bit key of a protobuf map arrives as a hash that longFromHash re
   const key = Object.keys(codecsOf("map<int64, bool> n = 1;").carry({ n: { 5: true } }).n as object)[0]!;
   assertEquals([key.length, `${protobuf.util.longFromHash(key)}`], [8, "5"]);
 });
+
+Deno.test("a 64-bit key of a protobuf map may have leading zeros, and must fit", { permissions: "none" }, () => {
+  const { carry } = codecsOf("map<uint64, bool> n = 1;");
+  const { n } = carry({ n: { 1234: true } });
+  assertEquals([carry({ n: { "00001234": true } }).n, carry({ n }).n], [n, n]);
+  assertThrows(() => carry({ n: new Map([[-1n, true]]) }), RangeError, "has a key that is -1");
+});
