@@ -22,7 +22,7 @@ async function startService({ run }: RecipeContext, connect: string): Promise<{ 
   const block = await blockOf("recipes/actors", "class Service", "await using");
   const code = edited(block.slice(block.indexOf("class Part")), {
     "await ctx.sleep(10);": connect,
-    "ping()": "async poll() { await new Promise((resolve) => clock.schedule(100, resolve)); boom(); } $&",
+    "Part extends MethodActor {": "$& async poll() { await new Promise((done) => clock.schedule(100, done)); boom(); }",
     "pause(": "poll() { tell(this.#poller).poll(); } $&",
   });
   const lines: string[] = [];
@@ -112,14 +112,14 @@ recipeTest("the shelf looks at each of 500 takers only a few times", async ({ ru
   assertLess(looks, 5_000);
 });
 
-recipeTest("the stops of a slow pipeline lose no row, even if the writer's mailbox is full", async (test) => {
+recipeTest("the drain of a slow pipeline loses no row, even if the writer's mailbox is full", async (test) => {
   let written = 0;
   const write = act((ctx) => ctx.sleep(6_000).then(() => written++));
   const writer = test.system.spawn(() => new Scripted(), { capacity: 4 });
   const parser = test.system.spawn(() => new Scripted());
   for (const _ of range(20)) parser.trySend(act(() => writer.doSend(write)));
-  const code = await blockOf("recipes/actors", "system.stop(parser");
-  const drain = await test.run(code, "drain", { parser, writer });
+  const code = await blockOf("recipes/actors", "whenIdle(system");
+  const drain = await test.run(code, "drain");
   // The listener of SIGTERM calls it twice, during the first call or after it.
   await Promise.all([
     drain(),

@@ -73,7 +73,7 @@ test("a group waits for each started() in a restart, but not at its first start"
 /** The classes of the recipe "Start children in order", with a method by which a test makes a part fail. */
 async function serviceCode(): Promise<string> {
   const code = await blockOf("recipes/actors", "class Service", "await using");
-  return code.slice(code.indexOf("class Part")).replace("ping()", "fail() { throw new Error('boom'); } ping()")
+  return code.slice(code.indexOf("class Part")).replace("override", "fail() { throw new Error('boom'); } override")
     .replace("pause(", "poller() { return this.#poller; } pause(");
 }
 
