@@ -170,13 +170,11 @@ function contextsOfFrames({ current, set }: NodeFrames, storage: Storage): Conte
 function contextsOfScopes(hooks: AsyncHooks, storage: Storage): Contexts {
   const capture = (): AsyncScope => new hooks.AsyncResource("Cinema");
   function captureAs(this: Owner): AsyncScope {
-    storage.enterWith(this);
-    return capture();
+    // Cloudflare's runtime has no `enterWith`.
+    return storage.run(this, capture);
   }
   const root = capture();
-  // Without context frames, `enterWith` changes the scope that it runs in, so it gets a copy of the root.
-  const scopeFor = (owner: Owner): AsyncScope =>
-    root.runInAsyncScope(capture, undefined).runInAsyncScope(captureAs, owner);
+  const scopeFor = (owner: Owner): AsyncScope => root.runInAsyncScope(captureAs, owner);
   return {
     run(owner, method, self) {
       const scope = owner === undefined ? root : (owner.asyncContext ??= scopeFor(owner)) as AsyncScope;
