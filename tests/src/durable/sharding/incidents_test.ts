@@ -69,18 +69,15 @@ test("the end of a logged outage is logged, although the previous one has ended 
   assertEquals(await service.outage(20_000, 15_000), [SILENT, ANSWERS]);
 });
 
-test("an outage that was only counted is logged within ten minutes if it lasts", async () => {
+test("the third outage in a row is logged at once, and its end waits and counts the later ones", async () => {
   using service = new Service();
   await service.start("one");
-  await service.outage(20_000, 15_000);
-  const partition = service.sim.partition(["one"], ["store"]);
-  await service.sim.advance(300_000);
-  assertEquals(service.takeLines(), []);
-  await service.sim.advance(300_000);
-  assertMatch(service.log.records[0]!.message, /[^)] \[1 more like this, 2 in all\]$/);
-  partition.heal();
-  await service.sim.advance(15_000);
-  assertEquals(service.takeLines(), [SILENT, ANSWERS]);
+  for (let n = 0; n < 2; n++) await service.outage(20_000, 15_000);
+  assertEquals(await service.outage(20_000, 15_000), [SILENT]);
+  assertEquals(await service.outage(20_000, 15_000), []);
+  await service.sim.advance(600_000);
+  assertMatch(service.log.records[0]!.message, /responds again, after 2 outages/);
+  assertEquals(service.takeLines(), [ANSWERS]);
 });
 
 test("a store that comes and goes takes a few lines an hour", async () => {
@@ -88,31 +85,8 @@ test("a store that comes and goes takes a few lines an hour", async () => {
   await service.start("one");
   const lines = [];
   for (let n = 0; n < 24; n++) lines.push(...await service.outage(20_000, 130_000));
-  const outages = lines.filter((line) => line === SILENT);
   assertLessOrEqual(lines.length, 15);
-  assertEquals(lines, outages.flatMap(() => [SILENT, ANSWERS]));
-});
-
-test("a shutdown says how long ago the outage was whose count it logs", async () => {
-  using service = new Service();
-  const entities = await service.start("one");
-  await service.outage(20_000, 15_000);
-  assertEquals(await service.outage(20_000, 120_000), []);
-  await service.sim.run(entities.close().then(() => entities.system.shutdown()));
-  await service.sim.advance(1);
-  assertEquals(service.log.records.map(({ message }) => /\(last seen .*?\)/.exec(message)?.[0]), [
-    "(last seen 2 min ago)",
-  ]);
-});
-
-test("the age of a count is that of its outage's end", async () => {
-  using service = new Service();
-  await service.start("one");
-  await service.outage(20_000, 15_000);
-  await service.outage(480_000, 130_000);
-  service.sim.partition(["one"], ["store"]);
-  await service.sim.advance(20_000);
-  assertMatch(service.log.records.find(({ code }) => code === "entities.store-silent")!.message, /last seen 2 min ago/);
+  assertEquals(lines, lines.map((_, n) => n % 2 === 0 ? SILENT : ANSWERS));
 });
 
 test("each of two stores of one system has its own outage, whose end names it", async () => {
