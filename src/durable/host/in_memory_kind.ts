@@ -6,7 +6,7 @@
 import type { Actor } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
 import type { Clock } from "../../clock.ts";
-import { AFTER_TURN, type Described, IS_RESENT_TO, LABEL, STARTS_AFTER } from "../../internal/life/described.ts";
+import { AFTER_TURN, type DurableHooks, IS_RESENT_TO, LABEL, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
 import { classNameOf } from "../../internal/life/incarnation.ts";
 import { cellOf } from "../../internal/sending/sending.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
@@ -82,7 +82,7 @@ export class InMemoryKind {
     const { system, clock, features: { changes } } = context;
     const key = keyOf(entityId);
     const isKept = this.always.includes(key);
-    const options: SpawnOptions<AnyMessage> & Described = {
+    const options: SpawnOptions<AnyMessage> & DurableHooks = {
       ...this.#options,
       ...isKept ? { idleTimeout: Infinity } : {},
       [LABEL]: entityId,
@@ -110,7 +110,7 @@ export class InMemoryKind {
  * Returns the option that lets an idle actor save its state before its successor starts. There is no wait after an
  * actor that stops itself or fails: its successor may do the same, and would drop the messages that came meanwhile.
  */
-function startAfter(previous: Addr<AnyMessage>, clock: Clock): Described {
+function startAfter(previous: Addr<AnyMessage>, clock: Clock): DurableHooks {
   if (!cellOf(previous)!.loop.stop?.wasIdle) return {};
   let wait: Promise<void> | undefined = waitAtMost(clock, PREDECESSOR_WAIT_MS, previous.closed).then(() => {
     wait = undefined;

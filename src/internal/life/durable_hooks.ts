@@ -1,6 +1,6 @@
 /**
- * Internal spawn options, so that other actors need no extra fields. Most are display names for actors whose class and
- * number would say nothing, such as a durable actor's kind and key.
+ * The hooks by which `src/durable/` changes how its actors are named, started, stopped and reported. They are internal
+ * spawn options and actor properties, so that other actors need no extra fields.
  * @module
  */
 
@@ -34,7 +34,7 @@ export const IS_PREPARING: unique symbol = Symbol("is preparing");
 export const ACTIVITY: unique symbol = Symbol("activity");
 
 /** Internal spawn options. */
-export interface Described {
+export interface DurableHooks {
   readonly [LABEL]?: string;
   readonly [CLASS_NAME]?: string;
   readonly [AFTER_TURN]?: () => void;
