@@ -12,10 +12,10 @@ import { Entities, type ListOptions, PostgresStore, SqliteStore, type Store, wor
 import { tagHash } from "../../src/durable/store/postgres/schema/sql.ts";
 import { tagOf } from "../../src/durable/workflow/index/run_row.ts";
 import { interceptedStore } from "../../src/testing/intercepted_store.ts";
-import { inFolder } from "../../tests/src/durable/engines.ts";
 import { runInFile } from "../../tests/src/durable/sqlite_file.ts";
 import { postgresJs } from "../../tests/postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { inFolder } from "../../tests/support/folder.ts";
 import { median } from "../support/median.ts";
 
 const MANY = Number(Deno.args[0] ?? 1_000_000);

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { isThere, readText, ROOT } from "../../.tools/lint/source_tree.ts";
-import { inFolder } from "../src/durable/engines.ts";
+import { inFolder } from "../support/folder.ts";
 import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { forbidPrompts } from "../support/prompts.ts";

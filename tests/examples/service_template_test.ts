@@ -10,7 +10,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { readText, ROOT } from "../../.tools/lint/source_tree.ts";
 import { api } from "../../examples/service/api.ts";
 import { hostWallets, Transfers, Wallets } from "../../examples/service/wallets.ts";
-import { inFolder } from "../src/durable/engines.ts";
+import { inFolder } from "../support/folder.ts";
 import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";

@@ -6,7 +6,8 @@ import { type Entities, PostgresStore, SqliteStore, type Store, StoreError } fro
 import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
 import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
-import { batch, event, inFolder, state, turn } from "../src/durable/engines.ts";
+import { batch, event, state, turn } from "../src/durable/engines.ts";
+import { inFolder } from "../support/folder.ts";
 import { CLIENTS, inStore, newSchema, type Trial } from "./clients.ts";
 
 const clock = systemClock as ManualClock;

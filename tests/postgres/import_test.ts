@@ -6,8 +6,8 @@ import { PostgresStore, SqliteStore, StoreError } from "@cinema/cinema/durable";
 import type { PostgresJsClient } from "../../src/durable/store/postgres/client.ts";
 import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
-import { inFolder } from "../src/durable/engines.ts";
 import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/durable/store/exports.ts";
+import { inFolder } from "../support/folder.ts";
 import { inStore } from "./clients.ts";
 
 const clock = systemClock as ManualClock;

@@ -2,8 +2,8 @@
 
 import { assert } from "@std/assert";
 import { SeededRandom } from "../../src/testing/mod.ts";
-import { inFolder } from "../src/durable/engines.ts";
 import { outliveDeadlyTimer } from "../support/deadly_timer.ts";
+import { inFolder } from "../support/folder.ts";
 import { payUnderKills } from "../support/payments_kills.ts";
 import { isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";

@@ -6,9 +6,9 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { Rejection } from "../../mod.ts";
-import { WorkflowBacklog } from "../../src/durable/workflow/run/backlog.ts";
 import { AuditedStore } from "../support/audited.ts";
 import { isLong } from "../support/long.ts";
+import { parkAll } from "../support/parking.ts";
 import { asyncProperty, type Property } from "./property.ts";
 import { brokenLaws as brokenLawsOfBranches } from "./workflows/branches/laws.ts";
 import { SCENARIOS as BRANCH_SCENARIOS } from "./workflows/branches/program.ts";
@@ -161,8 +161,8 @@ export const WORKFLOWS: readonly Property[] = [
 /** The same laws, while every workflow that waits is parked as in a backlog. */
 export const PARKED_WORKFLOWS: readonly Property[] = WORKFLOWS.map((property) => ({
   ...property,
-  check(extent) {
-    WorkflowBacklog.isForced = true;
-    return property.check(extent).finally(() => WorkflowBacklog.isForced = false);
+  async check(extent) {
+    using _parking = parkAll();
+    return await property.check(extent);
   },
 }));

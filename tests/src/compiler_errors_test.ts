@@ -2,9 +2,9 @@
 
 import { assertStringIncludes } from "@std/assert";
 import { ROOT } from "../../.tools/lint/source_tree.ts";
+import { inFolder } from "../support/folder.ts";
 import { longTest } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
-import { inFolder } from "./durable/engines.ts";
 
 needs("read", "write", "run");
 

@@ -7,7 +7,6 @@ import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, type Clock, MailboxFullError } from "../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
-import { WorkflowBacklog } from "../../../src/durable/workflow/run/backlog.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
@@ -16,6 +15,7 @@ import { upTo, Worker, Workers } from "../../src/durable/workers.ts";
 import { longTest } from "../../support/long.ts";
 import { get } from "../../support/observer.ts";
 import { MemoryTelemetry } from "../../support/otel.ts";
+import { parkAll } from "../../support/parking.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 
 const Jobs = workflow<void, void>("job");
@@ -62,15 +62,13 @@ const sleep = (clock: Clock, ms: number) => new Promise<void>((resolve) => clock
 
 Deno.test("metrics count backlogged and parked workflows, and return to zero afterwards", async () => {
   using monitors = new Monitors();
-  using stack = new DisposableStack();
-  stack.defer(() => void (WorkflowBacklog.isForced = false));
   await using process = await Process.start(new MemoryStore());
   const { entities, clock } = process;
   const read = async () => [await monitors.read(entities, "backlog"), await monitors.read(entities, "parked")];
   entities.host(Jobs, (_, { step }) => step("work", () => sleep(clock, 1_000)), { maxSteps: 1 });
   for (const key of upTo(4)) await process.run(entities.at(Jobs, `${key}`).start());
   assertEquals(await read(), [3, 0]);
-  WorkflowBacklog.isForced = true;
+  using _parking = parkAll();
   for (const key of upTo(3)) await process.run(entities.at(Jobs, `late-${key}`).start());
   // The first that was parked is already called back.
   assertEquals(await read(), [6, 2]);

@@ -8,13 +8,13 @@ import postgres from "postgres";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { WorkflowBacklog } from "../../../src/durable/workflow/run/backlog.ts";
+import { parkAll } from "../../support/parking.ts";
 import { toLines } from "../../support/to_lines.ts";
 import { CHILDREN, GROUP_LIMIT, SLOTS, Trees } from "./trees.ts";
 
 const [url = "", schema = "", id = "", seed = "", bound = ""] = Deno.args;
 const hasConcurrency = bound === "concurrency";
-WorkflowBacklog.isForced = hasConcurrency;
+if (hasConcurrency) parkAll();
 const sql = postgres(url, { onnotice: () => {} });
 const work = sql(`${schema}.work`);
 const system = new ActorSystem({ onUnobservedFailure: () => {} });

@@ -5,7 +5,6 @@ import type { SharedStore } from "../../../src/durable/store/shared_store.ts";
 import { backendOf, type Claim, type ExclusiveStore, type Store } from "../../../src/durable/store/store.ts";
 import { Batch } from "../../../src/durable/store/batch.ts";
 import { type EventRow, type StateRow, Turn } from "../../../src/durable/store/turn.ts";
-import { isWindows } from "../../support/posix.ts";
 
 /** The internal interface through which a single process uses a store. */
 export const engineOf = (store: Store): ExclusiveStore => backendOf(store).exclusive!;
@@ -18,30 +17,6 @@ export const onlyShared = (shared: SharedStore): Store => ({
   "~engine": { name: shared.name, shared: () => shared },
   [Symbol.asyncDispose]: () => Promise.resolve(),
 });
-
-/** Runs a test in a folder that is removed afterwards. */
-export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
-  // Permissions must name the real path, and on macOS the temporary folder is behind a link.
-  const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "cinema-" }));
-  try {
-    // Tests put the path into source text, where a backslash would begin an escape.
-    return await act(folder.replaceAll("\\", "/"));
-  } finally {
-    await remove(folder);
-  }
-}
-
-/** Removes a folder. Retries on Windows, where a terminated thread's open files briefly prevent deletion. */
-async function remove(folder: string): Promise<void> {
-  for (let triesLeft = isWindows ? 100 : 0;; triesLeft--) {
-    try {
-      return await Deno.remove(folder, { recursive: true });
-    } catch (error) {
-      if (triesLeft === 0) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-  }
-}
 
 /** Builds a turn with the given writes. */
 export function turn(entityId: string, fields: Partial<Turn>): Turn {

@@ -1,9 +1,9 @@
 import { SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";
+import { inFolder } from "../../support/folder.ts";
 import { needs } from "../../support/permissions.ts";
 import { Kept, Plain } from "./accounts.ts";
-import { inFolder } from "./engines.ts";
 import { FaultyStore } from "./faulty_store.ts";
 import { GUARANTEES } from "./guarantees.ts";
 

@@ -1,7 +1,7 @@
 import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { isLong, sampleOf, shortened } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs.ts";
 
 needs("read", "write");

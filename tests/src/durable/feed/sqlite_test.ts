@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { say, Tab } from "./rooms.ts";
 import { RULES, serve } from "./store_rules.ts";
 

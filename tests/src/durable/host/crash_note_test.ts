@@ -6,9 +6,9 @@ import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { json, ok, serve, TOKEN, withEnv } from "../../../cluster/cli/support.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { inFolder } from "../engines.ts";
 import { runInFile, sqlOf } from "../sqlite_file.ts";
 import { hostPreviews } from "./fixtures/previews.ts";
 

@@ -2,9 +2,9 @@
 
 import { assertEquals } from "@std/assert";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
-import { inFolder } from "../engines.ts";
 import { runInFile } from "../sqlite_file.ts";
 import { hostRooms, NEWS, upgradeStatement } from "./fixtures/room_tells.ts";
 

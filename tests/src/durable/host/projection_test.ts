@@ -3,10 +3,11 @@ import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { test } from "../../../support/pure.ts";
 import { add, Balance, Kept, KeptAccount, live, Plain } from "../accounts.ts";
-import { engineOf, inFolder } from "../engines.ts";
+import { engineOf } from "../engines.ts";
 import { runInFile } from "../sqlite_file.ts";
 
 needs("read", "write");

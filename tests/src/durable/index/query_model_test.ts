@@ -2,11 +2,11 @@ import { systemClock } from "../../../../src/clock.ts";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { distantStore } from "../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { isLong } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { forSeeds } from "../../../support/seeded.ts";
-import { inFolder } from "../engines.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { playIndexes } from "./property.ts";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { runInFile } from "../sqlite_file.ts";
 import { Carts, keysIn, set } from "./carts.ts";

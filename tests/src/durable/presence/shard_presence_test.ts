@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { olderExport } from "../index/rules.ts";
 import { runInFile } from "../sqlite_file.ts";
 import { report, Spy, Tables } from "./tables.ts";

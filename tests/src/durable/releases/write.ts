@@ -1,7 +1,7 @@
 // Writes `stored.jsonl`: `deno run -A tests/src/durable/releases/write.ts`. Once released, it is never written again.
 
 import { SqliteStore } from "../../../../src/durable/mod.ts";
-import { inFolder } from "../engines.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { ADDED, deploy } from "./program.ts";
 
 await inFolder(async (folder) => {

@@ -2,8 +2,8 @@
 // again.
 
 import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { open } from "../collection/boxes.ts";
-import { inFolder } from "../engines.ts";
 
 await inFolder(async (folder) => {
   await using store = await SqliteStore.open(`${folder}/store.db`);

@@ -4,8 +4,8 @@ import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows
 import { ask, MailboxClosedError } from "../../../../mod.ts";
 import { Entities, entity, SqliteStore, workflow } from "../../../../src/durable/mod.ts";
 import { gateway } from "../../../../src/web/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { type Add, Adding, assertWarnsOnce, Counters, load, Relays, Waits, warningsOf } from "../opening/counters.ts";
 
 needs("read", "write");

@@ -3,8 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { ask, MethodActor } from "../../../../mod.ts";
 import { DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 
 needs("read", "write");
 

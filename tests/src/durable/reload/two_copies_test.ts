@@ -2,9 +2,9 @@
 // deno-lint-ignore-file no-explicit-any -- The copies are imported by paths that the compiler cannot know.
 
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { inFolder } from "../../../support/folder.ts";
 import { Consumer } from "../../../support/pack.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 
 const isGranted = needs("read", "write", "run");
 

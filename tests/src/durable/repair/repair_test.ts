@@ -17,8 +17,8 @@ import {
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { checkHistories, ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { Cart, Carts, repairStory } from "./repairs.ts";
 
 needs("read", "write");

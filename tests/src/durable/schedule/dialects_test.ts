@@ -6,8 +6,8 @@ import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
 import { standardForm } from "../../../../src/durable/schedule/dialects.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { test } from "../../../support/pure.ts";
-import { inFolder } from "../engines.ts";
 import { needs } from "../../../support/permissions.ts";
 import { at, Jobs, live } from "../workflow/jobs.ts";
 

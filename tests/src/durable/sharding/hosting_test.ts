@@ -1,8 +1,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Entities, entity, SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { needs } from "../../../support/permissions.ts";
-import { inFolder } from "../engines.ts";
 import { Nodes } from "./nodes.ts";
 import { type Add, add, host, Sum, Sums, Total } from "./sums.ts";
 

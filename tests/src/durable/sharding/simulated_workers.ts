@@ -13,7 +13,6 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { assignShards } from "../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
-import { WorkflowBacklog } from "../../../../src/durable/workflow/run/backlog.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 
 export interface Job {
@@ -113,9 +112,4 @@ export class Workers extends Simulation {
   get loans(): number {
     return this.entities.keys().reduce((sum, host) => sum + this.view(host).lentShards, 0);
   }
-}
-
-export function parkAll(): Disposable {
-  WorkflowBacklog.isForced = true;
-  return { [Symbol.dispose]: () => void (WorkflowBacklog.isForced = false) };
 }

@@ -3,7 +3,7 @@
 //     deno task test:slow small-heap
 
 import { assertMatch } from "@std/assert";
-import { inFolder } from "../engines.ts";
+import { inFolder } from "../../../support/folder.ts";
 
 const DONE = /^done$/;
 const TOO_MANY = /^held: its code asks for \d+ steps and waits at once/;

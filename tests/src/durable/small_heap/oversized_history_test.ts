@@ -1,10 +1,10 @@
 // The manual's procedure for a history that outgrows the heap, with real processes.
 
 import { assertEquals, assertMatch } from "@std/assert";
+import { inFolder } from "../../../support/folder.ts";
 import { longTest } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { runProgram } from "../../../support/program.ts";
-import { inFolder } from "../engines.ts";
 
 needs("read", "write", "run");
 

@@ -1,10 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { COMPACTION_RULES } from "./compaction_rules.ts";
 import { ENDED_STEPS_RULES } from "./ended_steps_rules.ts";
-import { inFolder } from "../engines.ts";
 import { assertEndedStepsGo } from "../workflow/fixtures/ended_steps.ts";
 
 needs("read", "write");

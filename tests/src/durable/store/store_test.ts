@@ -1,7 +1,8 @@
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
-import { engineOf, inFolder } from "../engines.ts";
+import { engineOf } from "../engines.ts";
 import { STORE_RULES } from "./store_rules.ts";
 
 needs("read", "write");

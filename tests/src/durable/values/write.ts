@@ -3,7 +3,7 @@
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
-import { inFolder } from "../engines.ts";
+import { inFolder } from "../../../support/folder.ts";
 import { write } from "./program.ts";
 
 // Stacks are stored, and would name local paths.

@@ -2,9 +2,9 @@ import { assertEquals } from "@std/assert";
 import type { Message } from "../../../../../mod.ts";
 import { EVENTS_PER_SNAPSHOT_MIN } from "../../../../../src/durable/actor/limits.ts";
 import { DurableActor, entity, SqliteStore } from "../../../../../src/durable/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Balance, live } from "../../accounts.ts";
-import { inFolder } from "../../engines.ts";
 
 needs("read", "write");
 

@@ -2,11 +2,11 @@
 
 import { SqliteStore } from "../../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { sampleOf } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
 import { playDeployments } from "./deployments.ts";
-import { inFolder } from "../../engines.ts";
 
 needs("read", "write");
 

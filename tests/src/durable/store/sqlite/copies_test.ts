@@ -2,10 +2,11 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { isLong } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { add, Kept, live, Plain } from "../../accounts.ts";
-import { engineOf, inFolder, state, turn, Writer } from "../../engines.ts";
+import { engineOf, state, turn, Writer } from "../../engines.ts";
 import { Neighbour, shell, testWithShell } from "./neighbours.ts";
 
 needs("read", "write", "run");

@@ -2,8 +2,8 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { eraseStep } from "../../../../../src/durable/store/sqlite/eraser.ts";
 import { HeldFile } from "../../../../../src/durable/store/sqlite/held_file.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { inFolder } from "../../engines.ts";
 
 needs("read", "write");
 

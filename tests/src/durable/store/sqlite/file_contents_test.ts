@@ -5,10 +5,11 @@ import { DatabaseSync } from "node:sqlite";
 import { SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
 import { DELETED } from "../../../../../src/durable/store/turn.ts";
 import { SeededRandom } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { runText } from "../../../../support/own_disk.ts";
 import { longTest } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { engineOf, event, inFolder, state, turn, Writer } from "../../engines.ts";
+import { engineOf, event, state, turn, Writer } from "../../engines.ts";
 
 needs("read", "write", "run");
 

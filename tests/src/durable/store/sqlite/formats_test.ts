@@ -6,8 +6,8 @@ import { ActorSystem, Rejection } from "../../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../../src/durable/mod.ts";
 import { FORMAT_VERSION, FORMATS, migrationFrom } from "../../../../../src/durable/store/sqlite/formats.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { inFolder } from "../../engines.ts";
 import { Account, Accounts, assertFormat3, Balance, Diaries, Diary, trip, Trips } from "../../fixtures/actors.ts";
 
 const isGranted = needs("read");

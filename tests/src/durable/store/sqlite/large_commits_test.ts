@@ -3,8 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, type Message } from "../../../../../mod.ts";
 import { Collection, DurableActor, Entities, entity, SqliteStore } from "../../../../../src/durable/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { inFolder } from "../../engines.ts";
 
 needs("read", "write");
 

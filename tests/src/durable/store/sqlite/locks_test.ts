@@ -6,11 +6,12 @@ import process from "node:process";
 import { DatabaseSync } from "node:sqlite";
 import { NotStoredError, SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
 import { checkHistories } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { isLong } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { forSeeds, type Seeded } from "../../../../support/seeded.ts";
 import { add, live, Plain, PlainAccount } from "../../accounts.ts";
-import { engineOf, inFolder, state, turn, Writer } from "../../engines.ts";
+import { engineOf, state, turn, Writer } from "../../engines.ts";
 import { addInSecondProcess, isLocked, Neighbour, shell, testWithShell } from "./neighbours.ts";
 import { posixTest, UNLINKING } from "../../../../support/posix.ts";
 

@@ -2,8 +2,8 @@ import { assertEquals } from "@std/assert";
 import { ReadBatcher } from "../../../../../src/durable/store/sqlite/reads.ts";
 import type { ThreadQuery } from "../../../../../src/durable/store/sqlite/requests.ts";
 import { SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { inFolder } from "../../engines.ts";
 
 needs("read", "write");
 

@@ -1,8 +1,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { serveChannel, SharedMemoryChannel } from "../../../../../src/durable/store/sqlite/shared_memory_channel.ts";
 import { SqliteError, SqliteThread } from "../../../../../src/durable/store/sqlite/thread.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { inFolder } from "../../engines.ts";
 
 needs("read", "write");
 

@@ -4,11 +4,12 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { DatabaseSync } from "node:sqlite";
 import { NotStoredError, SqliteStore, StoreError, StoreLostError } from "../../../../../src/durable/mod.ts";
 import { pathOf } from "../../../../../src/durable/store/sqlite/path.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { hasOwnDisks, runText } from "../../../../support/own_disk.ts";
 import { longTest } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { add, live, Plain } from "../../accounts.ts";
-import { engineOf, inFolder, state, turn, Writer } from "../../engines.ts";
+import { engineOf, state, turn, Writer } from "../../engines.ts";
 import { isWindows, posixTest, UNLINKING } from "../../../../support/posix.ts";
 
 needs("read", "write");

@@ -5,11 +5,12 @@ import { SqliteStore, StoreError } from "../../../../../src/durable/mod.ts";
 import type { ExclusiveStore } from "../../../../../src/durable/store/store.ts";
 import { readImport } from "../../../../../src/durable/store/import_source.ts";
 import { DELETED } from "../../../../../src/durable/store/turn.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { longTest } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Kept, live, Plain } from "../../accounts.ts";
 import { add } from "../../accounts.ts";
-import { engineOf, event, inFolder, state, turn, Writer } from "../../engines.ts";
+import { engineOf, event, state, turn, Writer } from "../../engines.ts";
 import { assertMergesReleases, assertRefusesDamage, formsOfSample, SAMPLE } from "../exports.ts";
 
 needs("read", "write");

@@ -5,10 +5,10 @@ import { ActorSystem } from "../../../../../mod.ts";
 import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../../support/audited.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { isLong, shortened } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { test } from "../../../../support/pure.ts";
-import { inFolder } from "../../engines.ts";
 import { DAY, play, type Scene, SCENES, type World } from "./branch_scenes.ts";
 
 needs("read", "write");

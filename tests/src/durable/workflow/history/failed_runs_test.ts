@@ -5,9 +5,9 @@ import { Rejection } from "../../../../../mod.ts";
 import { Entities, SqliteStore, workflow } from "../../../../../src/durable/mod.ts";
 import { FAILED_RUNS, HISTORY_KEPT_MS } from "../../../../../src/durable/workflow/limits.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { test } from "../../../../support/pure.ts";
-import { inFolder } from "../../engines.ts";
 import { at, type Code, type Job, live } from "../jobs.ts";
 
 needs("read", "write");

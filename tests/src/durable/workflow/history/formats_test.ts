@@ -3,8 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { SqliteStore } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { inFolder } from "../../engines.ts";
 import { runInFile } from "../../sqlite_file.ts";
 import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";

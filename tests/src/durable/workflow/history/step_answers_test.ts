@@ -2,9 +2,9 @@
 
 import { assertEquals } from "@std/assert";
 import type { StepContext } from "../../../../../src/durable/mod.ts";
-import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { parkAll } from "../../../../support/parking.ts";
 import { test } from "../../../../support/pure.ts";
 import { Counters, hang, live } from "../jobs.ts";
 
@@ -44,9 +44,8 @@ test("a step that was parked after a tell stores a reply cleanup marker when it 
     if (attempt === 2) await at(Counters, "c").doSend(ADD);
     if (attempt < 3) throw new Error("503");
   };
-  const { isForced } = WorkflowBacklog;
-  WorkflowBacklog.isForced = true;
-  assertEquals(await notesOf(run).finally(() => WorkflowBacklog.isForced = isForced), [1, 1]);
+  using _parking = parkAll();
+  assertEquals(await notesOf(run), [1, 1]);
 });
 
 test("a terminated step stores its reply cleanup marker only when its history is removed", async () => {

@@ -7,9 +7,10 @@ import { LISTED_RUNS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { test } from "../../../../support/pure.ts";
-import { engineOf, inFolder, onlyShared, sharedStoreOf, turn, Writer } from "../../engines.ts";
+import { engineOf, onlyShared, sharedStoreOf, turn, Writer } from "../../engines.ts";
 import { at, type Code, Counters, Jobs, live, newWorld } from "../jobs.ts";
 
 needs("read", "write");

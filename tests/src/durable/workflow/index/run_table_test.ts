@@ -8,9 +8,9 @@ import { Entities, SqliteStore, type Store } from "../../../../../src/durable/mo
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { test } from "../../../../support/pure.ts";
-import { inFolder } from "../../engines.ts";
 import { trip, Trips } from "../../fixtures/actors.ts";
 import { at, type Code, hang, Jobs } from "../jobs.ts";
 

@@ -13,9 +13,9 @@ import {
 } from "@cinema/cinema/durable";
 import { given } from "@cinema/cinema/testing";
 import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Nodes } from "../../sharding/nodes.ts";
-import { inFolder } from "../../engines.ts";
 import { Cart, Carts, charge, Charges, hostCarts, hostCharges } from "../fixtures/carts.ts";
 
 needs("read", "write");

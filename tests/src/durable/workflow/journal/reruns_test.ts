@@ -3,11 +3,11 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { type DurableEvent, type Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
-import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import type { Store } from "../../../../../src/durable/store/store.ts";
 import type { TellRow } from "../../../../../src/durable/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
+import { parkAll } from "../../../../support/parking.ts";
 import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { at, type Code, delay, Jobs, live, newWorld, type Note } from "../jobs.ts";
@@ -124,7 +124,7 @@ test("with rerun: send, start() requires a message, and messages that a cancel d
 
 test("a replaced run that was parked begins no step", async () => {
   const [world, began] = [newWorld(), [] as unknown[]];
-  WorkflowBacklog.isForced = true;
+  using _parking = parkAll();
   await live(
     (input, { step }) => step("work", () => (began.push(input), delay(world.clock, 100))),
     async (job, clock, entities) => {
@@ -135,7 +135,7 @@ test("a replaced run that was parked begins no step", async () => {
       await clock.advance(1_000);
     },
     { ...world, options: { rerun: "replace", maxSteps: 1 } },
-  ).finally(() => WorkflowBacklog.isForced = false);
+  );
   assertEquals(began, ["other", "new"]);
 });
 

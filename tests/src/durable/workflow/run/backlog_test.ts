@@ -5,17 +5,16 @@ import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../../m
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
 import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../../src/durable/workflow/limits.ts";
-import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
+import { parkAll } from "../../../../support/parking.ts";
 import { test } from "../../../../support/pure.ts";
 import { at, type Code, delay, hang, Jobs } from "../jobs.ts";
 
 /** A process that runs one step at a time. */
 async function open(code: Code, { isForced = true, store = new MemoryStore({ forgets: false }) } = {}) {
   const [stack, clock, failures] = [new AsyncDisposableStack(), new ManualClock(), [] as UnobservedFailure[]];
-  WorkflowBacklog.isForced = isForced;
-  stack.defer(() => void (WorkflowBacklog.isForced = false));
+  if (isForced) stack.use(parkAll());
   const system = stack.use(new ActorSystem({ clock, onUnobservedFailure: (failure) => void failures.push(failure) }));
   const entities = stack.use(await Entities.open(system, { store }));
   entities.host(Jobs, code, { maxSteps: 1, strict: true });

@@ -9,9 +9,9 @@ import { REPLAYS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { WorkflowPlan } from "../../../../../src/durable/workflow/run/plan.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
-import { inFolder } from "../../engines.ts";
 import { upTo, Workers } from "../../sharding/simulated_workers.ts";
 
 needs("read", "write");

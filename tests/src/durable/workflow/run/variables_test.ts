@@ -3,12 +3,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
 import { Entities } from "../../../../../src/durable/mod.ts";
-import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import { ignore } from "../../../../../src/internal/waiting/ignore.ts";
 import { KillableProcess } from "../../../../../src/testing/killable_process.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { sampleOf } from "../../../../support/long.ts";
+import { parkAll } from "../../../../support/parking.ts";
 import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { forSeeds, type Seeded } from "../../../../support/seeded.ts";
@@ -158,8 +158,7 @@ async function play(random: Seeded, how: Disturbance): Promise<void> {
 for (const how of ["undisturbed", "on the test store", "parked", "killed", "moved", "forked"] as const) {
   test(`each attempt of a random workflow sees its current variables: ${how}`, async () => {
     using _log = recordLog();
-    const { isForced } = WorkflowBacklog;
-    WorkflowBacklog.isForced ||= how === "parked";
-    await forSeeds(sampleOf(50), (random) => play(random, how)).finally(() => WorkflowBacklog.isForced = isForced);
+    using _parking = how === "parked" ? parkAll() : undefined;
+    await forSeeds(sampleOf(50), (random) => play(random, how));
   });
 }

@@ -4,9 +4,9 @@ import { assertEquals } from "@std/assert";
 import type { UnobservedFailure } from "../../../../../mod.ts";
 import { SqliteStore, type StepContext } from "../../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { test } from "../../../../support/pure.ts";
-import { inFolder } from "../../engines.ts";
 import { at, type Code, Counters, delay, type Job, live } from "../jobs.ts";
 
 needs("read", "write");

@@ -5,8 +5,8 @@ import { ClusterNode } from "../../../../../cluster/mod.ts";
 import { Simulation } from "../../../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
-import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
+import { parkAll } from "../../../../support/parking.ts";
 import { test } from "../../../../support/pure.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../jobs.ts";
 
@@ -45,9 +45,9 @@ const ENDS: Record<string, (code: Code, world: World) => Promise<unknown>> = {
       await clock.advance(10);
       for (const key of KEYS.slice(1)) await at(entities, key).start(0);
     }, world),
-  "parking and a crash": (code, world) => {
-    WorkflowBacklog.isForced = true;
-    return liveAndDie(code, startAll, world).finally(() => WorkflowBacklog.isForced = false);
+  "parking and a crash": async (code, world) => {
+    using _parking = parkAll();
+    await liveAndDie(code, startAll, world);
   },
 };
 
@@ -111,13 +111,15 @@ test("a step that gets its permit instead of being parked is undone after a cras
     const retried = ctx.step("retried", ({ attempt }) => attempt > 1 ? work() : Promise.reject(new Error("No answer")));
     return Promise.all([retried, ctx.sleep(6_000).then(() => billing(effects, work)(input, ctx))]);
   };
-  WorkflowBacklog.isForced = true;
-  await liveAndDie(codeWith(hang), async (job, clock, entities) => {
-    for (const key of KEYS) await at(entities, key).start(0).then(() => clock.advance(2_500));
-    others.resolve();
-    await clock.advance(10);
-    await job.cancel();
-  }, world).finally(() => WorkflowBacklog.isForced = false);
+  {
+    using _parking = parkAll();
+    await liveAndDie(codeWith(hang), async (job, clock, entities) => {
+      for (const key of KEYS) await at(entities, key).start(0).then(() => clock.advance(2_500));
+      others.resolve();
+      await clock.advance(10);
+      await job.cancel();
+    }, world);
+  }
   await live(codeWith(() => Promise.resolve()), (_, clock) => clock.advance(1_000), world);
   assertEquals(effects, ["charge a", "charge a", "refund a"]);
 });
