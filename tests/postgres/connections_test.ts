@@ -4,7 +4,6 @@ import { assert, assertEquals } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import type { SharedStore } from "../../src/durable/store/shared_store.ts";
 import type { Claim, ShardStore } from "../../src/durable/store/store.ts";
-import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live } from "../src/durable/accounts.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 import { CLIENTS, inStore, isLong, serverUrl } from "./clients.ts";
@@ -73,7 +72,7 @@ for (const [what, row] of Object.entries(BEHIND)) {
         assertEquals((await events).filter(({ kind }) => kind === "changes-lost"), [
           { kind: "changes-lost", shards: [{ entity: "kept", shard: 0 }] },
         ]);
-      }, systemClock as ManualClock), { client: CLIENTS["npm:pg"]!, url: proxy.url, shards: 1 });
+      }, systemClock), { client: CLIENTS["npm:pg"]!, url: proxy.url, shards: 1 });
   });
 }
 

@@ -5,7 +5,6 @@ import { ActorSystem, systemClock } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { shardOf } from "../../src/durable/store/shard_of.ts";
 import type { Turn } from "../../src/durable/store/turn.ts";
-import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
 import { batch, sharedStoreOf, turn } from "../src/durable/engines.ts";
 import { note, Scripted, Scripts } from "../src/durable/scripted.ts";
@@ -49,5 +48,5 @@ Deno.test("A projection blocks compaction until it is retired, and a later proje
       assertEquals((await events).filter(({ kind }) => kind.startsWith("projection")), [
         { kind: "projection-incomplete", name: "late", entity: "kept", actors: 1 },
       ]);
-    }, systemClock as ManualClock)
+    }, systemClock)
   ));

@@ -4,13 +4,12 @@ import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { type Entities, PostgresStore, SqliteStore, type Store, StoreError } from "@cinema/cinema/durable";
 import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
-import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
 import { batch, event, state, turn } from "../src/durable/engines.ts";
 import { inFolder } from "../support/folder.ts";
 import { CLIENTS, inStore, newSchema, type Trial } from "./clients.ts";
 
-const clock = systemClock as ManualClock;
+const clock = systemClock;
 
 /** The lines of an export, apart from their order and the projections. */
 async function contentOf(store: PostgresStore | SqliteStore): Promise<string[]> {

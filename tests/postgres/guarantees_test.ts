@@ -32,13 +32,13 @@ Deno.test("A key too long for a PostgreSQL index is rejected with the reason, wi
       const { reason } = refused as PromiseRejectedResult;
       assert(reason instanceof NotStoredError);
       assertStringIncludes(`${reason.cause}`, "exceeds 2,600 bytes");
-    }, systemClock as ManualClock)
+    }, systemClock)
   ));
 
 Deno.test("A process without a cluster ends when another one uses its store", () =>
   inStore(async ({ client, schema, store }) => {
     await using other = await PostgresStore.open(client, { schema });
-    const clock = systemClock as ManualClock;
+    const clock = systemClock;
     await live(store, (first) =>
       live(other, async (second) => {
         assertEquals(await first.at(Kept, "ada").send(add(1)), 1);
@@ -59,5 +59,5 @@ Deno.test("Changes fail with a clear error after a table is altered by hand, and
       assertEquals((cause as StoreError).reason, "damaged");
       await run(`alter table "${schema}".event rename column happened_at to at`);
       assertEquals(await ada.send(add(1)), 2);
-    }, systemClock as ManualClock)
+    }, systemClock)
   ));

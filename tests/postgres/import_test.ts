@@ -4,13 +4,12 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, SqliteStore, StoreError } from "@cinema/cinema/durable";
 import type { PostgresJsClient } from "../../src/durable/store/postgres/client.ts";
-import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/durable/store/exports.ts";
 import { inFolder } from "../support/folder.ts";
 import { inStore } from "./clients.ts";
 
-const clock = systemClock as ManualClock;
+const clock = systemClock;
 
 const streamOf = (lines: readonly string[]): ReadableStream<Uint8Array> => new Blob([lines.join("\n")]).stream();
 

@@ -1,6 +1,5 @@
 import { assertEquals } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
-import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
 import { inStore } from "./clients.ts";
 
@@ -9,7 +8,7 @@ const KEYS = ["ada", "bob", "cy", "dan"];
 for (const isAwaited of [true, false]) {
   Deno.test(`Events are retained for a projection in shards that it has never read (caught up: ${isAwaited})`, () =>
     inStore(async ({ store }) => {
-      const clock = systemClock as ManualClock;
+      const clock = systemClock;
       await live(store, async (entities) => {
         await using projection = entities.project("table", Kept, Balance, () => {});
         if (isAwaited) await projection.caughtUp();
@@ -43,4 +42,4 @@ Deno.test("Without a node, a projection gets one batch at a time, whatever shard
       });
       await projection.caughtUp();
       assertEquals(total, 20);
-    }, systemClock as ManualClock), { shards: 8 }));
+    }, systemClock), { shards: 8 }));

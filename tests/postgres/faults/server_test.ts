@@ -3,7 +3,6 @@
 import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { type DurableEvent, type Entities, NotStoredError, type StoreError } from "@cinema/cinema/durable";
-import type { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Kept, live } from "../../src/durable/accounts.ts";
 import { hasOwnDisks } from "../../support/own_disk.ts";
 import { CLIENTS, inStore, postgresJs, type Trial, type TrialOptions } from "../clients.ts";
@@ -41,7 +40,7 @@ async function onServer(act: (parts: Parts) => Promise<void>, options: Options =
         await entities.close();
         await listening;
       }
-    }, systemClock as ManualClock), { ...options, url: server.url });
+    }, systemClock), { ...options, url: server.url });
 }
 
 const CLIENTS_AT_A_TIME = 20;

@@ -1,6 +1,6 @@
 // Account actors for the tests of durable actors: one with a plain state, and one that is event-sourced.
 
-import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
+import { ActorSystem, type Clock, type Message, Rejection } from "../../../mod.ts";
 import {
   DurableActor,
   type DurableContext,
@@ -113,10 +113,11 @@ export class KeptAccount extends DurableActor<AccountMessage, Balance> {
 }
 
 /** Simulates one process lifetime: hosts both kinds of account, runs `act`, and closes. */
-export async function live<T>(
+export async function live<T, C extends Clock = ManualClock>(
   store: Store,
-  act: (entities: Entities, clock: ManualClock, system: ActorSystem) => Promise<T>,
-  clock: ManualClock = new ManualClock(),
+  act: (entities: Entities, clock: NoInfer<C>, system: ActorSystem) => Promise<T>,
+  // Without this argument, `C` has its default.
+  clock: C = new ManualClock() as Clock as C,
 ): Promise<T> {
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store });
