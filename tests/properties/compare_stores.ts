@@ -4,7 +4,7 @@
  * does. The commit must be `4003dae1` or a later one, because the scenes use its options.
  *
  * ```sh
- * deno task test:slow stores <commit> [scenes = 100] [seed = 1] [the only scene to play]
+ * deno task test:slow stores [commit = the latest release] [scenes = 100] [seed = 1] [the only scene to play]
  * ```
  *
  * @module
@@ -12,6 +12,7 @@
 
 import { cp } from "node:fs/promises";
 import { checkOut } from "../support/check_out.ts";
+import { LATEST_RELEASE } from "../support/releases.ts";
 import type { Written } from "./workflows/scenes/write_stores.ts";
 
 const HERE = "tests/properties";
@@ -60,9 +61,9 @@ function differenceOf(earlier: Written, today: Written): string[] {
   return failure === undefined ? [] : [`has failed: ${failure}`];
 }
 
-const [commit, count = "100", seed = "1", ...only] = Deno.args;
-if (commit === undefined || ![count, seed, ...only].every((text) => /^\d+$/.test(text))) {
-  console.error("Usage: deno task test:slow stores <commit> [scenes] [seed] [the only scene to play]");
+const [commit = LATEST_RELEASE, count = "100", seed = "1", ...only] = Deno.args;
+if (![count, seed, ...only].every((text) => /^\d+$/.test(text))) {
+  console.error("Usage: deno task test:slow stores [commit] [scenes] [seed] [the only scene to play]");
   Deno.exit(2);
 }
 const args = [seed, count, ...only];

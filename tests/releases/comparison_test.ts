@@ -1,8 +1,9 @@
 // The verdict and the figures of `deno task test:slow releases`.
 
 import { assertEquals } from "@std/assert";
+import { LATEST_RELEASE } from "../support/releases.ts";
 import { type Attempt, outcomeOf, UNMEASURED } from "./outcome.ts";
-import { combineSeeds, lossesOf, RELEASES, type Row } from "./verdict.ts";
+import { combineSeeds, COMPARED_RELEASES, lossesOf, type Row } from "./verdict.ts";
 
 const PURE = { permissions: "none" } as const;
 
@@ -31,7 +32,7 @@ Deno.test("a release scenario measures waits, repeated steps and moved jobs", PU
 
 Deno.test("the release comparison fails on a clear regression, unless it is an accepted trade-off", PURE, () => {
   const waiting = (newWait: number) => ({ ...UNMEASURED, ...OUTCOME, newWait });
-  const earlier = RELEASES.map((commit) => waiting(commit === "112a8697" ? 2 : 100));
+  const earlier = COMPARED_RELEASES.map((commit) => waiting(commit === "112a8697" ? 2 : 100));
   const verdicts = (scenario: string, newWait: number) =>
     lossesOf(scenario, waiting(newWait), earlier)
       .map(({ against, accepted }) => `${against} ${accepted ? "accepted" : "failed"}`);
@@ -46,8 +47,8 @@ Deno.test("the release comparison fails on one lost job in one seed, but judges 
     const rows = Array.from({ length: 8 }, (_, seed): Row => [{ ...UNMEASURED, ...seed === 3 && changes }, UNMEASURED]);
     // The release loses more jobs on average, but with another seed.
     rows[0]![1] = { ...UNMEASURED, lostJobs: 2 };
-    const [own, ...others] = combineSeeds("quick/plain/kill", rows, [RELEASES[0]]);
-    return lossesOf("quick/plain/kill", own, others, [RELEASES[0]]).map(({ figure }) => figure);
+    const [own, ...others] = combineSeeds("quick/plain/kill", rows, [LATEST_RELEASE]);
+    return lossesOf("quick/plain/kill", own, others, [LATEST_RELEASE]).map(({ figure }) => figure);
   };
   assertEquals(worseFigures({ lostJobs: 1 }), ["lostJobs"]);
   assertEquals(worseFigures({ lateSteps: 1 }), ["lateSteps"]);

@@ -5,7 +5,7 @@
  * ```sh
  * deno task test:slow releases                       # all scenarios
  * deno task test:slow releases failing/ /kill        # those whose names match one of these regular expressions
- * deno task test:slow releases --against=5c479e3a    # only one of the releases
+ * deno task test:slow releases --against=<commit>    # only one of the releases
  * deno task test:slow releases --seed=2 --cache=DIR  # DIR keeps the outcomes of the earlier releases for the next run
  * ```
  *
@@ -17,7 +17,7 @@ import { toLines } from "../support/to_lines.ts";
 import { CRASH_LOOPS } from "./crash_loops.ts";
 import type { Outcome } from "./outcome.ts";
 import { SCENARIOS } from "./scenarios.ts";
-import { combineSeeds, FIGURES, lossesOf, RELEASES, type Row, type TradeOff } from "./verdict.ts";
+import { combineSeeds, COMPARED_RELEASES, FIGURES, lossesOf, type Row, type TradeOff } from "./verdict.ts";
 
 const PROGRAM = "tests/releases/simulate.ts";
 const FILES = [PROGRAM, "tests/releases/scenarios.ts", "tests/releases/crash_loops.ts", "tests/releases/outcome.ts"];
@@ -31,7 +31,7 @@ const firstSeed = Number(option("seed") ?? 1);
 const cache = option("cache");
 const patterns = Deno.args.filter((arg) => !/^--(seed|cache|against)=/.test(arg));
 const chosen = NAMES.filter((name) => new RegExp(patterns.join("|")).test(name));
-const releases = RELEASES.filter((commit) => commit === (option("against") ?? commit));
+const releases = COMPARED_RELEASES.filter((commit) => commit === (option("against") ?? commit));
 const columnWidth = Math.max(15, 5 * (releases.length + 1) + 1);
 
 /** The outcomes of scenarios in a checkout, in their order. */
@@ -87,7 +87,7 @@ function printRow(name: string, cells: readonly string[]): void {
 }
 
 if (releases.length === 0) {
-  console.error(`No such release. These exist: ${RELEASES.join(", ")}`);
+  console.error(`No such release. These exist: ${COMPARED_RELEASES.join(", ")}`);
   Deno.exit(2);
 }
 if (chosen.length === 0) {

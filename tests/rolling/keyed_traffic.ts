@@ -15,10 +15,10 @@ import { ask, type ContextOf, MethodActor, setLogger, tell } from "@cinema/cinem
 import { type DurableContextOf, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { until } from "../support/patience.ts";
+import { LATEST_RELEASE } from "../support/releases.ts";
 import { toLines } from "../support/to_lines.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
-const COMMIT = "5c479e3a";
 const PROGRAM = "tests/rolling/keyed_traffic.ts";
 const ROOMS = 40;
 const CALL_EVERY_MS = 20;
@@ -179,11 +179,11 @@ async function rollOut(releaseFolder: string, from: Version, to: Version, end: "
 }
 
 async function check(): Promise<void> {
-  await using release = await releaseOf(COMMIT, PROGRAM);
+  await using release = await releaseOf(LATEST_RELEASE, PROGRAM);
   const rollouts = [
     { name: "deployment", from: "today", to: "today", end: "close" },
-    { name: `upgrade from ${COMMIT}`, from: "released", to: "today", end: "close" },
-    { name: `rollback to ${COMMIT}`, from: "today", to: "released", end: "close" },
+    { name: `upgrade from ${LATEST_RELEASE}`, from: "released", to: "today", end: "close" },
+    { name: `rollback to ${LATEST_RELEASE}`, from: "today", to: "released", end: "close" },
     { name: "kill", from: "today", to: "today", end: "kill" },
   ] as const;
   for (const { name, from, to, end } of rollouts) {
@@ -197,7 +197,7 @@ async function check(): Promise<void> {
     if (end === "close") assertEquals(tells.lost, 0, "A tell is lost");
     assertLess(storedTells.doubled, storedTells.sent / 4, "Only the stored tells that were in flight may come again");
   }
-  console.log(`ok: in-memory actors have kept their messages as promised, also beside ${COMMIT}`);
+  console.log(`ok: in-memory actors have kept their messages as promised, also beside ${LATEST_RELEASE}`);
 }
 
 setLogger(() => {});

@@ -15,6 +15,7 @@ const HELPERS = [
   "tests/rolling/released_process.ts",
   "tests/support/check_out.ts",
   "tests/support/patience.ts",
+  "tests/support/releases.ts",
   "tests/support/to_lines.ts",
   ".tools/postgres/server.ts",
   ".tools/postgres/binaries.ts",

@@ -10,23 +10,17 @@
 import { delay } from "@std/async";
 import { PostgresStore } from "@cinema/cinema/durable";
 import { checkOut } from "../support/check_out.ts";
+import { releasesSince } from "../support/releases.ts";
 import { CLIENTS } from "../postgres/clients.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { Trial, verdict } from "../postgres/chaos/trial.ts";
 
-/** The released commits, and whether their tables need the script. */
-const RELEASED: Readonly<Record<string, boolean>> = {
-  "5c479e3a": false,
-  "6085af3a": false,
-  "5c11644e": false,
-  "37166f08": false,
-  "05f0fc3d": false,
-  "9cbbe2f5": false,
-  "81aa9b73": false,
-  "e1e60b14": false,
-  "b955204": true,
-  "cafcb1a": true,
-};
+/** The releases whose tables need the script. */
+const NEED_SCRIPT: readonly string[] = ["b955204", "cafcb1a"];
+
+/** The releases that are upgraded unless the arguments name others: all recent ones, and a few old ones. */
+const UPGRADED_RELEASES: readonly string[] = [...releasesSince("81aa9b73"), "e1e60b14", ...NEED_SCRIPT];
+
 const PROGRAM = ["tests/postgres/chaos/node.ts", "tests/support/consistency/workload.ts", "tests/support/to_lines.ts"];
 
 /** Long enough for a new node to get its share of the shards. */
@@ -71,8 +65,8 @@ async function upgradeFrom(commit: string, needsScript: boolean): Promise<number
   return verdict([...await trial.audit(history), ...problems]);
 }
 
-for (const commit of Deno.args.length > 0 ? Deno.args : Object.keys(RELEASED)) {
-  const code = await upgradeFrom(commit, RELEASED[commit] ?? false);
+for (const commit of Deno.args.length > 0 ? Deno.args : UPGRADED_RELEASES) {
+  const code = await upgradeFrom(commit, NEED_SCRIPT.includes(commit));
   if (code !== 0) Deno.exit(code);
 }
 Deno.exit(0);

@@ -1,6 +1,5 @@
 import { assertEquals } from "@std/assert";
 import { SLOW_TESTS } from "../../.tools/tasks/slow_tests.ts";
-import { RELEASES } from "../releases/verdict.ts";
 import { needs } from "../support/permissions.ts";
 
 needs("read");
@@ -14,8 +13,4 @@ Deno.test("every slow suite has a job in ci.yml or weekly.yml, unless it is a pa
   const jobs = await read("ci.yml") + await read("weekly.yml") + await read("../../.ci/run");
   const suites = new Set(jobs.match(/(?<=test:slow )[\w-]+/g));
   assertEquals([...suites, ...PARTS_OF_LONG].sort(), Object.keys(SLOW_TESTS).sort());
-});
-
-Deno.test("weekly.yml compares the stores with those of the latest release", async () => {
-  assertEquals(/test:slow stores (\w+)/.exec(await read("weekly.yml"))?.[1], RELEASES[0]);
 });
