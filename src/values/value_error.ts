@@ -24,11 +24,20 @@ export class ValueError extends TypeError {
     Object.defineProperty(this, "part", { value: options.part, enumerable: false });
   }
 
+  /** The path with which the message begins: `items[2].total`, or `it` for the whole value. */
+  get path(): string {
+    return this.#shownSteps().replace(/^\./, "") || "it";
+  }
+
   /** The path and the reason, to follow the name of a field: `.total is NaN`, or ` is NaN`. */
   get loss(): string {
+    return `${this.#shownSteps()} ${this.#reason}`;
+  }
+
+  #shownSteps(): string {
     const steps = this.#steps;
     const shown = steps.length > STEPS_MAX ? [steps[0], "…", ...steps.slice(-FIRST_STEPS)] : steps;
-    return `${shown.toReversed().join("")} ${this.#reason}`;
+    return shown.toReversed().join("");
   }
 
   /** Puts a step before the path of `error`, if that is a `ValueError`. Returns `error`. */
