@@ -8,6 +8,9 @@ import { blocks, GREETING, HELLO, read } from "../runtimes/pages.ts";
 import { bundle } from "./bundle.ts";
 import type { Check } from "./check.ts";
 
+/** The most that the quick start may weigh, gzipped. If it outgrows this, make it smaller instead of raising this. */
+const BUDGET_BYTES = 40 * 1_024;
+
 export const QUICK_START_CHECKS: readonly Check[] = [
   {
     name: "quick start: the README's ordinary actors run in a page, and the first is as small as the manual says",
@@ -26,6 +29,7 @@ export const QUICK_START_CHECKS: readonly Check[] = [
       const { length } = await new Response(gzipped).bytes();
       const [, published] = /(\d+) KB\s+gzipped/.exec(await read("README.md"))!;
       console.log(`The quick start has ${length} bytes, gzipped.`);
+      assertLessOrEqual(length, BUDGET_BYTES, "The quick start has outgrown its budget");
       assertLessOrEqual(Math.round(length / 1_024), Number(published));
     },
   },
