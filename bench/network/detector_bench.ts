@@ -25,7 +25,7 @@ function detect(size: number): void {
   const records = recordsOf(size);
   const heardAt = new Map(records.map(({ id }) => [id, 0]));
   compare({
-    name: `detector: a second, ${size} nodes (floor: look at the last sign of life of each)`,
+    name: `detector: a second, per member, ${size} nodes (floor: look at the last sign of life of each)`,
     operations: SECONDS * size,
     unit: `checks, ${size} nodes`,
     floor: () => {
