@@ -1,117 +1,19 @@
 // The recipe for a singleton without a database, in virtual time. `tests/runtimes/singleton.ts` runs it in real
 // processes and threads.
 
-import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
-import { ActorSystem, MethodActor, SupervisorStrategy } from "../../mod.ts";
-import { protocol } from "../../remote/mod.ts";
-import { Entities, entity } from "../../src/durable/mod.ts";
 import { sampleOf } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
-import { recordLog } from "../support/recorded_log.ts";
-import { blockOf } from "./recipes.ts";
+import { compile, type Edit, HOSTS, JOB_MS, Mailers, WITHOUT_STRATEGY } from "./mailers.ts";
 
 needs("read");
-
-const HOSTS: readonly string[] = ["one", "two", "three"];
-/** Longer than the pause before a new instance's first poll, which would otherwise hide an overlap. */
-const JOB_MS = 2_500;
-
-/** Replaces a text of the recipe. */
-type Edit = readonly [text: string, replacement: string];
 
 const WITHOUT_NAME: Edit = ["else if (owner === node.id) await", "await"];
 const WITHOUT_WAIT: Edit = ["else if (owner === node.id)", 'if (node.lookupActor("mailer")?.node === node.id)'];
 /** Gives each node a kind of its own, so that all have an instance, as they can during a move. */
 const ON_EACH_NODE: Edit = ['entity<Mailer>("mailer")', "entity<Mailer>(node.id)"];
-const WITH_RESTARTS: Edit = ["always:", "strategy: SupervisorStrategy.restart(10, 60_000), always:"];
-
-/** Compiles the part of the recipe that follows its setup. The function takes the names that this part uses. */
-async function compile(...edits: readonly Edit[]): Promise<(scope: object) => void> {
-  const block = await blockOf("recipes/actors", "sendNextMail");
-  let code = block.slice(block.indexOf("class Mailer"));
-  for (const [text, replacement] of edits) {
-    assertStringIncludes(code, text);
-    code = code.replace(text, replacement);
-  }
-  const names = "MethodActor, SupervisorStrategy, protocol, entity, node, entities, sendNextMail";
-  const module = `export default ({ ${names} }) => { ${code} }`;
-  return (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default;
-}
-
-/** Nodes that run the recipe, and the outbox that they share. */
-class Mailers implements Disposable {
-  readonly sim: Simulation;
-  readonly nodes: Map<string, ClusterNode> = new Map();
-  /** The number of each mail that was sent, with its node and time. */
-  readonly sent: { readonly mail: number; readonly host: string; readonly at: number }[] = [];
-  /** What the next job does instead of sending a mail. */
-  fault: (() => Promise<void>) | undefined;
-  readonly #recipe: (scope: object) => void;
-  readonly #stops: Map<string, () => Promise<void>> = new Map();
-  readonly #log = recordLog();
-  #oldestUnsent = 0;
-
-  constructor(recipe: (scope: object) => void, seed: number) {
-    this.#recipe = recipe;
-    this.sim = new Simulation({ seed });
-  }
-
-  /** How many mails were sent again. */
-  get doubled(): number {
-    return this.sent.length - new Set(this.sent.map(({ mail }) => mail)).size;
-  }
-
-  /** The node that has sent the latest mail. */
-  get worker(): string {
-    return this.sent.at(-1)!.host;
-  }
-
-  /** Starts nodes at the same moment. */
-  async start(...hosts: readonly string[]): Promise<void> {
-    const processes: SimulatedProcess[] = [];
-    for (const host of hosts) processes.push(await this.sim.start(host, (process) => process));
-    await this.sim.run(Promise.all(processes.map((process) => this.#serve(process))));
-  }
-
-  /** Shuts a node down, as the recipe says. */
-  async stop(host: string): Promise<void> {
-    await this.sim.run(this.#stops.get(host)!());
-    this.sim.crash(host);
-  }
-
-  /** Waits until another three mails have been sent. */
-  async assertWorks(withinMs = 20_000): Promise<void> {
-    const count = this.sent.length + 3;
-    await this.sim.until(() => this.sent.length >= count, withinMs);
-  }
-
-  async #serve(process: SimulatedProcess): Promise<void> {
-    const { host, clock } = process;
-    const system = new ActorSystem(process);
-    const node = new ClusterNode(host, process.addr, process);
-    await node.join(HOSTS.map((seed) => `${seed}:7000`), { firstAfter: 1_000 });
-    const entities = await Entities.open(system, { node });
-    const sendNextMail = async (): Promise<void> => {
-      const { fault } = this;
-      this.fault = undefined;
-      if (fault !== undefined) return await fault();
-      const mail = this.#oldestUnsent;
-      await new Promise<void>((resolve) => clock.schedule(JOB_MS, resolve));
-      this.sent.push({ mail, host, at: this.sim.now });
-      this.#oldestUnsent = mail + 1;
-    };
-    this.#recipe({ MethodActor, SupervisorStrategy, protocol, entity, node, entities, sendNextMail });
-    this.nodes.set(host, node);
-    this.#stops.set(host, () => entities.close().then(() => node.leave()).then(() => system.shutdown()));
-  }
-
-  [Symbol.dispose](): void {
-    for (const host of this.sim.running) this.sim.crash(host);
-    this.#log[Symbol.dispose]();
-  }
-}
+const WITH_RESTARTS: Edit = ["SupervisorStrategy.resume", "SupervisorStrategy.restart(10, 60_000)"];
 
 /** Plays a story with several seeds, and returns how many mails were sent twice. */
 async function doubledIn(
@@ -202,7 +104,7 @@ const FAULTS: Record<string, () => Promise<void>> = {
   "hangs": () => new Promise(() => {}),
 };
 for (const [does, fault] of Object.entries(FAULTS)) {
-  for (const [actor, edits] of Object.entries({ ends: [], restarts: [WITH_RESTARTS] })) {
+  for (const [actor, edits] of Object.entries({ resumes: [], ends: [WITHOUT_STRATEGY], restarts: [WITH_RESTARTS] })) {
     Deno.test(`the singleton continues after a job that ${does}, if its actor then ${actor}`, async () => {
       using mailers = new Mailers(await compile(...edits), 1);
       await startAll(mailers, 1);
