@@ -1,17 +1,37 @@
 /**
- * Checks a server's certificates a second time, on Deno. If its TLS cannot parse one, it only compares the names
- * of the issuers with those in `ca`. If that is the server's own certificate, the server need not even have its key:
- * https://github.com/denoland/deno/pull/36248. Version 1 of X.509 is the usual cause, but not the only one, so every
- * chain is checked. Without `ca`, Deno has no names to compare, and refuses.
+ * Checks a server's certificates a second time, on Deno. If its TLS cannot parse a certificate, it only compares the
+ * names of the issuers with those in `ca`. If that is the server's own certificate, the server need not even have its
+ * key. Version 1 of X.509 is the usual cause, but not the only one, so every chain is checked. Without `ca`, Deno has
+ * no names to compare, and refuses.
+ *
+ * Delete this file when the oldest supported Deno has https://github.com/denoland/deno/pull/36248, and refuses the
+ * wrong servers of `tests/security/certificates_test.ts` by itself.
  * @module
  */
 
-import { constants, type KeyObject, verify, X509Certificate } from "node:crypto";
+import { constants, createVerify, hash, type KeyObject, verify, X509Certificate } from "node:crypto";
 import { checkServerIdentity, type ConnectionOptions, type DetailedPeerCertificate } from "node:tls";
-import { textOf, unixMs, warnOnce } from "../../src/spi.ts";
+import { unixMs, warnOnce } from "../../src/spi.ts";
 
 /** Later certificates of a server are ignored, which bounds the work. */
 const CHAIN_MAX = 16;
+
+/** The hashes that a signature may use, the most common first. */
+const HASHES = ["sha256", "sha512", "sha384", "sha224", "sha1", "sha3-256", "sha3-384", "sha3-512"];
+
+/** Deno's TLS verifies signatures of longer RSA keys, but neither its `node:crypto` nor its Web Crypto does. */
+const RSA_BITS_MAX = 4096;
+
+/** Whether an issuer has signed a certificate, by the hashes of both. A large curve takes milliseconds to verify. */
+const verdicts = new Map<string, boolean>();
+const VERDICTS_MAX = 1_000;
+
+/** A certificate that a server has sent, with the part that its issuer has signed. */
+interface SentCertificate {
+  readonly x509: X509Certificate;
+  readonly signed: Uint8Array;
+  readonly signature: Uint8Array;
+}
 
 /** Returns the options of a client, with the check if the runtime needs it. The check can only refuse. */
 export function withChainCheck(options: ConnectionOptions): ConnectionOptions {
@@ -22,67 +42,122 @@ export function withChainCheck(options: ConnectionOptions): ConnectionOptions {
   authorities.forEach(warnOfVersion1);
   return {
     ...options,
-    checkServerIdentity(host, peer) {
-      try {
-        checkChain(peer as DetailedPeerCertificate, authorities);
-      } catch (cause) {
-        const error = new Error(`the server's certificate cannot be verified: ${textOf(cause)}`);
-        return Object.assign(error, { code: "CERT_SIGNATURE_FAILURE" });
-      }
-      return checkName(host, peer);
-    },
+    checkServerIdentity: (host, peer) =>
+      checkName(host, peer) ?? checkChain(peer as DetailedPeerCertificate, authorities),
   };
 }
 
-/** Throws unless the peer's certificate is one of the authorities, or correct signatures lead to it from one. */
-function checkChain(peer: DetailedPeerCertificate, authorities: readonly X509Certificate[]): void {
+/** Returns an error unless the peer's certificate is one of the authorities, or signatures lead to it from one. */
+function checkChain(peer: DetailedPeerCertificate, authorities: readonly X509Certificate[]): Error | undefined {
   const sent = new Set([peer]);
   for (const { issuerCertificate: next } of sent) if (next && sent.size < CHAIN_MAX) sent.add(next);
-  const own = parseStrictly(peer.raw);
-  const others = [...sent].slice(1).flatMap(({ raw }) => attempt(() => parseStrictly(raw)) ?? []);
+  const [own, ...others] = [...sent].map(({ raw }) => attempt(() => parseStrictly(raw)));
+  if (own === undefined) return refusal("it is malformed, so issue it again");
   // For version 3, Deno has checked the dates, by a clock that no test fakes.
-  const isCurrent = ({ validFrom, validTo }: X509Certificate): boolean =>
-    !isVersion1(own) || Date.parse(validFrom) <= unixMs() && unixMs() <= Date.parse(validTo);
-  if (!isCurrent(own)) throw new Error(`it is valid only from ${own.validFrom} to ${own.validTo}, so renew it`);
+  const isCurrent = (x509: X509Certificate): boolean => !isVersion1(own.x509) || isValidNow(x509);
+  if (!isCurrent(own.x509)) {
+    return refusal(`it is valid only from ${own.x509.validFrom} to ${own.x509.validTo}, so renew it`);
+  }
+  const intermediates = others.flatMap((other) => other && attempt(() => other.x509.ca) ? other : []);
   const trusted = new Set(authorities);
   for (const issuer of trusted) {
-    if (issuer.raw.equals(own.raw) || hasSigned(issuer, own)) return warnOfVersion1(own);
-    for (const other of others) if (other.ca && isCurrent(other) && hasSigned(issuer, other)) trusted.add(other);
+    if (issuer.raw.equals(own.x509.raw) || hasSigned(issuer, own)) {
+      warnOfVersion1(own.x509);
+      return undefined;
+    }
+    for (const other of intermediates) if (hasSigned(issuer, other) && isCurrent(other.x509)) trusted.add(other.x509);
   }
-  throw new Error(
-    "no trusted authority has signed it, or an intermediate certificate has expired or lacks CA:TRUE. " +
-      "If an authority has a P-521 key, Deno needs its signatures made with openssl x509 -req -sha512",
+  return refusal(
+    "no trusted authority has signed it, or an intermediate certificate has expired or lacks CA:TRUE. Check the " +
+      "chain with openssl verify. On Deno, an authority's key must be plain RSA, P-256, P-384, P-521 or EdDSA",
   );
 }
 
-/** `X509Certificate` alone also accepts encodings for which Deno's TLS skips the proof of the key. */
-function parseStrictly(raw: Uint8Array): X509Certificate {
-  const certificate = new X509Certificate(raw);
-  if (!certificate.raw.equals(raw)) throw new Error("it is malformed");
-  // This connects to nothing. It runs the parser of Deno's TLS, in the mode that allows version 1.
-  Deno.createHttpClient({ caCerts: [certificate.toString()] }).close();
-  return certificate;
+function refusal(why: string): Error {
+  const error = new Error(`the server's certificate cannot be verified: ${why}`);
+  return Object.assign(error, { code: "CERT_SIGNATURE_FAILURE" });
 }
 
-function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
+/**
+ * Accepts only the one correct encoding of the bytes that the signature does not cover. Anybody can change those in a
+ * copy of a certificate, so that `X509Certificate` still reads it, but Deno's TLS skips the proof of the key.
+ */
+function parseStrictly(raw: Uint8Array): SentCertificate | undefined {
+  const x509 = new X509Certificate(raw);
+  const [signed, , bits] = elementsOf(x509.raw) as [Uint8Array, Uint8Array, Uint8Array];
+  const algorithm = elementsOf(signed)[isVersion1(x509) ? 1 : 2]!;
+  const signature = bits.subarray(headerLength(bits) + 1);
+  // 0x30 is a sequence, and 0x03 a bit string, whose first byte counts its unused bits.
+  const correct = encode(0x30, [...signed, ...algorithm, ...encode(0x03, [0, ...signature])]);
+  return x509.raw.equals(raw) && x509.raw.equals(correct) ? { x509, signed, signature } : undefined;
+}
+
+/** Splits a DER sequence into its elements, each with its header. */
+function elementsOf(sequence: Uint8Array): Uint8Array[] {
+  const elements: Uint8Array[] = [];
+  for (let rest = sequence.subarray(headerLength(sequence)); rest.length >= 2;) {
+    const header = headerLength(rest);
+    const size = header === 2 ? rest[1]! : rest.subarray(2, header).reduce((sum, byte) => sum * 0x100 + byte);
+    elements.push(rest.subarray(0, header + size));
+    rest = rest.subarray(header + size);
+  }
+  return elements;
+}
+
+function headerLength(element: Uint8Array): number {
+  return 2 + Math.max(0, element[1]! - 0x80);
+}
+
+/** Encodes a DER element of less than 64 KiB. */
+function encode(tag: number, content: readonly number[]): Uint8Array {
+  const size = content.length;
+  const length = size < 0x80 ? [size] : size < 0x100 ? [0x81, size] : [0x82, size >> 8, size & 0xff];
+  return new Uint8Array([tag, ...length, ...content]);
+}
+
+function hasSigned(issuer: X509Certificate, certificate: SentCertificate): boolean {
+  const { x509 } = certificate;
   // Each of the two misses some issuers that Deno's TLS accepts. They only select; the signature decides.
-  if (!attempt(() => certificate.checkIssued(issuer) || certificate.issuer === issuer.subject)) return false;
-  return attempt(() => certificate.verify(issuer.publicKey)) === true ||
-    attempt(() => verifyParts(certificate, issuer.publicKey)) === true;
+  if (!attempt(() => x509.checkIssued(issuer) || x509.issuer === issuer.subject)) return false;
+  const key = attempt(() => issuer.publicKey);
+  if (key === undefined) return isLeftToDeno(issuer);
+  const pair = hash("sha256", issuer.raw) + hash("sha256", x509.raw);
+  const verdict = verdicts.get(pair) ?? HASHES.some((name) => attempt(() => verifies(key, name, certificate)));
+  if (verdicts.size >= VERDICTS_MAX) verdicts.clear();
+  verdicts.set(pair, verdict);
+  return verdict;
 }
 
-/** For what Deno's `X509Certificate.verify` lacks: RSA-PSS, P-521, and in early 2.9 a second hash for a curve. */
-function verifyParts({ raw }: X509Certificate, key: KeyObject): boolean {
-  // `parseStrictly` has ensured a DER sequence of the signed part, an algorithm and the signature.
-  const inside = (at: number): number => at + 2 + Math.max(0, raw[at + 1]! - 0x80);
-  const after = (at: number): number =>
-    inside(at) + (raw[at + 1]! < 0x80 ? raw[at + 1]! : raw.readUIntBE(at + 2, raw[at + 1]! - 0x80));
-  const signed = raw.subarray(inside(0), after(inside(0)));
-  const signature = raw.subarray(inside(after(after(inside(0)))) + 1);
-  return [256, 384, 512].some((bits) => {
-    const pss = { key, padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: bits / 8 };
-    return verify(`sha${bits}`, signed, key.asymmetricKeyType === "ec" ? key : pss, signature);
-  });
+/** Replaces `X509Certificate.verify`, which on Deno lacks RSA-PSS, P-521 and Ed448. */
+function verifies(key: KeyObject, hashName: string, { signed, signature }: SentCertificate): boolean {
+  if (key.asymmetricKeyType?.startsWith("ed")) return verify(null, signed, key, signature);
+  if (verify(hashName, signed, key, signature)) return true;
+  if (key.asymmetricKeyType === "rsa") {
+    // Deno does not detect the length of a salt. The usual ones are the digest's, and its default, the maximum.
+    const pss = { key, padding: constants.RSA_PKCS1_PSS_PADDING };
+    const saltLength = hash(hashName, "", "buffer").length;
+    return verify(hashName, signed, { ...pss, saltLength }, signature) || verify(hashName, signed, pss, signature);
+  }
+  if (hashName !== "sha256" || key.asymmetricKeyDetails?.namedCurve !== "secp521r1") return false;
+  // Deno rejects a digest this short for P-521, and the hook of TLS cannot await Web Crypto. ECDSA reads the digest as
+  // a number, so leading zeros change nothing. The field `hash` is internal to Deno: without it, the result is false.
+  const digest = (): Uint8Array => Uint8Array.of(...new Uint8Array(32), ...hash("sha256", signed, "buffer"));
+  return Object.assign(createVerify("sha512").update(signed), { hash: { digest } }).verify(key, signature);
+}
+
+/** Whether only Deno's TLS can use a trusted issuer's key. Its servers must keep working, so this warns instead. */
+function isLeftToDeno(issuer: X509Certificate): boolean {
+  const bits = attempt(() => issuer.toLegacyObject().bits) ?? 0;
+  if (bits <= RSA_BITS_MAX) return false;
+  const text = `The authority "${nameOf(issuer)}" has a key of ${bits} bits, which Cinema cannot check, so Deno can ` +
+    "accept a server that it never signed. Trust it through DENO_CERT instead of ca or sslrootcert, or replace it " +
+    `with one of at most ${RSA_BITS_MAX} bits`;
+  warnOnce("certificate-unchecked", nameOf(issuer), text);
+  return true;
+}
+
+function isValidNow(x509: X509Certificate): boolean {
+  return Date.parse(x509.validFrom) <= unixMs() && unixMs() <= Date.parse(x509.validTo);
 }
 
 /** `X509Certificate` does not tell the version. Version 3 has this field after two headers of at most 4 bytes. */
@@ -90,13 +165,17 @@ function isVersion1({ raw }: X509Certificate): boolean {
   return !raw.subarray(0, 13).includes("a003020102", 0, "hex");
 }
 
-function warnOfVersion1(certificate: X509Certificate): void {
-  if (!isVersion1(certificate)) return;
-  const name = attempt(() => certificate.subject.replaceAll("\n", ", ")) ?? certificate.serialNumber;
+function warnOfVersion1(x509: X509Certificate): void {
+  if (!isVersion1(x509)) return;
+  const name = nameOf(x509);
   const text = `The certificate "${name}" has X.509 version 1, so Deno accepts it from anybody who has a copy, even ` +
     "without its key. Issue it again with openssl x509 -req -extfile FILE, where FILE has subjectAltName=DNS:HOST, " +
     "or for an authority basicConstraints=critical,CA:TRUE";
   warnOnce("certificate-version", name, text);
+}
+
+function nameOf(x509: X509Certificate): string {
+  return attempt(() => x509.subject.replaceAll("\n", ", ")) ?? x509.serialNumber;
 }
 
 function attempt<T>(act: () => T): T | undefined {

@@ -38,6 +38,7 @@ await import("../process/durable_kill_test.ts");
 await import("../process/kill_test.ts");
 await import("../process/node_process_test.ts");
 await import("../process/workflow_kill_test.ts");
+await import("../security/certificates_test.ts");
 await import("../security/downgrade_test.ts");
 await import("../security/permissions_test.ts");
 await import("../security/small_heap_test.ts");

@@ -1,0 +1,49 @@
+// Which certificates of a server a PostgreSQL URL accepts.
+
+import { assertEquals, assertMatch } from "@std/assert";
+import { whyNoServer } from "../../.tools/postgres/binaries.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { connectTo } from "../../cluster/replica/database_url.ts";
+import { certificateTable, opensslTest } from "../security/certificate_table.ts";
+import { until } from "../support/patience.ts";
+import { recordLog } from "../support/recorded_log.ts";
+
+async function accepts(url: string): Promise<boolean> {
+  await using parts = new AsyncDisposableStack();
+  try {
+    await connectTo(url, parts).sql`select 1`;
+    return true;
+  } catch (error) {
+    assertMatch(`${(error as { code?: string }).code} ${error}`, /cert|INVALID_PURPOSE/i);
+    return false;
+  }
+}
+
+opensslTest("a URL that verifies accepts only a server that its authority has signed", async (openssl) => {
+  using _log = recordLog();
+  await using server = await PostgresServer.start();
+  const { uid, gid } = await Deno.stat(server.folder);
+  const data = `${server.folder}/data`;
+  const url = server.url.replace("127.0.0.1", "localhost");
+  for (const { name, cert, key, ca, fault } of certificateTable(openssl)) {
+    const files = {
+      "server.crt": cert,
+      "server.key": key,
+      "ca.pem": ca,
+      "pg_hba.conf": "host all all 127.0.0.1/32 trust",
+      "postgresql.auto.conf": `ssl = on\ntest.row = '${name}'`,
+    };
+    for (const [file, text] of Object.entries(files)) {
+      await Deno.writeTextFile(`${data}/${file}`, text, { mode: 0o600 });
+      await Deno.chown(`${data}/${file}`, uid, gid);
+    }
+    await server.value("select pg_reload_conf()");
+    await until(async () => await server.value("select current_setting('test.row', true)") === name);
+    const accepted = {
+      verifyFull: await accepts(`${url}?sslmode=verify-full&sslrootcert=${data}/ca.pem`),
+      verifyCa: await accepts(`${url}?sslmode=verify-ca&sslrootcert=${data}/ca.pem`),
+      withoutRoot: await accepts(`${url}?sslmode=verify-ca&sslcert=${data}/server.crt&sslkey=${data}/server.key`),
+    };
+    assertEquals(accepted, { verifyFull: fault === undefined, verifyCa: fault !== "chain", withoutRoot: false }, name);
+  }
+}, whyNoServer());
