@@ -18,7 +18,7 @@ jobs:
           - test:slow large-rows
           - test:slow large-values
           - test:slow small-heap
-          - test:slow stores 5c479e3a # The latest release.
+          - test:slow stores
           - test:slow upgrade
     runs-on: ubuntu-latest
     timeout-minutes: 90
@@ -30,6 +30,23 @@ jobs:
         with:
           node-version: 24
       - run: npx -y deno@2.9.6 task ${{ matrix.task }}
+
+  # The oldest and the latest Deno that the README promises. Some checks, such as those of TLS, depend on the runtime.
+  deno-versions:
+    strategy:
+      fail-fast: false
+      matrix:
+        deno: ["2.9.0", latest]
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # Some tests check out earlier releases.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npx -y deno@${{ matrix.deno }} task test
 
   replicas:
     runs-on: ubuntu-latest
