@@ -76,7 +76,7 @@ test("the third outage in a row is logged at once, and its end waits and counts 
   assertEquals(await service.outage(20_000, 15_000), [SILENT]);
   assertEquals(await service.outage(20_000, 15_000), []);
   await service.sim.advance(600_000);
-  assertMatch(service.log.records[0]!.message, /responds again, after 2 outages/);
+  assertMatch(service.log.records[0]!.message, /responds again: .* \[after 2 outages\]$/);
   assertEquals(service.takeLines(), [ANSWERS]);
 });
 
@@ -87,6 +87,37 @@ test("a store that comes and goes takes a few lines an hour", async () => {
   for (let n = 0; n < 24; n++) lines.push(...await service.outage(20_000, 130_000));
   assertLessOrEqual(lines.length, 15);
   assertEquals(lines, lines.map((_, n) => n % 2 === 0 ? SILENT : ANSWERS));
+});
+
+test("a shutdown logs a postponed all-clear, but none during an outage", async () => {
+  for (const isDown of [false, true]) {
+    using service = new Service();
+    const { sim } = service;
+    const entities = await service.start("one");
+    for (let n = 0; n < 3; n++) await service.outage(20_000, 15_000);
+    if (isDown) sim.partition(["one"], ["store"]);
+    await sim.advance(20_000);
+    await sim.run(entities.system.shutdown());
+    await sim.advance(1);
+    assertEquals(service.takeLines(), isDown ? [] : [ANSWERS]);
+  }
+});
+
+test("a store that has recovered gives no all-clear for a later outage of its namesake", async () => {
+  using service = new Service();
+  const { sim } = service;
+  await sim.start("one", async (process) => {
+    const system = new ActorSystem(process);
+    for (const [n, host] of ["store", "namesake"].entries()) {
+      const node = new ClusterNode(host, `one:${7_000 + n}`, process);
+      await node.join([node.addr]);
+      await Entities.open(system, { store: process.reach(new MemoryStore({ shards: 4 }), host), node });
+    }
+  });
+  assertEquals(await service.outage(20_000, 15_000), [SILENT, ANSWERS]);
+  sim.partition(["one"], ["namesake"]);
+  await sim.advance(60_000);
+  assertEquals(service.takeLines(), [SILENT]);
 });
 
 test("each of two stores of one system has its own outage, whose end names it", async () => {
