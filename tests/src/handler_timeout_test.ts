@@ -1,5 +1,14 @@
 import { assertEquals, assertInstanceOf, assertRejects, assertStringIncludes } from "@std/assert";
-import { ActorFailedError, type Context, HandlerTimeoutError, LateReply, SupervisorStrategy } from "../../mod.ts";
+import {
+  ActorFailedError,
+  ActorSystem,
+  type Context,
+  HandlerTimeoutError,
+  LateReply,
+  SupervisorStrategy,
+} from "../../mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
+import { recordLog } from "../support/recorded_log.ts";
 import { act, boom, type Do, hang, type Script, Scripted, Stage } from "../support/scripted.ts";
 
 /** What heeds the signal of its actor, as `fetch` does. */
@@ -158,4 +167,18 @@ Deno.test("with resume, a late handler that never settles ends the actor, so tha
   addr.trySend(act(hang));
   await stage.clock.advance(5_100);
   assertEquals((await addr.closed).reason, "failed");
+});
+
+Deno.test("the log says that an abandoned handler's error is late, and not so of an ordinary failure", async () => {
+  for (const { ms, isLate } of [{ ms: 5, isLate: false }, { ms: 100, isLate: true }]) {
+    using log = recordLog();
+    const clock = new ManualClock();
+    await using system = new ActorSystem({ clock });
+    const addr = system.spawn(() => new Scripted({}), { handlerTimeout: 10, stopTimeout: 10 });
+    const error = new Error("The socket is closed");
+    addr.trySend(act(() => new Promise((_, reject) => clock.schedule(ms, () => reject(error)))));
+    await clock.advance(200);
+    const { message } = log.records.find((record) => record.error === error)!;
+    assertEquals(message.includes("late error of a handler or hook that was abandoned"), isLate);
+  }
 });
