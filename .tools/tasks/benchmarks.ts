@@ -112,7 +112,7 @@ export const BENCHMARKS: Choices = {
   },
   "old-backlog": {
     description:
-      "The pace of one busy actor and of a queue whose backlog is over 30 s old, on a distant PostgreSQL; in six minutes",
+      "The pace of one busy actor and of a queue whose backlog is over 30 s old, on a distant PostgreSQL; in nine minutes",
     commands: [`${POSTGRES} bench/postgres/old_backlog.ts`],
   },
   "hand-over": {

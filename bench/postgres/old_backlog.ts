@@ -4,9 +4,9 @@
  *     deno task bench old-backlog
  *
  * A relay makes each round trip to PostgreSQL slow, as it is for a process that is short of CPU. The first row is one
- * actor that reads a row for each tell, and the second a queue whose jobs are all started at once. Each row has the
- * work that was done in each 30 s, and the ratio of the later periods' mean to the first. The figures are in
- * `examples/guide/production/capacity.md`.
+ * actor that reads a row for each tell. In the second, those tells come from a single actor on another replica. The
+ * third is a queue whose jobs are all started at once. Each row has the work that was done in each 30 s, and the ratio
+ * of the later periods' mean to the first. The figures are in `examples/guide/production/capacity.md`.
  *
  * @module
  */
@@ -36,11 +36,12 @@ async function printPace(name: string, done: ReadonlySet<unknown>): Promise<void
   console.log(`${name}: ${paces.join(", ")}; ratio ${(mean / first!).toFixed(2)}`);
 }
 
-async function measureActor(): Promise<void> {
+async function measureActor({ isRemote }: { isRemote: boolean }): Promise<void> {
   await using server = await PostgresServer.start();
-  await storeBacklog(server.url, { clerks: 200, each: 15 });
+  await storeBacklog(server.url, isRemote ? { clerks: 1, each: 3_000 } : { clerks: 200, each: 15 });
   await using relay = new Relay(server.url);
   await using entities = await Entities.open(relay.url);
+  await using other = isRemote ? await Entities.open(server.url) : undefined;
   const done = new Set<number>();
   class CountingLedger extends Ledger {
     override add(entry: { id: number }): void {
@@ -50,8 +51,8 @@ async function measureActor(): Promise<void> {
   }
   relay.latencyMs = 100;
   entities.host(Ledgers, () => new CountingLedger({ total: 0 }));
-  entities.host(Clerks, () => new Clerk({}));
-  await printPace("one actor with 3,000 tells, 100 ms away", done);
+  (other ?? entities).host(Clerks, () => new Clerk({}));
+  await printPace(`one actor with 3,000 tells${isRemote ? " from another replica" : ""}, 100 ms away`, done);
   relay.latencyMs = 0;
 }
 
@@ -75,5 +76,6 @@ async function measureQueue(): Promise<void> {
 
 // Deliveries that time out are the subject here, and so their reports are left out.
 setLogger(({ code, message }) => code === "entities.delivery-failed" || console.error(message));
-await measureActor();
+await measureActor({ isRemote: false });
+await measureActor({ isRemote: true });
 await measureQueue();

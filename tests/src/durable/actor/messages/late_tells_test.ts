@@ -1,6 +1,6 @@
 // Stored tells whose deliveries time out because they wait in a backlog, on a shared store. In virtual time.
 
-import { assertEquals, assertGreaterOrEqual } from "@std/assert";
+import { assertEquals, assertGreaterOrEqual, assertLessOrEqual } from "@std/assert";
 import { ClusterNode } from "../../../../../cluster/mod.ts";
 import { Simulation } from "../../../../../cluster/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../../../../mod.ts";
@@ -66,19 +66,29 @@ const Ledgers = entity<Ledger>("ledger");
 const Devices = entity<Device>("device");
 const Senders = entity<Sender>("sender");
 
-/** Replicas with one store, each of which hosts the senders. */
+/** Replicas with one store. */
 class Service implements Disposable {
   readonly sim = new Simulation();
-  readonly store = new MemoryStore({ forgets: false, shards: 64 });
+  readonly store: MemoryStore;
   readonly #log = recordLog();
 
-  async start(host: string): Promise<Entities> {
+  constructor(shards = 64) {
+    this.store = new MemoryStore({ forgets: false, shards });
+  }
+
+  /** Starts a replica that hosts nothing yet. */
+  join(host: string): Promise<Entities> {
     const [seed = host] = this.sim.running;
-    const entities = await this.sim.start(host, async (process) => {
+    return this.sim.start(host, async (process) => {
       const node = new ClusterNode(host, process.addr, process);
       await node.join([`${seed}:7000`], { firstAfter: 100 });
       return await Entities.open(new ActorSystem(process), { store: process.reach(this.store), node });
     });
+  }
+
+  /** Starts a replica that hosts the senders. */
+  async start(host: string): Promise<Entities> {
+    const entities = await this.join(host);
     entities.host(Senders, () => new Sender({}));
     return entities;
   }
@@ -116,6 +126,45 @@ test("a backlog of stored tells keeps its receiver's pace after their deliveries
   const seen = await sim.run(ask(entities.at(Ledgers, "main")).list());
   const bySender = seen.toSorted((a, b) => Math.floor(a / 3) - Math.floor(b / 3));
   assertEquals(bySender, range(0, 600));
+});
+
+test("a backlog from one actor on another replica drains at its receiver's pace", async () => {
+  using service = new Service(4);
+  const { sim } = service;
+  const sending = await service.start("one");
+  const receiving = await service.join("two");
+  const handled = new Set<number>();
+  receiving.host(Ledgers, () => new Ledger((id) => handled.add(id)));
+  const ledger = ask(receiving.at(Ledgers, "main"));
+  await sim.run(ledger.fill({ ids: range(0, 600) }));
+  // The ledger is unloaded meanwhile, so each tell takes a round trip of about 500 ms.
+  await sim.advance(300_000);
+  sim.setDelay([225, 275], ["two"], ["store"]);
+  sim.setDelay([225, 275], ["store"], ["two"]);
+  await sim.run(ask(sending.at(Senders, "a")).send({ ids: range(0, 600) }));
+  assertLessOrEqual(await sim.until(() => handled.size === 600, 1_800_000), 1.15 * 600 * 500);
+  assertEquals(await sim.run(ledger.list()), range(0, 600));
+});
+
+test("a late tell whose commit has failed is not taken for a duplicate", async () => {
+  using service = new Service(4);
+  const { sim, store } = service;
+  const entities = await service.start("one");
+  let runs = 0;
+  class SlowLedger extends Ledger {
+    override async add({ id }: { id: number }): Promise<void> {
+      if (++runs === 1) {
+        await new Promise<void>((resolve) => entities.system.clock.schedule(16_000, resolve));
+        store.failCommits(1);
+      }
+      this.state.seen.push(id);
+    }
+  }
+  entities.host(Ledgers, () => new SlowLedger());
+  await sim.run(ask(entities.at(Senders, "a")).send({ ids: [1] }));
+  await sim.advance(30_000);
+  const seen = await sim.run(ask(entities.at(Ledgers, "main")).list());
+  assertEquals({ seen, runs }, { seen: [1], runs: 2 });
 });
 
 test("old tells count once and in order through failed handlers, failed commits and a deletion", async () => {
@@ -244,5 +293,17 @@ test("LateTells remembers any number of tells for two minutes, and forgets them 
     for (; now < storedAt + 120_000; now += gapMs) assertEquals(tells.has(tellOf(0)), true);
     now = storedAt + 360_000;
     assertEquals(tells.has(tellOf(0)), false);
+  }
+});
+
+test("LateTells remembers a tell for two minutes, however long after another one it was stored", () => {
+  for (let gapMs = 0; gapMs <= 240_000; gapMs += 20_000) {
+    let now = 60_000;
+    const tells = new LateTells(() => now);
+    tells.stored(tellOf(0));
+    now += gapMs;
+    tells.stored(tellOf(1));
+    now += 119_000;
+    assertEquals(tells.has(tellOf(1)), true, `After a gap of ${gapMs} ms`);
   }
 });
