@@ -144,6 +144,14 @@ export const SYSTEMS: readonly System[] = [
     fleet: onDeno("cinema_fleet.ts"),
   },
   {
+    id: "cinema-limit",
+    title: "Cinema with a queue's limit",
+    only: "jobs",
+    isOnPostgres: true,
+    hasTenants: true,
+    commands: onDeno("cinema_jobs.ts", "--limit"),
+  },
+  {
     id: "dbos-queue",
     title: "DBOS with a queue",
     only: "jobs",
