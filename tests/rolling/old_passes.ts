@@ -1,7 +1,7 @@
 /**
  * Quick jobs, which today's nodes admit ahead, keep their `concurrency` and all run while real nodes of 27903867 are
- * replaced by today's, and the other way round. So does a pause with an end. It is a part of
- * `deno task test:slow rolling`, and runs itself in that commit.
+ * replaced by today's, and the other way round. So does a pause with an end, and so does a `limit` beside nodes of
+ * fc9c13c0. It is a part of `deno task test:slow rolling`, and runs itself in those commits.
  *
  * @module
  */
@@ -13,12 +13,15 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { toLines } from "../support/to_lines.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
-const [COMMIT, PROGRAM] = ["27903867", "tests/rolling/old_passes.ts"];
+/** The option of the queue that bounds its jobs. */
+type Bound = "concurrency" | "limit";
+
+const PROGRAM = "tests/rolling/old_passes.ts";
 const [CONCURRENCY, BATCH, JOB_MS] = [5, 1_500, 10];
 const Jobs = workflow<void, void>("job");
 
 /** A replica whose jobs append to the file `log`. Each line of its input is a request. */
-async function serve([id, url, log]: string[]): Promise<void> {
+async function serve([id, url, log, bound]: string[]): Promise<void> {
   const entities = await Entities.open(url!, { listen: "127.0.0.1" });
   const note = (line: string) => Deno.writeTextFileSync(log!, `${line} ${id}\n`, { append: true });
   entities.host(Jobs, (_, { key, step }) =>
@@ -26,7 +29,7 @@ async function serve([id, url, log]: string[]): Promise<void> {
       note(`begin ${key}`);
       await delay(JOB_MS);
       note(`end ${key}`);
-    }), { queue: { concurrency: CONCURRENCY } });
+    }), { queue: { [bound!]: CONCURRENCY } });
   console.log("ready");
   for await (const line of toLines(Deno.stdin.readable)) {
     if (line === "close") await entities.close({ timeout: 5_000 });
@@ -46,15 +49,17 @@ class Cluster implements AsyncDisposable {
   readonly #ids = new Map<ReleasedProcess, string>();
   readonly #url: string;
   readonly #log: string;
+  readonly #bound: Bound;
 
-  constructor(url: string, log: string) {
+  constructor(url: string, log: string, bound: Bound) {
+    this.#bound = bound;
     this.#url = url;
     Deno.writeTextFileSync(this.#log = log, "");
   }
 
   async start(cwd: string): Promise<ReleasedProcess> {
     const id = crypto.randomUUID();
-    const node = this.#stack.use(new ReleasedProcess({ cwd, program: PROGRAM }, id, this.#url, this.#log));
+    const node = this.#stack.use(new ReleasedProcess({ cwd, program: PROGRAM }, id, this.#url, this.#log, this.#bound));
     this.#ids.set(node, id);
     await node.read();
     return node;
@@ -110,8 +115,8 @@ async function rollBack(cluster: Cluster, from: string, to: string, pauses: bool
   return await cluster.start(to);
 }
 
-async function check(): Promise<void> {
-  await using release = await releaseOf(COMMIT, PROGRAM);
+async function check(commit: string, bound: Bound): Promise<void> {
+  await using release = await releaseOf(commit, PROGRAM);
   const [old, today] = [release.folder, Deno.cwd()];
   const stories: Record<string, (cluster: Cluster) => Promise<ReleasedProcess>> = {
     "an upgrade": (cluster) => replace(cluster, old, today),
@@ -121,13 +126,17 @@ async function check(): Promise<void> {
   };
   for (const [name, story] of Object.entries(stories)) {
     await using server = await PostgresServer.start();
-    await using cluster = new Cluster(server.url, `${release.folder}/jobs.log`);
+    await using cluster = new Cluster(server.url, `${release.folder}/jobs.log`, bound);
     const last = await story(cluster);
     assertEquals(await cluster.until(2 * BATCH), CONCURRENCY);
     for (let tries = 0; await last.ask("look") !== "0"; await delay(100)) assertLess(++tries, 600, "A slot is lost");
-    console.log(`ok: quick jobs keep their concurrency and all run through ${name}, with ${COMMIT}`);
+    console.log(`ok: quick jobs keep their ${bound} and all run through ${name}, with ${commit}`);
   }
 }
 
-await (Deno.args.length > 0 ? serve(Deno.args) : check());
+if (Deno.args.length > 0) await serve(Deno.args);
+else {
+  await check("27903867", "concurrency");
+  await check("fc9c13c0", "limit");
+}
 Deno.exit();

@@ -48,7 +48,7 @@ export interface ReturningJob extends QueuedJob {
 }
 
 /** The sort key for admission: jobs with a borrowed slot (0) precede those that need one (1), then by priority. */
-export type Rank = [needsSlot: number, priority: number];
+export type Rank = readonly [needsSlot: number, priority: number];
 
 /**
  * The sorted indexes ("orders") of a queue's jobs. Their names are stored, and some resemble an unrelated `WorkState`:
@@ -133,6 +133,6 @@ export function orderKeysOf(job: QueuedJob | undefined): OrderKey[] {
   return lender === undefined ? keys : [...keys, [needed, lender, priority, startedAt, serial]];
 }
 
-export function isSame(one: OrderKey, other: OrderKey): boolean {
+export function isSame(one: Readonly<OrderKey>, other: Readonly<OrderKey>): boolean {
   return one.length === other.length && one.every((part, at) => part === other[at]);
 }
