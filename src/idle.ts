@@ -1,72 +1,109 @@
 /**
- * Waits until actors have no work. It polls them, so that no message has to update a count.
+ * Waits until actors have no work. The wait polls them, so that no message has to update a count.
  * @module
  */
 
 import type { AnyAddr } from "./addr.ts";
 import type { Cell } from "./internal/life/cell.ts";
 import { isBusy } from "./internal/life/idle_timer.ts";
-import { wrongAddressError } from "./internal/sending/method_caller.ts";
+import { warnOfUnknown } from "./internal/options/check_options.ts";
 import { cellOf, checkTimeout } from "./internal/sending/sending.ts";
 import { Delay } from "./internal/waiting/delay.ts";
 import { ActorSystem, runtimeOf } from "./system.ts";
 
-/** The time between two checks, and how many actors add a millisecond to it, because a check may visit them all. */
+/** The time between two checks in a small system. */
 const POLL_MS = 10;
+
+/** A check may visit every actor, so this many actors add a millisecond to the time between two checks. */
 const ACTORS_PER_MS = 500;
 
+/** The options of {@linkcode whenIdle}. */
+export interface WhenIdleOptions {
+  /**
+   * The time in milliseconds after which the wait resolves with `false`. The actors keep running.
+   *
+   * @default {Infinity}
+   */
+  readonly timeout?: number | undefined;
+}
+
 /**
- * Waits for a moment at which no actor of a system or a subtree has work. Meanwhile they take messages and restart as
- * usual, so await this before a drain. A handler must not await it for its own actor.
+ * Waits for a moment at which no actor of a system or a subtree has work. Await it before a drain to let slow work
+ * finish: unlike in a drain, the actors still accept messages and restart as usual.
+ *
+ * An actor has work while it starts, restarts or stops, and while it has a queued message, a running handler, a piped
+ * promise, an unanswered ask or a pending read of a `replyStream`. So a handler must not wait for its own actor.
  *
  * **Idle does not mean done.** A timer, a stream, a workflow step or another node may bring more work, so first stop
  * such a source, or await its end. An actor that a failure has ended is idle too.
  *
- * Work is a queued message, a running handler, a piped promise, an open ask, a pending read of a `replyStream`, and a
- * start, restart or stop. While an actor waits, it is polled on the system's clock, so a `ManualClock` must move.
+ * The actors are polled on the system's clock. If a handler sleeps or does I/O, a `ManualClock` must be advanced.
  *
- * @param target A system, or the address of a local actor, which includes its descendants.
- * @param options `timeout` limits the wait, in milliseconds. By default, there is none.
- * @returns `true` once all are idle at the same time, or `false` after the timeout.
- * @throws {TypeError | RangeError} If the target is not local, or the timeout is not a number >= 0.
+ * @param target A system, or the address of a local actor to wait only for that actor and its descendants.
+ * @param options `timeout` limits the wait. By default, there is no limit.
+ * @returns `true` once all those actors are idle at the same time, or `false` after the timeout.
+ * @throws {TypeError} If `target` is neither a system nor the address of a local actor.
+ * @throws {RangeError} If `timeout` is not a number >= 0.
  *
  * @example
  * ```ts
- * import { ActorSystem, whenIdle } from "@cinema/cinema";
+ * import { ActorSystem, type ContextOf, MethodActor, tell, whenIdle } from "@cinema/cinema";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const sent: string[] = [];
+ * class Mailer extends MethodActor {
+ *   async mail({ to }: { to: string }, ctx: ContextOf<Mailer>): Promise<void> {
+ *     await ctx.sleep(10);
+ *     sent.push(to);
+ *   }
+ * }
  *
  * const system = new ActorSystem();
+ * await tell(system.spawn(() => new Mailer())).mail({ to: "ada" });
  * if (!await whenIdle(system, { timeout: 60_000 })) console.warn("Some actors are still at work");
+ * assertEquals(sent, ["ada"]);
  * await system.shutdown({ drain: true });
  * ```
  */
-export async function whenIdle(
-  target: ActorSystem | AnyAddr,
-  { timeout = Infinity }: { readonly timeout?: number | undefined } = {},
-): Promise<boolean> {
-  checkTimeout(timeout);
+export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdleOptions): Promise<boolean> {
+  warnOfUnknown({ call: "whenIdle()", names: ["timeout"] }, options);
+  checkTimeout(options?.timeout);
   const root = cellOf(target);
   const runtime = target instanceof ActorSystem ? runtimeOf(target) : root?.runtime;
-  if (runtime === undefined) throw wrongAddressError("wait for", target as AnyAddr, "it is not a local actor");
+  if (runtime === undefined) {
+    throw new TypeError(
+      "Cannot wait until the target is idle: it is neither an ActorSystem nor the address of a local actor. " +
+        "Pass the address that spawn() or spawnChild() returned. " +
+        "For a pool, an actor by key or a remote actor, pass its system, in the process or thread that runs it",
+    );
+  }
   const { clock, scheduler, topLevel } = runtime;
-  const deadline = clock.now() + timeout;
+  const deadline = clock.now() + (options?.timeout ?? Infinity);
   for (;;) {
-    const { turns } = scheduler;
-    // Only in a macrotask of its own is no promise callback about to send a message. The scheduler's pause shares one.
+    const turnsBefore = scheduler.turns;
+    // Each check needs a macrotask of its own, or it could fall between a reply and the message that the asker sends
+    // next. `scheduler.pause()` would share its macrotask with the actors.
     await clock.yield();
-    if (!hasWork(root === undefined ? topLevel.list() : [root])) return true;
+    if (!hasWorkInTrees(root === undefined ? topLevel.list() : [root])) return true;
     const leftMs = Math.ceil(deadline - clock.now());
     if (leftMs <= 0) return false;
-    // Work takes no virtual time, so a test need not move its clock for it.
-    if (clock.tickMs === 0 && scheduler.turns !== turns) continue;
-    await new Delay(clock, Math.min(leftMs, POLL_MS + Math.floor(runtime.living / ACTORS_PER_MS))).over;
+    // Handlers take no virtual time, so a test need not advance its clock while they make progress.
+    const isVirtualTime = clock.tickMs === 0;
+    if (isVirtualTime && scheduler.turns !== turnsBefore) continue;
+    const pollMs = POLL_MS + Math.floor(runtime.living / ACTORS_PER_MS);
+    await new Delay(clock, Math.min(leftMs, pollMs)).over;
   }
 }
 
-/** Whether one of `cells` or their descendants has work. Appends to `cells`, because a tree may be deep. */
-function hasWork(cells: Cell[]): boolean {
+/** Whether one of `cells` or their descendants has work. Uses `cells` as its queue, because a tree may be very deep. */
+function hasWorkInTrees(cells: Cell[]): boolean {
   for (const cell of cells) {
-    if (cell.terminated === undefined && (cell.loop.isInterrupted || cell.isAwaited || isBusy(cell))) return true;
+    if (hasWork(cell)) return true;
     for (const child of cell.children) cells.push(child);
   }
   return false;
+}
+
+function hasWork(cell: Cell): boolean {
+  return cell.terminated === undefined && (cell.loop.isInterrupted || cell.isAwaited || isBusy(cell));
 }

@@ -1,5 +1,5 @@
 /**
- * Waits for the start of an actor.
+ * Waits for the start of an actor. The wait only observes, and its outcome never depends on who calls it.
  * @module
  */
 
@@ -7,47 +7,77 @@ import type { AnyAddr } from "./addr.ts";
 import { CinemaError } from "./errors.ts";
 import type { Cell } from "./internal/life/cell.ts";
 import { addStartWait } from "./internal/life/start_wait.ts";
+import { warnOfUnknown } from "./internal/options/check_options.ts";
 import { noteWait } from "./internal/sending/deadlocks.ts";
-import { wrongAddressError } from "./internal/sending/method_caller.ts";
 import { currentSender } from "./internal/sending/sender.ts";
 import { cellOf, checkTimeout } from "./internal/sending/sending.ts";
 import { onAbort } from "./internal/waiting/abort_listeners.ts";
 import { SupervisorStrategy } from "./supervision.ts";
 
+/** The options of {@linkcode whenStarted}. They end only the wait: the actor continues to start. */
+export interface WhenStartedOptions {
+  /**
+   * The time in milliseconds after which the wait rejects with a {@linkcode CinemaError}.
+   *
+   * @default {Infinity}
+   */
+  readonly timeout?: number | undefined;
+  /**
+   * Rejects the wait with the signal's reason. An actor that waits for anything but its own child should pass
+   * `ctx.signal`, so that the wait does not delay its stop.
+   */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /**
- * Waits until a local actor's `started` hook has returned, through all restarts that its strategy allows. Await it for
- * each child in the parent's `started` to start a tree in order. Those children must not ask the parent while they
- * start. In a handler, catch its error, or one child that cannot start fails its parent.
+ * Waits until a local actor's `started` hook has returned, through all restarts that its strategy allows. If the actor
+ * is already running, the wait resolves immediately. A hook that calls `ctx.stop()` counts as a successful start.
  *
- * @param addr The address of a local actor.
- * @param options `timeout`, in milliseconds, and `signal` end the wait, but not the actor. By default, there is no
- * limit. An actor should pass `ctx.signal`, unless it waits for its own child.
+ * To start a supervision tree in order, await this for each child in the parent's `started`. The parent takes no
+ * message meanwhile, so a starting child must not ask it. If you wait in a handler, catch the error, or one child that
+ * cannot start fails its parent.
+ *
+ * @param addr The address that `spawn` or `spawnChild` has returned.
+ * @param options `timeout` and `signal` limit the wait. By default, there is no limit.
  * @returns The same address.
- * @throws {CinemaError} After the timeout, if the actor has ended, or if its parent is about to stop or restart. That
- * includes a shutdown. If there was a failure, it is the `cause`. An aborted `signal` throws its reason instead.
- * @throws {TypeError | RangeError} If the address is not local, or the timeout is not a number >= 0.
+ * @throws {CinemaError} After the timeout, if the actor has ended, or if its parent is about to stop or restart, as in
+ * a shutdown. If a failure has led to that, it is the error's `cause`.
+ * @throws {TypeError} If `addr` is not the address of a local actor.
+ * @throws {RangeError} If `timeout` is not a number >= 0.
  *
  * @example
  * ```ts
- * import { ActorSystem, MethodActor, whenStarted } from "@cinema/cinema";
+ * import { ActorSystem, type ContextOf, MethodActor, whenStarted } from "@cinema/cinema";
+ * import { assert } from "@std/assert";
  *
- * class Part extends MethodActor {}
+ * let isConnected = false;
+ * class Database extends MethodActor {
+ *   override async started(ctx: ContextOf<Database>): Promise<void> {
+ *     await ctx.sleep(10);
+ *     isConnected = true;
+ *   }
+ * }
  *
  * await using system = new ActorSystem();
- * for (const name of ["database", "listener"]) await whenStarted(system.spawn(() => new Part(), { name }));
+ * await whenStarted(system.spawn(() => new Database()), { timeout: 60_000 });
+ * assert(isConnected);
  * ```
  */
-export async function whenStarted<A extends AnyAddr>(
-  addr: A,
-  options: { readonly timeout?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
-): Promise<A> {
-  const { timeout = Infinity, signal } = options;
+export async function whenStarted<A extends AnyAddr>(addr: A, options?: WhenStartedOptions): Promise<A> {
+  warnOfUnknown({ call: "whenStarted()", names: ["timeout", "signal"] }, options);
+  const { timeout = Infinity, signal } = options ?? {};
   checkTimeout(timeout);
   const cell = cellOf(addr);
-  if (cell === undefined) throw wrongAddressError("wait for", addr, "it is not a local actor");
+  if (cell === undefined) {
+    throw new TypeError(
+      "Cannot wait for a start: the argument is not the address of a local actor. " +
+        "Pass the address that spawn() or spawnChild() returned. " +
+        "For a pool, wait for each worker. For an actor by key or a remote actor, await an ask instead",
+    );
+  }
   const { promise, resolve, reject } = Promise.withResolvers<A>();
-  const check = () => {
-    const error = obstacleOf(cell);
+  const check = (): void => {
+    const error = whyCannotStart(cell);
     if (error !== undefined) reject(error);
     else if (hasStarted(cell)) resolve(addr);
   };
@@ -58,9 +88,9 @@ export async function whenStarted<A extends AnyAddr>(
     cell.parent && addStartWait(cell.parent, check),
     addStartWait(cell, check),
   ];
-  const timeOut = () => reject(startError(cell, `it has not started within ${timeout} ms`));
+  const timeOut = (): void => reject(startError(cell, `it has not started within ${timeout} ms`));
   const timer = timeout === Infinity ? undefined : cell.runtime.timers.schedule(timeout, timeOut);
-  // As for an ask, the deadlock detector then admits the actor's tells to the waiter's full mailbox.
+  // The deadlock detector treats this wait like an ask, so the actor's tells get into the waiter's full mailbox.
   const wait = { to: cell, isDone: false, isForRoom: false, timeoutMs: timeout };
   const waiter = currentSender(signal);
   if (waiter !== undefined) noteWait(waiter, wait);
@@ -74,19 +104,22 @@ export async function whenStarted<A extends AnyAddr>(
   }
 }
 
-/** Why an actor will not run, if so. A busy parent ends its children only after its handler, which may wait here. */
-function obstacleOf(cell: Cell): CinemaError | undefined {
+/**
+ * The error that ends the wait, if the actor has ended or its parent is about to end it. A busy parent ends its
+ * children only after its current handler or hook. That may be the one that waits, so the wait has to end first.
+ */
+function whyCannotStart(cell: Cell): CinemaError | undefined {
   const { parent, terminated } = cell;
   if (terminated !== undefined) return startError(cell, `it has ended (${terminated.reason})`, terminated.error);
   if (!parent?.isBusy) return undefined;
   const { control, incarnation } = parent.loop;
-  // With this cause, the error does not count as a failure of the parent.
+  // With the signal's reason as its cause, the error does not count as a failure of the parent.
   if (incarnation?.isAborted) return startError(cell, "its parent is ending", incarnation.ownSignal.reason);
   if (control?.failure === undefined || parent.options.strategy === SupervisorStrategy.resume) return undefined;
   return startError(cell, "its parent has failed", control.failure.error);
 }
 
-/** Whether `started` has returned, and no restart has overtaken it. A step that stops itself there has started too. */
+/** Whether `started` has returned, even with a call of `ctx.stop()`, and no restart or failure has overtaken it. */
 function hasStarted({ loop: { incarnation, stop } }: Cell): boolean {
   if (!incarnation?.hasStarted) return false;
   return stop === undefined ? !incarnation.isAborted : stop.reason === "stopped";

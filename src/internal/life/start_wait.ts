@@ -5,7 +5,7 @@
 
 import type { Cell } from "./cell.ts";
 
-/** Few actors have any checks, so they are not a field of `Cell`. */
+/** The checks of the waits for each actor. Few actors have any, so a field of `Cell` would waste memory. */
 const checks: WeakMap<Cell, Set<() => void>> = new WeakMap();
 
 /** Calls `check` whenever an actor has started, failed or ended. Returns a function that unsubscribes. */
