@@ -120,6 +120,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/workflow/run/variables_",
   "tests/src/internal/reporting/instrument_model_",
   "tests/src/mailbox_model_",
+  "tests/src/trees/random_",
   "tests/src/unobserved_failures_model_",
   "tests/src/values/array_fields_",
   "tests/src/web/disconnects_",

@@ -51,6 +51,13 @@ export const ACTOR_CHECKS: readonly EngineCheck[] = [
     },
   },
   {
+    name: "actors: a supervision tree starts in order, escalates and becomes idle",
+    async run(browser) {
+      const start = ["/app/db", "/app/view"];
+      assertEquals(await runTrial(browser, "superviseTree"), [...start, "/app failed", ...start]);
+    },
+  },
+  {
     name: "actors: a failure is logged with its frames, and its repeats are grouped by where they were thrown",
     async run(browser) {
       await runTrial(browser, "fail");

@@ -3,7 +3,16 @@
  * @module
  */
 
-import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "@cinema/cinema";
+import {
+  ActorSystem,
+  ask,
+  type ContextOf,
+  MethodActor,
+  SupervisorStrategy,
+  tell,
+  whenIdle,
+  whenStarted,
+} from "@cinema/cinema";
 
 /** Firefox and Safari have a frame for each of these constructors, which must not hide where an error was thrown. */
 class AppError extends Error {}
@@ -43,6 +52,32 @@ class Importer extends MethodActor {
 }
 
 const trials = {
+  /** Starts a tree whose first child is the slowest, and lets a failure restart the whole tree. */
+  async superviseTree(): Promise<string[]> {
+    const happened: string[] = [];
+    class Part extends MethodActor {
+      override async started(ctx: ContextOf<Part>): Promise<void> {
+        await ctx.sleep(ctx.id === "/app/db" ? 20 : 0);
+        happened.push(ctx.id);
+      }
+    }
+    class App extends MethodActor {
+      override async started(ctx: ContextOf<App>): Promise<void> {
+        for (const name of ["db", "view"]) await whenStarted(ctx.spawnChild(() => new Part(), { name }));
+      }
+      async load(_: object, ctx: ContextOf<App>): Promise<void> {
+        const strategy = SupervisorStrategy.restart(0, 60_000, { atLimit: "escalate" });
+        await tell(ctx.spawnChild(() => new Importer(), { strategy })).readHeader();
+      }
+    }
+    const system = new ActorSystem({ onUnobservedFailure: ({ addr }) => void happened.push(`${addr.id} failed`) });
+    const app = system.spawn(() => new App(), { name: "app", strategy: SupervisorStrategy.restart(1, 60_000) });
+    await tell(await whenStarted(app)).load();
+    await whenIdle(system);
+    await system.shutdown();
+    return happened;
+  },
+
   /** Fails 300 times at one place, and then once at another. */
   async fail(): Promise<void> {
     const system = new ActorSystem();

@@ -1,0 +1,124 @@
+import { assert, assertEquals, assertLess, assertThrows } from "@std/assert";
+import { SupervisorStrategy } from "../../../mod.ts";
+import { test } from "../../support/pure.ts";
+import { act } from "../../support/scripted.ts";
+import { escalateAfter, fail, failAtRestart, FAILURE, type Plan, TreeStage } from "./stage.ts";
+
+/** A child that escalates at its first failure, because its one restart fails. */
+const FRAGILE: Plan = { strategy: escalateAfter(1), started: failAtRestart };
+
+for (const children of ["one-for-one", "one-for-all", "rest-for-one"] as const) {
+  test(`a child that escalates at its limit fails a ${children} parent with its error, which is reported once`, async () => {
+    await using stage = new TreeStage();
+    const parent = stage.add("parent", {
+      children,
+      started: stage.inOrder({ a: {}, b: { strategy: escalateAfter(2) }, c: {} }),
+    });
+    for (let n = 0; n < 3; n++) {
+      await stage.after(10);
+      stage.tell("b", fail);
+    }
+    assertEquals(await stage.after(10), "b- c- a- parent-");
+    assertEquals((await stage.at("b").closed).reason, "restart-limit");
+    assertEquals((await parent.closed).error, FAILURE);
+    assertEquals(stage.unobserved.filter(({ isFatal }) => isFatal !== false).map(({ addr }) => addr.id), ["/parent"]);
+  });
+}
+
+test("by default, a child at its limit ends alone, and the rest of its group restarts", async () => {
+  await using stage = new TreeStage();
+  const db: Plan = { ...FRAGILE, strategy: SupervisorStrategy.restart(1, 5_000) };
+  stage.add("parent", { children: "rest-for-one", started: stage.inOrder({ db, web: {} }) });
+  await stage.after(0);
+  stage.tell("db", fail);
+  assertEquals(await stage.after(1), "db- web- db? web? web+ db-");
+});
+
+test("a group does not start the members behind one that escalates at its start", async () => {
+  await using stage = new TreeStage();
+  stage.add("parent", { children: "rest-for-one", started: stage.inOrder({ db: FRAGILE, web: {} }) });
+  await stage.after(0);
+  stage.tell("db", fail);
+  assertEquals(await stage.after(1), "db- web- db? db- parent-");
+});
+
+test("a group continues without a member that escalates, if its parent resumes", async () => {
+  await using stage = new TreeStage();
+  const started = stage.inOrder({ db: FRAGILE, web: {} });
+  stage.add("parent", { strategy: SupervisorStrategy.resume, children: "one-for-all", started });
+  await stage.after(0);
+  stage.tell("db", fail);
+  assertEquals(await stage.after(1), "db- web- db? db- web? web+");
+});
+
+test("a stopping parent's last handler gets its reply from a member behind one that escalates", async () => {
+  await using stage = new TreeStage();
+  const db: Plan = { ...FRAGILE, stopped: () => stage.wait(10) };
+  const parent = stage.add("parent", { children: "one-for-all", started: stage.inOrder({ db, web: {} }) });
+  await stage.after(0);
+  stage.tell("db", fail);
+  await stage.after(15);
+  stage.tell("parent", () => stage.at("web").send(act(() => {})));
+  await stage.after(0);
+  assertEquals((await stage.settle(stage.system.stop(parent))).ms, 5);
+});
+
+test("an escalation at the limit restarts the parent before its backlog", async () => {
+  await using stage = new TreeStage();
+  stage.add("router", { strategy: escalateAfter(1), started: stage.inOrder({ writer: FRAGILE }) });
+  let unwritten = 100;
+  for (let n = 0; n < 100; n++) {
+    stage.tell("router", () => stage.wait(2).then(() => stage.tell("writer", () => unwritten--)));
+  }
+  await stage.after(21);
+  stage.tell("writer", fail);
+  await stage.after(1_000);
+  assertLess(unwritten, 2);
+});
+
+test("an escalation at the limit lets the parent's current handler finish", async () => {
+  await using stage = new TreeStage();
+  const parent = stage.add("parent", { started: stage.inOrder({ child: FRAGILE }) });
+  const reply = parent.send(act((ctx) => ctx.sleep(50).then(() => "saved")));
+  await stage.after(10);
+  stage.tell("child", fail);
+  assertEquals((await stage.settle(reply)).value, "saved");
+  assertEquals((await parent.closed).error, FAILURE);
+});
+
+for (const drained of ["parent", "child"]) {
+  test(`a parent keeps its queue if its child reaches the limit while the ${drained} drains`, async () => {
+    await using stage = new TreeStage();
+    stage.add("parent", { started: stage.inOrder({ child: { strategy: escalateAfter(0) } }) });
+    await stage.after(0);
+    let done = 0;
+    for (let n = 0; n < 10; n++) stage.tell("parent", (ctx) => ctx.sleep(10).then(() => done++));
+    stage.tell("child", () => stage.wait(15).then(fail));
+    await stage.settle(stage.system.stop(stage.at(drained), { drain: true }));
+    assertEquals(done, 10);
+  });
+}
+
+test("a parent keeps its queue if its drain starts while a child that has given up is still stopping", async () => {
+  await using stage = new TreeStage();
+  const child: Plan = { strategy: escalateAfter(0), started: fail, stopped: () => stage.wait(25) };
+  stage.add("parent", { started: (ctx) => stage.add("child", child, ctx) });
+  let done = 0;
+  for (let n = 0; n < 10; n++) stage.tell("parent", () => stage.wait(10).then(() => done++));
+  await stage.after(5);
+  await stage.settle(stage.system.shutdown({ drain: true }));
+  assertEquals({ done, reported: stage.reported }, { done: 10, reported: ["/parent/child"] });
+});
+
+test("a top-level actor that would escalate at its limit ends alone, and is reported", async () => {
+  await using stage = new TreeStage();
+  const other = stage.add("other", {});
+  const { value } = await stage.settle(stage.add("root", { strategy: escalateAfter(0), started: fail }).closed);
+  assertEquals({ reason: value?.reason, reported: stage.reported }, { reason: "restart-limit", reported: ["/root"] });
+  assert(other.isAlive);
+});
+
+test("restart() throws for an unknown atLimit", () => {
+  const create = (): SupervisorStrategy => SupervisorStrategy.restart(1, 1, { atLimit: "resume" as never });
+  assertThrows(create, TypeError, 'atLimit must be "stop" or "escalate", but is "resume"');
+});
