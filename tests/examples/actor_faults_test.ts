@@ -17,45 +17,31 @@ needs("read");
 
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
-/** Spawns the service of "Start children in order". Its parts connect with the statement `connect`, and polls fail. */
-async function startService({ run }: RecipeContext, connect: string): Promise<{ service: Untyped; lines: string[] }> {
-  const block = await blockOf("recipes/actors", "class Service", "await using");
-  const code = edited(block.slice(block.indexOf("class Part")), {
-    "await ctx.sleep(10);": connect,
-    "Part extends MethodActor {": "$& async poll() { await new Promise((done) => clock.schedule(100, done)); boom(); }",
-    "pause(": "poll() { tell(this.#poller).poll(); } $&",
-  });
-  const lines: string[] = [];
-  const console = { log: (...parts: unknown[]) => lines.push(parts.join(" ")) };
-  const service = await run(code, 'system.spawn(() => new Service(), { name: "service" })', { console, boom });
-  return { service, lines };
+/** Spawns the root of "A supervision tree", whose database takes `connectMs` to connect. Its listener has no socket. */
+async function startService(
+  { run, clock }: RecipeContext,
+  connectMs: number,
+): Promise<{ service: Untyped; listenedAt: number[] }> {
+  const block = await blockOf("actors/supervision", "class Service", "const system");
+  const code = edited(block, { "sleep(500)": `sleep(${connectMs})`, "new Listener(pool(workers))": "listener()" });
+  const listenedAt: number[] = [];
+  const listener = (): Scripted => new Scripted({ started: () => listenedAt.push(clock.now()) });
+  return { service: await run(code, "system.spawn(() => new Service())", { listener }), listenedAt };
 }
 
-recipeTest("the service starts its children in order although each takes 20 s to connect", async (test) => {
-  const { lines } = await startService(test, "await ctx.sleep(20_000);");
+recipeTest("the service listens once its database is up, although that takes 20 s", async (test) => {
+  const { listenedAt } = await startService(test, 20_000);
   await test.clock.advance(40_000);
-  assertEquals(lines, ["/service/database is up", "/service/poller is up"]);
+  assertEquals(listenedAt, [20_000]);
 });
 
-recipeTest("the service fails if a child never connects, and a stop does not wait for that", async (test) => {
-  const { service: stopped } = await startService(test, "await ctx.sleep(1e9);");
+recipeTest("the service fails if its database never connects, and a stop does not wait for that", async (test) => {
+  const { service: stopped } = await startService(test, 1e9);
   await test.clock.advance(1_000);
   await test.system.stop(stopped);
-  const { service: waiting } = await startService(test, "await ctx.sleep(1e9);");
+  const { service: waiting } = await startService(test, 1e9);
   await test.clock.advance(70_000);
   assertEquals(waiting.isAlive, false);
-});
-
-recipeTest("the service prints the error of a paused child's last poll, and keeps running", async (test) => {
-  const { service, lines } = await startService(test, "");
-  await service.send({ type: "poll" });
-  await test.clock.advance(10);
-  await service.send({ type: "pause" });
-  await test.clock.advance(1_000);
-  assertEquals(
-    { line: lines.at(-1), isAlive: service.isAlive },
-    { line: "/service/poller failed Error: boom", isAlive: true },
-  );
 });
 
 /** A `fetch` that answers with its URL, except that the URL "hang" waits for its signal, and "fail" fails. */

@@ -3,6 +3,7 @@
 await import("../support/quiet.ts");
 await import("../examples/one_line_test.ts");
 await import("../examples/quota_test.ts");
+await import("../examples/remedies/children_test.ts");
 await import("../examples/remedies/cluster_test.ts");
 await import("../examples/remedies/drains_test.ts");
 await import("../examples/remedies/entities_test.ts");

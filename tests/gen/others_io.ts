@@ -15,7 +15,6 @@ await import("../examples/poller_test.ts");
 await import("../examples/readme_test.ts");
 await import("../examples/recipe_faults_test.ts");
 await import("../examples/recipes_test.ts");
-await import("../examples/remedies/children_test.ts");
 await import("../examples/remedies/groups_test.ts");
 await import("../examples/remedies/pages_test.ts");
 await import("../examples/remedies/remote_test.ts");

@@ -2,12 +2,8 @@
 
 import { assertEquals } from "@std/assert";
 import { type Addr, type StopOrder, SupervisorStrategy } from "../../../mod.ts";
-import { needs } from "../../support/permissions.ts";
 import { test } from "../../support/pure.ts";
 import { act, boom, type Do, hang, parentOf, type Script, Stage } from "../../support/scripted.ts";
-import { blockOf, recipeTest } from "../recipes.ts";
-
-needs("read");
 
 const strategy = SupervisorStrategy.restart(3, 10_000);
 
@@ -68,33 +64,4 @@ test("a group waits for each started() in a restart, but not at its first start"
   addrs.get("a")!.trySend(act(boom));
   await stage.clock.advance(100);
   assertEquals(startsAt, [0, 0, 100, 110]);
-});
-
-/** The classes of the recipe "Start children in order", with a method by which a test makes a part fail. */
-async function serviceCode(): Promise<string> {
-  const code = await blockOf("recipes/actors", "class Service", "await using");
-  return code.slice(code.indexOf("class Part")).replace("override", "fail() { throw new Error('boom'); } override")
-    .replace("pause(", "poller() { return this.#poller; } pause(");
-}
-
-recipeTest("the manual's service starts its children in order, and stops one", async ({ run, clock }) => {
-  const lines: string[] = [];
-  const scope = { console: { log: (line: string) => lines.push(`${clock.now()} ${line}`) } };
-  const service = await run(await serviceCode(), 'system.spawn(() => new Service(), { name: "service" })', scope);
-  service.trySend({ type: "pause" });
-  await clock.advance(100);
-  assertEquals(lines, ["10 /service/database is up", "20 /service/poller is up", "20 /service/poller stopped"]);
-});
-
-recipeTest("the manual's service fails when a child has used up its restarts", async ({ run, clock }) => {
-  const service = await run(await serviceCode(), "system.spawn(() => new Service())", { console: { log() {} } });
-  await clock.advance(100);
-  const poller = await service.send({ type: "poller" });
-  for (let n = 0; n < 4; n++) {
-    assertEquals(service.isAlive, true);
-    poller.trySend({ type: "fail" });
-    await clock.advance(100);
-  }
-  const { reason, error } = await service.closed;
-  assertEquals({ reason, message: error.message }, { reason: "failed", message: "boom" });
 });
