@@ -26,6 +26,9 @@ const RSA_BITS_MAX = 4096;
 const verdicts = new Map<string, boolean>();
 const VERDICTS_MAX = 1_000;
 
+/** The latest `ca`. A node creates a client for each connection, and a large bundle takes milliseconds to parse. */
+let bundle: { readonly text: string; readonly authorities: readonly X509Certificate[] } | undefined;
+
 /** A certificate that a server has sent, with the part that its issuer has signed. */
 interface SentCertificate {
   readonly x509: X509Certificate;
@@ -37,14 +40,21 @@ interface SentCertificate {
 export function withChainCheck(options: ConnectionOptions): ConnectionOptions {
   if (typeof Deno === "undefined" || options.ca === undefined) return options;
   const { ca, checkServerIdentity: checkName = checkServerIdentity } = options;
-  const texts = [ca].flat().join("\n").split(/(?=-----BEGIN )/);
-  const authorities = texts.flatMap((pem) => attempt(() => new X509Certificate(pem)) ?? []);
-  authorities.forEach(warnOfVersion1);
+  const authorities = authoritiesIn([ca].flat().join("\n"));
   return {
     ...options,
     checkServerIdentity: (host, peer) =>
       checkName(host, peer) ?? checkChain(peer as DetailedPeerCertificate, authorities),
   };
+}
+
+function authoritiesIn(text: string): readonly X509Certificate[] {
+  if (bundle?.text !== text) {
+    const authorities = text.split(/(?=-----BEGIN )/).flatMap((pem) => attempt(() => new X509Certificate(pem)) ?? []);
+    authorities.forEach(warnOfVersion1);
+    bundle = { text, authorities };
+  }
+  return bundle.authorities;
 }
 
 /** Returns an error unless the peer's certificate is one of the authorities, or signatures lead to it from one. */
