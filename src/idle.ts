@@ -15,7 +15,7 @@ import { ActorSystem, runtimeOf } from "./system.ts";
 const POLL_MS = 10;
 
 /** A check may visit every actor, so this many actors add a millisecond to the time between two checks. */
-const ACTORS_PER_MS = 500;
+const ACTORS_PER_MS = 100;
 
 /** The options of {@linkcode whenIdle}. */
 export interface WhenIdleOptions {
@@ -79,12 +79,15 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
   }
   const { clock, scheduler, topLevel } = runtime;
   const deadline = clock.now() + (options?.timeout ?? Infinity);
+  let busy: Cell | undefined;
   for (;;) {
     const turnsBefore = scheduler.turns;
     // Each check needs a macrotask of its own, or it could fall between a reply and the message that the asker sends
     // next. `scheduler.pause()` would share its macrotask with the actors.
     await clock.yield();
-    if (!hasWorkInTrees(root === undefined ? topLevel.list() : [root])) return true;
+    // While the actor that the last check found still has work, no other needs a visit.
+    if (busy === undefined || !hasWork(busy)) busy = findBusy(root === undefined ? topLevel.list() : [root]);
+    if (busy === undefined) return true;
     const leftMs = Math.ceil(deadline - clock.now());
     if (leftMs <= 0) return false;
     // Handlers take no virtual time, so a test need not advance its clock while they make progress.
@@ -95,15 +98,16 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
   }
 }
 
-/** Whether one of `cells` or their descendants has work. Uses `cells` as its queue, because a tree may be very deep. */
-function hasWorkInTrees(cells: Cell[]): boolean {
-  for (const cell of cells) {
-    if (hasWork(cell)) return true;
-    for (const child of cell.children) cells.push(child);
+/** Finds an actor with work among `queue` and its descendants. A tree may be too deep for recursion. */
+function findBusy(queue: Cell[]): Cell | undefined {
+  for (const cell of queue) {
+    if (hasWork(cell)) return cell;
+    for (const child of cell.children) queue.push(child);
   }
-  return false;
+  return undefined;
 }
 
+/** Whether an actor has work. A stop or failure that waits for its turn counts, and so does a blocked sender. */
 function hasWork(cell: Cell): boolean {
   return cell.terminated === undefined && (cell.loop.isInterrupted || cell.isAwaited || isBusy(cell));
 }
