@@ -42,6 +42,17 @@ test("a group does not start the members behind one that escalates at its start"
   assertEquals(await stage.after(1), "db- web- db? db- parent-");
 });
 
+test("no group starts the members behind one that escalates, although many compete for turns", async () => {
+  await using stage = new TreeStage();
+  const names = Array.from({ length: 500 }, (_, n) => `db-${n}`);
+  for (const name of names) {
+    stage.add(`parent-of-${name}`, { children: "rest-for-one", started: stage.inOrder({ [name]: FRAGILE, web: {} }) });
+  }
+  await stage.after(0);
+  for (const name of names) stage.tell(name, fail);
+  assert(!(await stage.after(1)).includes("web?"));
+});
+
 test("a group continues without a member that escalates, if its parent resumes", async () => {
   await using stage = new TreeStage();
   const started = stage.inOrder({ db: FRAGILE, web: {} });

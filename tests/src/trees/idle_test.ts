@@ -128,5 +128,15 @@ test("whenIdle() checks less often in a large system", async () => {
   await using stage = new TreeStage();
   for (let n = 0; n < 2_000; n++) stage.system.spawn(() => new Scripted());
   stage.add("worker", { started: (ctx) => ctx.sleep(1) });
-  assertEquals(await stage.settle(whenIdle(stage.system)), { value: true, ms: 14 });
+  assertEquals(await stage.settle(whenIdle(stage.system)), { value: true, ms: 30 });
+});
+
+test("whenIdle() waits for a stop that has to wait for its turn behind many others", async () => {
+  await using stage = new TreeStage();
+  const others = Array.from({ length: 5_000 }, () => stage.system.spawn(() => new Scripted()));
+  const last = stage.add("last", {});
+  await stage.after(0);
+  const stops = [...others, last].map((addr) => stage.system.stop(addr));
+  assertEquals((await stage.settle(whenIdle(last).then(() => stage.take()))).value, ["last-"]);
+  await Promise.all(stops);
 });

@@ -147,3 +147,25 @@ test("a starting child's tells get into the full mailbox of its waiting parent",
   stage.add("parent", { capacity: 1, started: stage.inOrder({ child: { started } }) });
   assertEquals(await stage.after(10), "parent? child? child+ parent+");
 });
+
+test("a parent's mailbox is bounded again once its wait has ended", async () => {
+  await using stage = new TreeStage();
+  const started: Job = (ctx) => whenStarted(stage.add("child", {}, ctx)).then(() => ctx.sleep(1_000));
+  stage.add("parent", { capacity: 1, started });
+  await stage.after(0);
+  let sent = 0;
+  stage.tell("child", async () => {
+    for (; sent < 20; sent++) await stage.tell("parent", () => {});
+  });
+  await stage.after(500);
+  assertEquals(sent, 1);
+});
+
+test("whenStarted() resolves for a child that still runs while its parent stops a younger one", async () => {
+  await using stage = new TreeStage();
+  const web: Plan = { stopped: () => whenStarted(stage.at("db")) };
+  stage.add("app", { started: stage.inOrder({ db: {}, web }) });
+  await stage.after(0);
+  await stage.system.shutdown();
+  assertEquals(await stage.after(0), "web- db- app-");
+});
