@@ -170,7 +170,7 @@ function contextsOfFrames({ current, set }: NodeFrames, storage: Storage): Conte
 function contextsOfScopes(hooks: AsyncHooks, storage: Storage): Contexts {
   const capture = (): AsyncScope => new hooks.AsyncResource("Cinema");
   function captureAs(this: Owner): AsyncScope {
-    // Cloudflare's runtime has no `enterWith`.
+    // `enterWith` would throw in workerd.
     return storage.run(this, capture);
   }
   const root = capture();

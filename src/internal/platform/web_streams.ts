@@ -11,13 +11,8 @@ export function webStreams(): Pick<typeof globalThis, "ReadableStream"> {
   return platform.process!.getBuiltinModule("node:stream/web") as typeof globalThis;
 }
 
-/** Whether streams count the size of a chunk exactly. Cloudflare's round it down, and lose a chunk of size 0. */
-export function countsSizes(): boolean {
-  let room: number | null | undefined;
-  const start = (controller: ReadableStreamDefaultController): void => {
-    controller.enqueue(0);
-    room = controller.desiredSize;
-  };
-  new (webStreams().ReadableStream)({ start }, { highWaterMark: 1, size: () => 0.5 });
-  return room === 0.5;
+/** Both ends of a stream, as far as a mailbox uses them. */
+export interface StreamEnds<T> {
+  readonly controller: { readonly desiredSize: number | null; enqueue(chunk: T): void };
+  readonly reader: { read(): Promise<{ readonly value?: T | undefined }> };
 }

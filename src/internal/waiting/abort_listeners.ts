@@ -4,6 +4,7 @@
  */
 
 import { systemClock } from "../../clock.ts";
+import { DROPS_MACROTASKS } from "../platform/workerd.ts";
 
 /** A wait that ends when a signal aborts. */
 export interface Abortable {
@@ -78,6 +79,7 @@ class AbortListeners {
     if (next === undefined) this.#last = previous;
     else next.previous = previous;
     if (this.#first !== undefined || this.#isLeaving) return;
+    if (DROPS_MACROTASKS) return this.leave();
     this.#isLeaving = true;
     if (leaving.push(this) === 1) systemClock.yield().then(leaveAll);
   }
