@@ -10,7 +10,7 @@ import type { Project } from "./project.ts";
 
 const PACKAGES = [
   "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7",
-  "next@16.5.3 react@19 react-dom@19 svelte@5.63.0 happy-dom@21.0.4 esbuild",
+  "next@16.5.3 react@19 react-dom@19 svelte@5.63.0 mobx@7.1.8 happy-dom@21.0.4 esbuild",
   "@sveltejs/kit@3.7.0 @sveltejs/adapter-node@6.0.6 @sveltejs/vite-plugin-svelte@7.4.0 vite@8.4.6",
   "@nestjs/common@12.7.2 @nestjs/core@12.7.0 @nestjs/platform-express@12.6.3 reflect-metadata rxjs",
   "compression@1 connect-timeout@1 cors@2 express-session@1 helmet@8 morgan@1",
@@ -73,7 +73,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   const port = freePort();
   const files = await filesOfManual(port);
   await project.write({ ...files, ...YOURS });
-  for (const name of ["approve.js", "components.js", "observe.js"]) {
+  for (const name of ["approve.js", "components.js", "observe.js", "reactive_state.js"]) {
     await project.write({ [name]: await read(`tests/runtimes/frameworks/${name}`) });
   }
   Object.assign(project.env, { PORT: `${port}`, OPS_TOKEN: crypto.randomUUID(), NEXT_TELEMETRY_DISABLED: "1" });
@@ -152,6 +152,12 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     await t.step(framework, async () => {
       await using _ = project.serve("node repairable.ts");
       assertEquals(await project.run(`components.js ${framework}`), "approved");
+    });
+  }
+  for (const library of ["mobx", "svelte"]) {
+    await t.step(`the client, its addresses and ask() work in the reactive state of ${library}`, async () => {
+      await using _ = project.serve("node hono.ts");
+      assertEquals(await project.run(`reactive_state.js ${library}`), "Refunded");
     });
   }
   await t.step("the Next.js example builds and serves", async () => {
