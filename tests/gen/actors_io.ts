@@ -6,6 +6,7 @@ await import("../src/compiler_errors_test.ts");
 await import("../src/guarantees_test.ts");
 await import("../src/internal/data/transient_map_test.ts");
 await import("../src/internal/life/failure_test.ts");
+await import("../src/internal/platform/async_context_fallback_test.ts");
 await import("../src/internal/platform/socket_polls_test.ts");
 await import("../src/internal/running/scheduler_test.ts");
 await import("../src/listener_reset_test.ts");
