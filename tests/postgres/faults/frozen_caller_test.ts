@@ -61,7 +61,7 @@ for (const [name, connect] of Object.entries(CLIENTS)) {
       const schema = newSchema();
       await using gateway = await NatGateway.start(serverUrl());
       await using own = connect(gateway.url);
-      await using caller = await Caller.open(own.client, { schema, create: true });
+      await using caller = await Caller.open(own.client, { schema });
       await Promise.all([0, 1, 2].map(() => own.run("select pg_sleep(0.2)")));
       await delay(PAUSE_MS);
       gateway.drop("reset", (index) => index !== survivor);
@@ -73,7 +73,7 @@ for (const [name, connect] of Object.entries(CLIENTS)) {
 
 Deno.test("a Caller tests its connection once after a pause, and never while it is busy", async () => {
   await using gateway = await NatGateway.start(serverUrl());
-  await using caller = await Caller.open(gateway.url, { schema: newSchema(), create: true });
+  await using caller = await Caller.open(gateway.url, { schema: newSchema() });
   await delay(PAUSE_MS);
   gateway.sent = "";
   for (const end = performance.now() + 2 * PAUSE_MS; performance.now() < end;) await tell(caller, "busy");
@@ -83,7 +83,7 @@ Deno.test("a Caller tests its connection once after a pause, and never while it 
 Deno.test("a Caller does not repeat a tell whose reply is lost after its connection has passed the test", async () => {
   const schema = newSchema();
   await using proxy = new PostgresProxy(serverUrl());
-  await using caller = await Caller.open(proxy.url, { schema, create: true });
+  await using caller = await Caller.open(proxy.url, { schema });
   await delay(PAUSE_MS);
   proxy.lose("unconfirmed", "unanswered");
   await assertRejects(() => tell(caller, "unconfirmed"), StoreError, "Cannot confirm");

@@ -13,7 +13,7 @@ const tell = (key: string): Promise<void> => caller.tell(Notes, key, { type: "no
 for await (const key of toLines(Deno.stdin.readable)) {
   if (key === "warm") {
     // The application's own queries fill a shared pool with more connections than the Caller would open.
-    await Promise.all(Array.from({ length: 10 }, () => own?.run("select pg_sleep(0.1)") ?? tell(key)));
+    await Promise.all(Array.from({ length: 5 }, () => own?.run("select pg_sleep(0.1)") ?? tell(key)));
   }
   console.log(`${key}: ${await tell(key).then(() => "stored", String)}`);
 }

@@ -9,7 +9,7 @@ interface Link {
   drop?: Drop;
 }
 
-/** A relay that drops connections as a NAT gateway does. It uses `node:net`, because `Deno.Conn` cannot send a reset. */
+/** A relay that drops connections. It uses `node:net`, because `Deno.Conn` cannot send a reset. */
 export class NatGateway implements AsyncDisposable {
   /** What clients connect to. */
   url = "";
