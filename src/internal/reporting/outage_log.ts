@@ -8,23 +8,25 @@ import { LOGGED_REPEATS_MS } from "../../limits.ts";
 import { writeLog } from "../../log.ts";
 import type { Occurrence } from "./repeats.ts";
 
-/** How many different causes get a line each between two all-clears. */
-const CAUSES_MAX = 3;
+/** How many alarms are immediate between two all-clears. Each after the first shows that the cause has changed. */
+const ALARMS_MAX = 3;
 
 /** The outages of one store since its last all-clear. */
 interface Outages {
-  /** `"recovered"` means that the store responds again, but that the log has not said so yet. */
-  state: "clear" | "silent" | "recovered";
+  isOver: boolean;
   count: number;
-  readonly causes: Set<string>;
-  /** The earliest time of the next all-clear. */
-  readonly clearAt: number;
+  /** The cause of each alarm that was logged. */
+  readonly causes: string[];
+  /** The latest outage, if it was only counted. */
+  unlogged?: Occurrence | undefined;
+  /** The time from which a postponed line is logged. */
+  readonly dueAt: number;
 }
 
 /**
- * The log's alarms and all-clears for each store. Only an all-clear is ever postponed, so the last line never claims
- * that a store responds while it does not. Two all-clears in a row are immediate, and further ones come at most every
- * ten minutes.
+ * The log's alarms and all-clears for each store. An outage after an all-clear is always logged immediately, so the
+ * last line never claims that a store responds while it does not. Instead, the all-clear of a flapping store is
+ * postponed, and its outages are counted while the alarm stands.
  */
 export class OutageLog {
   readonly #clock: Clock;
@@ -34,45 +36,65 @@ export class OutageLog {
     this.#clock = clock;
   }
 
-  /** Logs the start of an outage, or only counts it if an alarm with its cause still stands. */
-  began(store: string, { variant, describe }: Occurrence): void {
+  /** Logs or counts the start of an outage. */
+  add(store: string, outage: Occurrence): void {
     const outages = this.#stores.get(store) ?? this.#reset(store, -Infinity);
-    outages.state = "silent";
     outages.count++;
-    if (outages.causes.has(variant) || outages.causes.size >= CAUSES_MAX) return;
-    outages.causes.add(variant);
-    const { record, details } = describe();
-    writeLog(record, details);
+    outages.unlogged = outage;
+    if (hasNewCause(outages) && outages.causes.length < ALARMS_MAX) logAlarm(outages);
   }
 
-  /** Notes the end of an outage whose start was logged or counted. */
-  ended(store: string): void {
+  /** Notes whether a store responds. An outage that is reported elsewhere must hold back an all-clear too. */
+  setResponding(store: string, isResponding: boolean): void {
     const outages = this.#stores.get(store);
-    if (outages?.state === "silent") outages.state = "recovered";
+    if (outages !== undefined) outages.isOver = isResponding;
   }
 
-  /** Logs a store's all-clear if it is due. The store's heartbeat calls this, so that the log needs no timer. */
-  clearIfDue(store: string): void {
+  /** Logs an all-clear or a changed cause if it is due. Each heartbeat calls this, so that the log needs no timer. */
+  logIfDue(store: string): void {
     const outages = this.#stores.get(store);
-    if (outages !== undefined && this.#clock.now() >= outages.clearAt) this.#clear(store, outages);
+    if (outages === undefined || this.#clock.now() < outages.dueAt) return;
+    if (outages.isOver || hasNewCause(outages)) this.flush(store);
   }
 
-  /** Logs the all-clears that are still postponed. */
-  flush(): void {
-    for (const [store, outages] of this.#stores) this.#clear(store, outages);
-  }
-
-  #clear(store: string, { state, count, clearAt }: Outages): void {
-    if (state !== "recovered") return;
-    this.#reset(store, Math.max(this.#clock.now(), clearAt + LOGGED_REPEATS_MS));
-    const message = `The store responds again: ${store}${count > 1 ? ` [after ${count} outages]` : ""}`;
+  /** Logs a store's postponed all-clear, or the count of its outages if one still lasts. */
+  flush(store: string): void {
+    const outages = this.#stores.get(store);
+    if (outages === undefined || outages.count === 0) return;
+    if (!outages.isOver) return logAlarm(outages);
+    // Each all-clear adds an interval to the due time. After a calm period, that allows two without a wait.
+    this.#reset(store, Math.max(this.#clock.now(), outages.dueAt + LOGGED_REPEATS_MS));
+    const message = `The store responds again: ${store}${countOf(outages)}`;
     // The line is a warning, because "info" goes to stdout.
     writeLog({ level: "warn", code: "entities.store-answers", subject: "/~store/connection", message });
   }
 
-  #reset(store: string, clearAt: number): Outages {
-    const outages: Outages = { state: "clear", count: 0, causes: new Set(), clearAt };
+  flushAll(): void {
+    for (const store of this.#stores.keys()) this.flush(store);
+  }
+
+  #reset(store: string, dueAt: number): Outages {
+    const outages: Outages = { isOver: false, count: 0, causes: [], dueAt };
     this.#stores.set(store, outages);
     return outages;
   }
+}
+
+/** Whether the latest outage has another cause than the last alarm names. */
+function hasNewCause({ unlogged, causes }: Outages): boolean {
+  return unlogged !== undefined && unlogged.variant !== causes.at(-1);
+}
+
+function logAlarm(outages: Outages): void {
+  const { unlogged, count, causes } = outages;
+  if (unlogged === undefined) return;
+  outages.unlogged = undefined;
+  causes.push(unlogged.variant);
+  const { record, details } = unlogged.describe();
+  if (count === 1) writeLog(record, details);
+  else writeLog({ ...record, message: `${record.message}${countOf(outages)}` });
+}
+
+function countOf({ count }: Outages): string {
+  return count > 1 ? ` [${count} outages in a row]` : "";
 }

@@ -76,7 +76,7 @@ test("the third outage in a row is logged at once, and its end waits and counts 
   assertEquals(await service.outage(20_000, 15_000), [SILENT]);
   assertEquals(await service.outage(20_000, 15_000), []);
   await service.sim.advance(600_000);
-  assertMatch(service.log.records[0]!.message, /responds again: .* \[after 2 outages\]$/);
+  assertMatch(service.log.records[0]!.message, /responds again: .* \[2 outages in a row\]$/);
   assertEquals(service.takeLines(), [ANSWERS]);
 });
 
@@ -89,7 +89,7 @@ test("a store that comes and goes takes a few lines an hour", async () => {
   assertEquals(lines, lines.map((_, n) => n % 2 === 0 ? SILENT : ANSWERS));
 });
 
-test("a shutdown logs a postponed all-clear, but none during an outage", async () => {
+test("a shutdown logs a postponed all-clear, or the count of the outages if one lasts", async () => {
   for (const isDown of [false, true]) {
     using service = new Service();
     const { sim } = service;
@@ -99,8 +99,16 @@ test("a shutdown logs a postponed all-clear, but none during an outage", async (
     await sim.advance(20_000);
     await sim.run(entities.system.shutdown());
     await sim.advance(1);
-    assertEquals(service.takeLines(), isDown ? [] : [ANSWERS]);
+    assertEquals(service.takeLines(), isDown ? [SILENT] : [ANSWERS]);
   }
+});
+
+test("entities.close() logs a postponed all-clear, which could be false by the time of the shutdown", async () => {
+  using service = new Service();
+  const entities = await service.start("one");
+  for (let n = 0; n < 3; n++) await service.outage(20_000, 15_000);
+  await service.sim.run(entities.close());
+  assertEquals(service.takeLines(), [ANSWERS]);
 });
 
 test("a store that has recovered gives no all-clear for a later outage of its namesake", async () => {
