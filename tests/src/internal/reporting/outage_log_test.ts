@@ -21,6 +21,7 @@ async function linesOf(...story: (string | number)[]): Promise<string[]> {
     }
     outages.logIfDue("db");
   }
+  await clock.settle();
   return log.records.map(({ message }) => message);
 }
 
