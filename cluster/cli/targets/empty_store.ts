@@ -7,6 +7,7 @@ import fs from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { Caller, PostgresStore, SqliteStore } from "../../../src/durable/mod.ts";
 import { platform } from "../../../src/durable/opening/platform.ts";
+import { NO_STORE } from "../../../src/durable/store/postgres/setup.ts";
 import { textOf } from "../../../src/internal/data/error_text.ts";
 import type { CommandContext } from "../command.ts";
 import { publishFile } from "../publish_file.ts";
@@ -23,7 +24,7 @@ export async function openEmpty(where: NamedDatabase, context: CommandContext): 
   const { cleanUp } = context;
   if (where.is === "postgres") {
     const existing = await Caller.open(where.url, { create: false }).catch((error) => {
-      if (!textOf(error).includes("there is no store")) throw error;
+      if (error?.code !== NO_STORE) throw error;
     });
     if (existing) await refuseData(cleanUp.use(existing), "this database");
     const { connectTo } = await platform().loadPostgres();
