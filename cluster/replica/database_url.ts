@@ -5,8 +5,8 @@
  */
 
 import process from "node:process";
+import type { ConnectionOptions } from "node:tls";
 import postgres from "postgres";
-import { withChainCheck } from "../../remote/transport/tls_chain.ts";
 import type { ConnectToOptions } from "../../src/durable/opening/platform.ts";
 import { SCHEMA } from "../../src/durable/store/postgres/schema/tables.ts";
 import { ignore, systemClock, textOf, waitAtMost } from "../../src/spi.ts";
@@ -51,11 +51,11 @@ const PARTS =
   /^(\w+:\/\/(?:[^/?]*@)?(?:(?:\[[^\]]*\]|[^:/?#@,[]*)(?::\d*)?(?:,|(?=[/?]|$)))+(?:\/[^?#@]*)?)(?:\?([^#]*))?$/;
 
 /** Makes a client, which is closed together with the other parts. It connects at its first query. */
-export function connectTo(
+export async function connectTo(
   given: string,
   parts: AsyncDisposableStack,
   { exitsWhenIdle = false, password }: ConnectToOptions = {},
-): Connected {
+): Promise<Connected> {
   const { url, schema } = translate(given, process.env);
   // A pooler may stall on statements that are sent without waiting for the previous answer.
   const sql = postgres(url, {
@@ -65,9 +65,13 @@ export function connectTo(
     "unref_sockets": exitsWhenIdle,
     ...password !== undefined && { password: checkedPassword(password) },
   });
-  // In place, because the client has already made copies of its options.
-  if (typeof sql.options.ssl === "object") Object.assign(sql.options.ssl, withChainCheck(sql.options.ssl));
   parts.defer(() => sql.end({ timeout: 1 }));
+  const { ssl } = sql.options;
+  if ("Deno" in globalThis && typeof ssl === "object" && "ca" in ssl) {
+    const { withChainCheck } = await import("../../remote/transport/tls_chain.ts");
+    // The object is changed in place, because the client has already made copies of its options.
+    Object.assign(ssl, withChainCheck(ssl as ConnectionOptions));
+  }
   return { sql, schema, awaitServer: () => awaitServer(sql) };
 }
 

@@ -36,9 +36,9 @@ interface SentCertificate {
   readonly signature: Uint8Array;
 }
 
-/** Returns the options of a client, with the check if the runtime needs it. The check can only refuse. */
+/** Returns the options of a client, with the check if they name an authority. The check can only refuse. */
 export function withChainCheck(options: ConnectionOptions): ConnectionOptions {
-  if (typeof Deno === "undefined" || options.ca === undefined) return options;
+  if (options.ca === undefined) return options;
   const { ca, checkServerIdentity: checkName = checkServerIdentity } = options;
   const authorities = authoritiesIn([ca].flat().join("\n"));
   return {

@@ -11,7 +11,8 @@ import { recordLog } from "../support/recorded_log.ts";
 async function accepts(url: string): Promise<boolean> {
   await using parts = new AsyncDisposableStack();
   try {
-    await connectTo(url, parts).sql`select 1`;
+    const { sql } = await connectTo(url, parts);
+    await sql`select 1`;
     return true;
   } catch (error) {
     assertMatch(`${(error as { code?: string }).code} ${error}`, /cert|INVALID_PURPOSE/i);

@@ -37,7 +37,8 @@ Deno.test("a replica, a Caller and a LISTEN connection keep working after a pass
   await using entities = await Entities.open(url, { password, listen: false });
   await using caller = await Caller.open(url, { password });
   await using parts = new AsyncDisposableStack();
-  await connectTo(url, parts, { password }).sql.listen("news", () => {}, () => listens++);
+  const { sql: listener } = await connectTo(url, parts, { password });
+  await listener.listen("news", () => {}, () => listens++);
   entities.host(Echoes);
 
   await admin.run(`alter role app password '${secret = "second"}'`);
