@@ -79,7 +79,8 @@ function checkChain(peer: DetailedPeerCertificate, authorities: readonly X509Cer
   }
   return refusal(
     "no trusted authority has signed it, or an intermediate certificate has expired or lacks CA:TRUE. Check the " +
-      "chain with openssl verify. On Deno, an authority's key must be plain RSA, P-256, P-384, P-521 or EdDSA",
+      "chain with openssl verify. If that passes, Deno cannot verify the signature's algorithm: sign with plain RSA, " +
+      "P-256, P-384, P-521 or EdDSA",
   );
 }
 
@@ -160,8 +161,8 @@ function isLeftToDeno(issuer: X509Certificate): boolean {
   const bits = attempt(() => issuer.toLegacyObject().bits) ?? 0;
   if (bits <= RSA_BITS_MAX) return false;
   const text = `The authority "${nameOf(issuer)}" has a key of ${bits} bits, which Cinema cannot check, so Deno can ` +
-    "accept a server that it never signed. Trust it through DENO_CERT instead of ca or sslrootcert, or replace it " +
-    `with one of at most ${RSA_BITS_MAX} bits`;
+    `accept a server that it never signed. Replace the authority with one of at most ${RSA_BITS_MAX} bits. For ` +
+    "PostgreSQL, you can trust it through DENO_CERT and sslmode=verify-full instead of sslrootcert";
   warnOnce("certificate-unchecked", nameOf(issuer), text);
   return true;
 }
@@ -180,7 +181,8 @@ function warnOfVersion1(x509: X509Certificate): void {
   const name = nameOf(x509);
   const text = `The certificate "${name}" has X.509 version 1, so Deno accepts it from anybody who has a copy, even ` +
     "without its key. Issue it again with openssl x509 -req -extfile FILE, where FILE has subjectAltName=DNS:HOST, " +
-    "or for an authority basicConstraints=critical,CA:TRUE";
+    "or for an authority basicConstraints=critical,CA:TRUE. Copies stay valid until they expire, unless you " +
+    "replace the authority too";
   warnOnce("certificate-version", name, text);
 }
 

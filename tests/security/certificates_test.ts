@@ -54,6 +54,40 @@ opensslTest("a client tells authorities apart with each kind of signature", asyn
   }
 });
 
+opensslTest("a client accepts a self-signed server only if ca has that very certificate", async (openssl) => {
+  for (const extensions of ["", HOST, `${HOST}\n${AUTHORITY}`]) {
+    const pinned = openssl.read(openssl.issue("self", extensions));
+    await connect(pinned, { ca: pinned.cert });
+    await assertRejects(() => connect(openssl.read(openssl.issue("self", extensions)), { ca: pinned.cert }));
+  }
+  // Deno's TLS accepts this hash only in a certificate that it cannot parse.
+  const rare = openssl.issue("self", "", { key: "rsa:2048", flags: "-md sha512-256" });
+  if (openssl.versionOf(rare) === 1) await connect(openssl.read(rare), { ca: openssl.read(rare).cert });
+});
+
+opensslTest("the check ignores what a server sends after its 16th certificate", (openssl) => {
+  const root = openssl.issue("self", AUTHORITY, { name: "root" });
+  const middle = openssl.issue(root, AUTHORITY, { name: "middle" });
+  const own = openssl.issue(middle, HOST);
+  const { checkServerIdentity } = withChainCheck({ ca: openssl.read(root).cert });
+  function check(length: number): Error | undefined {
+    const ids = [...Array(length - 1).fill(own), middle];
+    const chain = ids.map((id) => new X509Certificate(openssl.read(id).cert).toLegacyObject());
+    return checkServerIdentity!("localhost", chain.reduceRight((next, one) => ({ ...one, issuerCertificate: next })));
+  }
+  assertEquals(check(16), undefined);
+  assertMatch(`${check(17)}`, /no trusted authority/);
+});
+
+opensslTest(
+  "a client still accepts a root whose key identifier differs from the one that a server names",
+  async (openssl) => {
+    const root = openssl.issue("self", `${AUTHORITY}\nsubjectKeyIdentifier=01:02`, { name: "root" });
+    const server = openssl.read(openssl.issue(root, `${HOST}\n2.5.29.35=DER:30:04:80:02:03:04`));
+    assertEquals(await connect(server, { ca: openssl.read(root).cert }), []);
+  },
+);
+
 opensslTest("a client warns once of each certificate of version 1, and not of version 3", async (openssl) => {
   const root = openssl.issue("self", AUTHORITY, { name: "root" });
   const ca = openssl.read(root).cert;
