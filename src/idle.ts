@@ -5,8 +5,8 @@
 
 import type { AnyAddr } from "./addr.ts";
 import type { Cell } from "./internal/life/cell.ts";
-import { isBusy } from "./internal/life/idle_timer.ts";
-import { warnOfUnknown } from "./internal/options/check_options.ts";
+import { hasWork } from "./internal/life/idle_timer.ts";
+import { checkWaitOptions } from "./internal/options/check_wait_options.ts";
 import { cellOf, checkTimeout } from "./internal/sending/sending.ts";
 import { Delay } from "./internal/waiting/delay.ts";
 import { ActorSystem, runtimeOf } from "./system.ts";
@@ -35,14 +35,16 @@ export interface WhenIdleOptions {
  * promise, an unanswered ask or a pending read of a `replyStream`. So a handler must not wait for its own actor.
  *
  * **Idle does not mean done.** A timer, a stream, a workflow step or another node may bring more work, so first stop
- * such a source, or await its end. An actor that a failure has ended is idle too.
+ * such a source, or await its end. An actor that a failure has ended is idle too, and so is one that has returned
+ * a `LateReply` to a tell.
  *
  * The actors are polled on the system's clock. If a handler sleeps or does I/O, a `ManualClock` must be advanced.
  *
  * @param target A system, or the address of a local actor to wait only for that actor and its descendants.
  * @param options `timeout` limits the wait. By default, there is no limit.
  * @returns `true` once all those actors are idle at the same time, or `false` after the timeout.
- * @throws {TypeError} If `target` is neither a system nor the address of a local actor.
+ * @throws {TypeError} If `target` is neither a system nor the address of a local actor, or `options` is not an
+ * object.
  * @throws {RangeError} If `timeout` is not a number >= 0.
  *
  * @example
@@ -66,7 +68,7 @@ export interface WhenIdleOptions {
  * ```
  */
 export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdleOptions): Promise<boolean> {
-  warnOfUnknown({ call: "whenIdle()", names: ["timeout"] }, options);
+  checkWaitOptions({ call: "whenIdle()", names: ["timeout"] }, options);
   checkTimeout(options?.timeout);
   const root = cellOf(target);
   const runtime = target instanceof ActorSystem ? runtimeOf(target) : root?.runtime;
@@ -86,7 +88,7 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
     // next. `scheduler.pause()` would share its macrotask with the actors.
     await clock.yield();
     // While the actor that the last check found still has work, no other needs a visit.
-    if (busy === undefined || !hasWork(busy)) busy = findBusy(root === undefined ? topLevel.list() : [root]);
+    if (busy === undefined || !isUnfinished(busy)) busy = findBusy(root === undefined ? topLevel.list() : [root]);
     if (busy === undefined) return true;
     const leftMs = Math.ceil(deadline - clock.now());
     if (leftMs <= 0) return false;
@@ -101,13 +103,13 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
 /** Finds an actor with work among `queue` and its descendants. A tree may be too deep for recursion. */
 function findBusy(queue: Cell[]): Cell | undefined {
   for (const cell of queue) {
-    if (hasWork(cell)) return cell;
+    if (isUnfinished(cell)) return cell;
     for (const child of cell.children) queue.push(child);
   }
   return undefined;
 }
 
-/** Whether an actor has work. A stop or failure that waits for its turn counts, and so does a blocked sender. */
-function hasWork(cell: Cell): boolean {
-  return cell.terminated === undefined && (cell.loop.isInterrupted || cell.isAwaited || isBusy(cell));
+/** Whether an actor has work, or a stop or failure that waits for its turn. */
+function isUnfinished(cell: Cell): boolean {
+  return cell.terminated === undefined && (cell.loop.isInterrupted || hasWork(cell));
 }

@@ -7,7 +7,7 @@ import type { AnyAddr } from "./addr.ts";
 import { CinemaError } from "./errors.ts";
 import type { Cell } from "./internal/life/cell.ts";
 import { addStartWait } from "./internal/life/start_wait.ts";
-import { warnOfUnknown } from "./internal/options/check_options.ts";
+import { checkWaitOptions } from "./internal/options/check_wait_options.ts";
 import { noteWait } from "./internal/sending/deadlocks.ts";
 import { currentSender } from "./internal/sending/sender.ts";
 import { cellOf, checkTimeout } from "./internal/sending/sending.ts";
@@ -31,7 +31,9 @@ export interface WhenStartedOptions {
 
 /**
  * Waits until a local actor's `started` hook has returned, through all restarts that its strategy allows. If the actor
- * is already running, the wait resolves immediately. A hook that calls `ctx.stop()` counts as a successful start.
+ * is already running, the wait resolves immediately. A hook that calls `ctx.stop()` counts as a successful start,
+ * but only if the wait began before the actor ended. So if you spawn several actors at once, wait for them with
+ * `Promise.all` instead of one by one.
  *
  * To start a supervision tree in order, await this for each child in the parent's `started`. The parent takes no
  * message meanwhile, so a starting child must not ask it. If you wait in a handler, catch the error, or one child that
@@ -42,7 +44,7 @@ export interface WhenStartedOptions {
  * @returns The same address.
  * @throws {CinemaError} After the timeout, if the actor has ended, or if its parent is about to stop or restart, as in
  * a shutdown. If a failure has led to that, it is the error's `cause`.
- * @throws {TypeError} If `addr` is not the address of a local actor.
+ * @throws {TypeError} If `addr` is not the address of a local actor, or `options` is not an object.
  * @throws {RangeError} If `timeout` is not a number >= 0.
  *
  * @example
@@ -64,7 +66,7 @@ export interface WhenStartedOptions {
  * ```
  */
 export async function whenStarted<A extends AnyAddr>(addr: A, options?: WhenStartedOptions): Promise<A> {
-  warnOfUnknown({ call: "whenStarted()", names: ["timeout", "signal"] }, options);
+  checkWaitOptions({ call: "whenStarted()", names: ["timeout", "signal"] }, options);
   const { timeout = Infinity, signal } = options ?? {};
   checkTimeout(timeout);
   const cell = cellOf(addr);
@@ -112,11 +114,12 @@ function whyCannotStart(cell: Cell): CinemaError | undefined {
   const { parent, terminated } = cell;
   if (terminated !== undefined) return startError(cell, `it has ended (${terminated.reason})`, terminated.error);
   if (!parent?.isBusy) return undefined;
-  const { control, incarnation } = parent.loop;
+  const parentIncarnation = parent.loop.incarnation;
   // With the signal's reason as its cause, the error does not count as a failure of the parent.
-  if (incarnation?.isAborted) return startError(cell, "its parent is ending", incarnation.ownSignal.reason);
-  if (control?.failure === undefined || parent.options.strategy === SupervisorStrategy.resume) return undefined;
-  return startError(cell, "its parent has failed", control.failure.error);
+  if (parentIncarnation?.isAborted) return startError(cell, "its parent is ending", parentIncarnation.ownSignal.reason);
+  const parentFailure = parent.loop.control?.failure;
+  if (parentFailure === undefined || parent.options.strategy === SupervisorStrategy.resume) return undefined;
+  return startError(cell, "its parent has failed", parentFailure.error);
 }
 
 /** Whether `started` has returned, even with a call of `ctx.stop()`, and no restart or failure has overtaken it. */

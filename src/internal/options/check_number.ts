@@ -52,7 +52,8 @@ export function refuseText(name: string, value: unknown): void {
   throw new RangeError(`Cannot use ${shown(value)} as ${name}: it must be a number, not a string`);
 }
 
-function shown(value: unknown): string {
+/** Describes an invalid value for an error message. */
+export function shown(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(keepStart(value, VALUE_CHARS_MAX));
   return typeof value === "number" || value === null || value === undefined
     ? `${value}`

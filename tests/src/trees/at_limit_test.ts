@@ -42,6 +42,19 @@ test("a group does not start the members behind one that escalates at its start"
   assertEquals(await stage.after(1), "db- web- db? db- parent-");
 });
 
+test("a group does not start the members behind one that escalates, while its parent waits for a turn", async () => {
+  await using stage = new TreeStage();
+  stage.add("parent", {
+    capacity: Infinity,
+    children: "rest-for-one",
+    started: stage.inOrder({ db: FRAGILE, web: {} }),
+  });
+  await stage.after(0);
+  for (let n = 0; n < 50_000; n++) stage.tell("parent", () => {});
+  stage.tell("db", fail);
+  assertEquals(await stage.after(1), "db- web- db? db- parent-");
+});
+
 test("no group starts the members behind one that escalates, although many compete for turns", async () => {
   await using stage = new TreeStage();
   const names = Array.from({ length: 500 }, (_, n) => `db-${n}`);
@@ -132,4 +145,10 @@ test("a top-level actor that would escalate at its limit ends alone, and is repo
 test("restart() throws for an unknown atLimit", () => {
   const create = (): SupervisorStrategy => SupervisorStrategy.restart(1, 1, { atLimit: "resume" as never });
   assertThrows(create, TypeError, 'atLimit must be "stop" or "escalate", but is "resume"');
+});
+
+test("restart() says what to pass if atLimit is a strategy", () => {
+  const atLimit = SupervisorStrategy.escalate as never;
+  const create = (): SupervisorStrategy => SupervisorStrategy.restart(1, 1, { atLimit });
+  assertThrows(create, TypeError, 'must be "stop" or "escalate", but is a value of type object');
 });

@@ -30,6 +30,14 @@ test("both waits say what to pass instead of a pool, a key, a remote address or 
   }
 });
 
+test("both waits say what to pass instead of a bare timeout", async () => {
+  await using stage = new TreeStage();
+  const addr = stage.add("db", {});
+  for (const wait of [whenStarted, whenIdle]) {
+    await assertRejects(() => wait(addr, 100 as never), TypeError, "pass an object, such as { timeout");
+  }
+});
+
 test("both waits reject an invalid timeout, and warn of an unknown option", async () => {
   await using stage = new TreeStage();
   using log = recordLog();
