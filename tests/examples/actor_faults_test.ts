@@ -44,6 +44,31 @@ recipeTest("the service fails if its database never connects, and a stop does no
   assertEquals(waiting.isAlive, false);
 });
 
+recipeTest("the service survives a reconnect of 25 s under traffic", async ({ run, clock }) => {
+  const code = edited(await blockOf("actors/supervision", "class Service", "const system"), {
+    "sleep(500)": "sleep(ctx.restarts === 0 ? 0 : 25_000)",
+    'return "42 rows";': "onQuery(); $&",
+    "new Listener(pool(workers))": "listener(ask(pool(workers)))",
+  });
+  let queries = 0;
+  const onQuery = (): void => {
+    if (++queries === 1) boom();
+  };
+  let workers: Untyped;
+  const listener = (pooled: Untyped): Scripted => {
+    workers = pooled;
+    return new Scripted();
+  };
+  await run(code, "system.spawn(() => new Service())", { listener, onQuery });
+  const requests: Promise<unknown>[] = [];
+  for (const _ of range(30)) {
+    await clock.advance(1_000);
+    requests.push(workers.report().catch(() => 503));
+  }
+  const responses = await Promise.all(requests);
+  assertEquals({ first: responses[0], last: responses.at(-1) }, { first: 503, last: "Found 42 rows" });
+});
+
 /** A `fetch` that answers with its URL, except that the URL "hang" waits for its signal, and "fail" fails. */
 function fakeFetch(aborted: string[] = []): (url: string, options: { signal: AbortSignal }) => Promise<unknown> {
   return (url, { signal }) =>

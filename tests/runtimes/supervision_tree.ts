@@ -16,7 +16,7 @@ const REPORT = "async report(): Promise<string> {";
 const PROBES = {
   "listen(8000": "listen(0",
   '"Listening on http://127.0.0.1:8000"': '"Listening on " + this.#server.address().port',
-  "class Database extends MethodActor {": '$& stopped() { console.log("Disconnected"); }',
+  "// Disconnect here": 'console.log("Disconnected"); $&',
   "const system =": 'console.log("Process " + process.pid); $&',
 };
 
@@ -77,6 +77,24 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     const [body] = await Promise.all([service.request(), service.printed("Working").then(service.terminate)]);
     assertEquals(body, "Found 42 rows");
     assertEquals(await service.ended(), { code: 0, lines: ["Connected", "Listening", "Working", "Disconnected"] });
+  });
+
+  await t.step("with the recipe for slow handlers, the service answers a request of over 5 s at SIGTERM", async () => {
+    const recipes = blocks(await read("examples/guide/recipes/actors.md"), "ts ignore");
+    await using service = await start(project, {
+      "whenStarted }": "whenIdle, $&",
+      "class Service": `${recipes.find((code) => code.includes("whenIdle"))} let listener; $&`,
+      "await whenStarted(ctx.spawnChild(() => new Listener(pool(workers)), {": "listener = $& stopTimeout: 61_000,",
+      "system.shutdown({ drain: isUp })": "isUp ? system.stop(listener).then(drain) : $&",
+      "new ActorSystem(": "$&{ askTimeout: 60_000 }",
+      "4_000": "60_000",
+      [REPORT]: `$& console.log("Working");
+        await once(process, "SIGTERM");
+        await new Promise((resolve) => setTimeout(resolve, 5_500));`,
+    });
+    const [body] = await Promise.all([service.request(), service.printed("Working").then(service.terminate)]);
+    assertEquals(body, "Found 42 rows");
+    assertEquals(await service.ended(), { code: 0, lines: ["Listening", "Working", "Disconnected"] });
   });
 
   await t.step("the service stops cleanly at SIGTERM during its start", async () => {
