@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import postgres from "postgres";
-import { Caller, StoreError } from "@cinema/cinema/durable";
+import { Caller, StoreError, workflow } from "@cinema/cinema/durable";
 import { posixTest } from "../../support/posix.ts";
 import { Program } from "../../support/program.ts";
 import { CLIENTS, newSchema, serverUrl } from "../clients.ts";
@@ -19,6 +19,8 @@ const DROPS = ["closed", "reset", "silent"] as const;
 const PROGRAM = ["--allow-all", "--config=tests/postgres/deno.json", "tests/postgres/faults/frozen_process.ts"];
 
 const tell = (caller: Caller, key: string): Promise<void> => caller.tell(Notes, key, { type: "note" });
+const read = (caller: Caller): Promise<unknown> => caller.status(workflow("order"), "unknown");
+const testsSentTo = (gateway: NatGateway): number => gateway.sent.split("select 1\0").length - 1;
 
 async function storedKeys(schema: string): Promise<string[]> {
   await using sql = postgres(serverUrl(), { max: 1 });
@@ -77,7 +79,48 @@ Deno.test("a Caller tests its connection once after a pause, and never while it 
   await delay(PAUSE_MS);
   gateway.sent = "";
   for (const end = performance.now() + 2 * PAUSE_MS; performance.now() < end;) await tell(caller, "busy");
-  assertEquals(gateway.sent.split("select 1\0").length - 1, 1);
+  assertEquals(testsSentTo(gateway), 1);
+});
+
+Deno.test("a Caller that is busy with reads does not test its connection before a write", async () => {
+  await using gateway = await NatGateway.start(serverUrl());
+  await using caller = await Caller.open(gateway.url, { schema: newSchema() });
+  gateway.sent = "";
+  for (const end = performance.now() + PAUSE_MS; performance.now() < end;) await read(caller);
+  await tell(caller, "busy");
+  assertEquals(testsSentTo(gateway), 0);
+});
+
+Deno.test("a read does not let a write skip the test that an earlier write is still waiting for", async () => {
+  await using gateway = await NatGateway.start(serverUrl());
+  await using caller = await Caller.open(gateway.url, { schema: newSchema() });
+  await delay(PAUSE_MS);
+  gateway.sent = "";
+  const held = gateway.holdReplyTo("select 1\0");
+  const first = tell(caller, "first");
+  const deliver = await held;
+  await read(caller);
+  const second = tell(caller, "second");
+  deliver();
+  await Promise.all([first, second]);
+  assertEquals(testsSentTo(gateway), 2);
+});
+
+posixTest("a Caller's first tell is stored although a reply has arrived during the freeze", "SIGSTOP", async () => {
+  const schema = newSchema();
+  await using gateway = await NatGateway.start(serverUrl());
+  await using program = new Program(...PROGRAM, "a URL", gateway.url, schema);
+  const held = gateway.holdReplyTo("in-flight");
+  await program.type("in-flight");
+  const deliver = await held;
+  program.signal("SIGSTOP");
+  deliver();
+  await delay(PAUSE_MS);
+  await program.type("next");
+  gateway.drop("reset");
+  program.signal("SIGCONT");
+  assertEquals(await program.until("next"), "next: stored");
+  assertEquals(await storedKeys(schema), ["in-flight", "next"]);
 });
 
 Deno.test("a Caller does not repeat a tell whose reply is lost after its connection has passed the test", async () => {

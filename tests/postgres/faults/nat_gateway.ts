@@ -17,6 +17,7 @@ export class NatGateway implements AsyncDisposable {
   sent = "";
   readonly #listener: Server = createServer({ noDelay: true });
   readonly #links: Set<Link> = new Set();
+  #hold: { readonly text: string; resolve(deliver: () => void): void } | undefined;
 
   /** Starts a gateway to the server of a URL. */
   static async start(target: string): Promise<NatGateway> {
@@ -34,6 +35,11 @@ export class NatGateway implements AsyncDisposable {
       link.drop = drop;
       if (drop === "closed") link.client.end();
     }
+  }
+
+  /** Holds back the replies on the next connection that sends `text`. Resolves to a function that delivers them. */
+  holdReplyTo(text: string): Promise<() => void> {
+    return new Promise((resolve) => this.#hold = { text, resolve });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -56,6 +62,11 @@ export class NatGateway implements AsyncDisposable {
       if (link.drop === "reset") client.resetAndDestroy();
       if (link.drop !== undefined) return;
       this.sent += bytes;
+      if (this.#hold !== undefined && bytes.includes(this.#hold.text)) {
+        server.unpipe(client);
+        this.#hold.resolve(() => server.pipe(client));
+        this.#hold = undefined;
+      }
       server.write(bytes);
     });
   }
