@@ -6,18 +6,17 @@
 import { Queue } from "../data/queue.ts";
 import { type StreamEnds, webStreams } from "./web_streams.ts";
 
-/** Whether this is workerd. Globals such as `WebSocketPair` do not tell, because many test set-ups define them. */
-export const IS_WORKERD: boolean = globalThis.navigator?.userAgent === "Cloudflare-Workers";
-
-/** Whether the macrotasks of a request are dropped when it ends, so that requests cannot share a queue of callbacks. */
-export const DROPS_MACROTASKS: boolean = IS_WORKERD;
+/**
+ * Whether this is workerd. The user agent alone does not tell: test set-ups fake it, as they do `WebSocketPair`, and a
+ * compatibility flag removes `navigator`.
+ */
+export const IS_WORKERD: boolean =
+  (globalThis.navigator?.userAgent === "Cloudflare-Workers" && "Cloudflare" in globalThis) || roundsSizes();
 
 /**
  * Whether streams round the size of a chunk down, as those of workerd do. They also lose a chunk whose size becomes 0,
  * and throw for an infinite `highWaterMark`.
  */
-export const ROUNDS_SIZES: boolean = roundsSizes();
-
 function roundsSizes(): boolean {
   let desiredSize: number | null | undefined;
   const start = (controller: ReadableStreamDefaultController): void => {

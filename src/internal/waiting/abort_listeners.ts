@@ -4,7 +4,7 @@
  */
 
 import { systemClock } from "../../clock.ts";
-import { DROPS_MACROTASKS } from "../platform/workerd.ts";
+import { IS_WORKERD } from "../platform/workerd.ts";
 
 /** A wait that ends when a signal aborts. */
 export interface Abortable {
@@ -79,7 +79,8 @@ class AbortListeners {
     if (next === undefined) this.#last = previous;
     else next.previous = previous;
     if (this.#first !== undefined || this.#isLeaving) return;
-    if (DROPS_MACROTASKS) return this.leave();
+    // In workerd, a yield never resolves if its request ends first.
+    if (IS_WORKERD) return this.leave();
     this.#isLeaving = true;
     if (leaving.push(this) === 1) systemClock.yield().then(leaveAll);
   }

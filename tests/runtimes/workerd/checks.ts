@@ -245,6 +245,28 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     },
     expected: 5_000,
   },
+  "busy actors do not starve a timer": {
+    async run(system) {
+      const list = ask(system.spawn(() => new List()));
+      let hasFired = false;
+      setTimeout(() => hasFired = true, 10);
+      for (let n = 0; n < 200_000 && !hasFired; n++) await list.items();
+      return hasFired;
+    },
+    expected: true,
+  },
+  "after a static import, a lazy one works inside the application's async context": {
+    needsNode: true,
+    run() {
+      const { AsyncLocalStorage } = globalThis.process.getBuiltinModule("node:async_hooks");
+      return new AsyncLocalStorage().run("user", async () => {
+        const cinema = await import("@cinema/cinema");
+        await using system = new cinema.ActorSystem();
+        return await ask(system.spawn(() => new List())).add({ n: 1 });
+      });
+    },
+    expected: 1,
+  },
   "a yield resolves, although an earlier request has ended during its own": {
     async run() {
       await systemClock.yield();
