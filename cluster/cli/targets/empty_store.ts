@@ -10,6 +10,7 @@ import { platform } from "../../../src/durable/opening/platform.ts";
 import { NO_STORE } from "../../../src/durable/store/postgres/setup.ts";
 import { textOf } from "../../../src/internal/data/error_text.ts";
 import type { CommandContext } from "../command.ts";
+import { codeOf } from "../errors.ts";
 import { publishFile } from "../publish_file.ts";
 import type { NamedDatabase } from "./connect.ts";
 import { openExisting } from "./sqlite.ts";
@@ -24,7 +25,7 @@ export async function openEmpty(where: NamedDatabase, context: CommandContext): 
   const { cleanUp } = context;
   if (where.is === "postgres") {
     const existing = await Caller.open(where.url, { create: false }).catch((error) => {
-      if (error?.code !== NO_STORE) throw error;
+      if (codeOf(error) !== NO_STORE) throw error;
     });
     if (existing) await refuseData(cleanUp.use(existing), "this database");
     const { connectTo } = await platform().loadPostgres();
