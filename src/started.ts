@@ -33,7 +33,7 @@ export interface WhenStartedOptions {
  * Waits until a local actor's `started` hook has returned, through all restarts that its strategy allows. If the actor
  * is already running, the wait resolves immediately. A hook that calls `ctx.stop()` counts as a successful start,
  * but only if the wait began before the actor ended. So if you spawn several actors at once, wait for them with
- * `Promise.all` instead of one by one.
+ * `Promise.all(addrs.map((addr) => whenStarted(addr)))` instead of one by one.
  *
  * To start a supervision tree in order, await this for each child in the parent's `started`. The parent takes no
  * message meanwhile, so a starting child must not ask it. If you wait in a handler, catch the error, or one child that

@@ -57,12 +57,20 @@ test("a group does not start the members behind one that escalates, while its pa
 
 test("no group starts the members behind one that escalates, although many compete for turns", async () => {
   await using stage = new TreeStage();
-  const names = Array.from({ length: 500 }, (_, n) => `db-${n}`);
+  // The budget of turns must run out after a parent has decided to end, but before it ends its children.
+  const names = Array.from({ length: 1_500 }, (_, n) => `db-${n}`);
   for (const name of names) {
     stage.add(`parent-of-${name}`, { children: "rest-for-one", started: stage.inOrder({ [name]: FRAGILE, web: {} }) });
   }
+  const others = Array.from({ length: 100 }, (_, n) => stage.add(`other-${n}`, { capacity: Infinity }));
   await stage.after(0);
-  for (const name of names) stage.tell(name, fail);
+  for (const name of names) {
+    stage.tell(name, fail);
+    for (let n = 0; n < 10; n++) stage.tell(`parent-of-${name}`, () => stage.clock.yield());
+  }
+  for (const other of others) {
+    for (let n = 0; n < 300; n++) other.doSend(act(() => {}));
+  }
   assert(!(await stage.after(1)).includes("web?"));
 });
 
