@@ -510,6 +510,8 @@ longTest("the package works in projects that import it by name, and leaves nothi
       ...sources("modules", ["./remote"]),
       "loose/deno.json": project({ strict: false }),
       "loose/hello.ts": `${HELLO}// @ts-expect-error\nawait greeter.greet({ name: 1 });`,
+      "nulls/deno.json": project({ strict: false, strictNullChecks: true }),
+      "nulls/hello.ts": HELLO,
       "web/deno.json": project(WEB),
       ...sources("web", [".", "./testing", "./client"]),
     });
@@ -520,6 +522,7 @@ longTest("the package works in projects that import it by name, and leaves nothi
     await checkedForBrowsers(t, consumer);
     await t.step("the quick start compiles without strict, and a wrong argument does not", async () => {
       assertEquals(await consumer.run("loose", "check", "--quiet", "hello.ts"), { code: 0, stdout: "", stderr: "" });
+      assertEquals(await consumer.run("nulls", "check", "--quiet", "hello.ts"), { code: 0, stdout: "", stderr: "" });
     });
   }
   await assertRejects(() => Deno.stat(folder), Deno.errors.NotFound);
