@@ -395,8 +395,8 @@ const KNOWN = new Set([
   "ReturnType",
 ]);
 
-/** Types that no program names: two that shape the compiler's errors, and one in an overload's implementation. */
-const INTERNAL = new Set(["CompilerHint", "NoOptions", "ClassCodec"]);
+/** Types that no program names: five that shape the compiler's errors, and one in an overload's implementation. */
+const INTERNAL = new Set(["CompilerHint", "NoOptions", "LiveAddress", "LiveStream", "StreamsRefused", "ClassCodec"]);
 
 /**
  * The types that a declaration names, private constructors and type parameters left out, and parameters without a name.

@@ -92,7 +92,7 @@ export class ReplySource<T> implements Resumable {
       // A clean end aborts nothing: a child process may have closed its output, and still be finishing.
       this.#enter(done ? "ended" : "idle");
       if (done) this.#controller.close();
-      else this.#controller.enqueue(value);
+      else this.#controller.enqueue(value as T); // Without `strictNullChecks`, `done` does not narrow the value.
     } catch (error) {
       // Cancelling a failed source would report the error that the reader gets.
       this.#chunks = undefined;
