@@ -1,8 +1,6 @@
 /**
- * Stand-ins for `FakeTime`, `spy` and `stub` of `@std/testing`. The job `real-std` of `platforms.yml` replaces this
- * file by one that exports the real ones, so tests may use only what those have too.
- *
- * They are not in `.ci/std/`, because a project that links this repository would get them in place of the real package.
+ * Stand-ins for `FakeTime`, `spy` and `stub` of `@std/testing`. `deno task generate real-std` replaces this file by
+ * one that exports the real ones, so tests may use only what those have too.
  *
  * @module
  */
