@@ -18,7 +18,8 @@ const config: { exclude: string[]; test: { include: string[] } } = JSON.parse(aw
 const texts = new Map<string, string | undefined>();
 for await (const { name } of Deno.readDir(new URL(FOLDER, ROOT))) texts.set(FOLDER + name, undefined);
 // `test.include` names the files that are in no suite.
-for (const [suite, paths] of await testSuites([...config.exclude, ...LONG, ...config.test.include])) {
+const included = config.test.include.map((pattern) => pattern.split("*")[0]!);
+for (const [suite, paths] of await testSuites([...config.exclude, ...LONG, ...included])) {
   texts.set(`${FOLDER}${suite}.ts`, HEADER + ["tests/support/quiet.ts", ...paths].map(importOf).join(""));
 }
 
