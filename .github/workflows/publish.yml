@@ -19,7 +19,7 @@ jobs:
       matrix:
         registry: [jsr, npm]
     runs-on: ubuntu-latest
-    timeout-minutes: 10
+    timeout-minutes: 60 # JSR can be slow, and a second run adds no provenance to a version that is there.
     permissions:
       contents: read
       id-token: write # Both registries take it in place of a secret, and make the provenance from it.
