@@ -22,7 +22,7 @@ async function serve({ run, clock }: RecipeContext, handler: Deno.ServeHandler) 
   let terminate!: () => void;
   await run(await blockOf("actors/actors", "SIGTERM"), "undefined", {
     server,
-    process: { once: (_signal: string, listener: () => void) => terminate = listener },
+    process: { once: (_signal: string, listener: () => void) => terminate = listener, exit: () => {} },
     setTimeout(callback: () => void, ms: number) {
       clock.schedule(ms, callback);
       return { unref() {} };
