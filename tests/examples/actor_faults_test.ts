@@ -7,7 +7,6 @@ import { ActorFailedError, ask, AskTimeoutError, LateReply, MethodActor, Rejecti
 import { protocol } from "../../remote/mod.ts";
 import { type Entities, entity } from "../../src/durable/mod.ts";
 import { needs } from "../support/permissions.ts";
-import { recordLog } from "../support/recorded_log.ts";
 import { act, boom, Scripted } from "../support/scripted.ts";
 import { replicaStarter } from "../support/simulated_replicas.ts";
 import { edited } from "./edited.ts";
@@ -169,12 +168,17 @@ recipeTest("an upload whose write fails is not confirmed", async ({ run }) => {
   assertEquals(isConfirmed, false);
 });
 
-recipeTest("a fast reader of the news gets a whole burst", async ({ run, system }) => {
-  const news = await run(await blockOf("recipes/streams", "class News", "const slow"), "news");
-  const read = Array.fromAsync(await news.subscribe()).catch(String);
-  await Promise.all(range(1_000).map((headline) => news.publish({ headline })));
-  await system.shutdown();
-  assertEquals(await read, range(1_000));
+recipeTest("a reader of a channel gets a whole burst beside a stalled one, which is dropped", async ({ run }) => {
+  const code = await blockOf("recipes/publish_and_subscribe", "function subscribe");
+  const { channels, subscribe, publish, disconnect } = await run(code, "{ channels, subscribe, publish, disconnect }");
+  const stalled = subscribe("news");
+  publish("news", "early");
+  const read = Array.fromAsync(subscribe("news"));
+  for (const item of range(10_000)) publish("news", item);
+  disconnect("news");
+  await subscribe("other").cancel();
+  await assertRejects(() => stalled.getReader().read(), Error, "Too slow");
+  assertEquals([await read, channels.size], [range(10_000), 0]);
 });
 
 recipeTest("a bad query each minute delays no other query if the database rejects it", async ({ run, clock }) => {
@@ -211,24 +215,6 @@ recipeTest("rejections neither open the circuit nor keep it closed", async ({ ru
     await assertRejects(() => request(new Error("503")), Rejection, "503");
   }
   await assertRejects(() => request(new Error("503")), Rejection, "The circuit is open");
-});
-
-recipeTest("a viewer gets a whole burst beside a stuck viewer, whose lost lines are logged", async (test) => {
-  const { run, clock, system } = test;
-  using log = recordLog();
-  const code = edited(await blockOf("recipes/actors", "class Viewer", "await ask(entities.system"), {
-    "show({ line }: { line: string }): void {": "async show({ line }, ctx) { await ctx.sleep(delays[ctx.id]);",
-  });
-  const seen: number[] = [];
-  const scope = { console: { log: (line: number) => seen.push(line) }, delays: { "/stuck": 1e9, "/quick": 1 } };
-  const result = "[lobby, (name) => ask(system.spawn(() => new Viewer(), { name })).enter()]";
-  const [lobby, enter] = await run(code, result, scope);
-  for (const name of ["stuck", "quick"]) await enter(name);
-  await Promise.all(range(600).map((line) => lobby.say({ line })));
-  await clock.advance(3_000);
-  assertEquals(seen, range(600));
-  assert(log.records.some(({ code, message }) => code === "tells-dropped" && message.includes("/stuck")));
-  await system.shutdown();
 });
 
 recipeTest("a silent peer ends after the timeout that its first packet has set, within bounds", async (test) => {

@@ -137,11 +137,13 @@ recipeTest("the manual's subscriber gets no item twice while its server is repla
   const client = await sim.connect("client");
   const items: number[] = [];
   const recipe = await blockOf("production/operation", "function subscribe");
+  const { clock } = await sim.start("timers", (process) => process);
   // The recipe reads the client's events until the client closes.
   const start = await run(`async function start() {${recipe}}`, "start", {
     client,
     news: client.remoteAddr("0", Desks),
     show: (item: number) => items.push(item),
+    setTimeout: (act: () => void, ms: number) => clock.schedule(ms, act),
   });
   const following = start();
   const publish = async (from: number, to: number): Promise<void> => {
