@@ -160,9 +160,10 @@ function verifies(key: KeyObject, hashName: string, { signed, signature }: SentC
 function isLeftToDeno(issuer: X509Certificate): boolean {
   const bits = attempt(() => issuer.toLegacyObject().bits) ?? 0;
   if (bits <= RSA_BITS_MAX) return false;
-  const text = `The authority "${nameOf(issuer)}" has a key of ${bits} bits, which Cinema cannot check, so Deno can ` +
-    `accept a server that it never signed. Replace the authority with one of at most ${RSA_BITS_MAX} bits. For ` +
-    "PostgreSQL, you can trust it through DENO_CERT and sslmode=verify-full instead of sslrootcert";
+  const text = `The authority "${nameOf(issuer)}" has a key of ${bits} bits, which Cinema cannot check, so Deno ` +
+    "before 2.9.10 can accept a server that it never signed. Use 2.9.10 or later, or replace the authority with one " +
+    `of at most ${RSA_BITS_MAX} bits. For PostgreSQL, you can trust it through DENO_CERT and sslmode=verify-full ` +
+    "instead of sslrootcert";
   warnOnce("certificate-unchecked", nameOf(issuer), text);
   return true;
 }
@@ -179,10 +180,10 @@ function isVersion1({ raw }: X509Certificate): boolean {
 function warnOfVersion1(x509: X509Certificate): void {
   if (!isVersion1(x509)) return;
   const name = nameOf(x509);
-  const text = `The certificate "${name}" has X.509 version 1, so Deno accepts it from anybody who has a copy, even ` +
-    "without its key. Issue it again with openssl x509 -req -extfile FILE, where FILE has subjectAltName=DNS:HOST, " +
-    "or for an authority basicConstraints=critical,CA:TRUE. Copies stay valid until they expire, unless you " +
-    "replace the authority too";
+  const text = `The certificate "${name}" has X.509 version 1, so Deno before 2.9.10 can accept it from anybody who ` +
+    "has a copy, even without its key. Use 2.9.10 or later, or issue it again with openssl x509 -req -extfile FILE, " +
+    "where FILE has subjectAltName=DNS:HOST, or for an authority basicConstraints=critical,CA:TRUE. Copies stay " +
+    "valid until they expire, unless you replace the authority too";
   warnOnce("certificate-version", name, text);
 }
 
