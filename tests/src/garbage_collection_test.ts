@@ -1,8 +1,6 @@
 // Needs its own isolate: it waits for garbage collection.
 
 import { assertEquals, assertLess } from "@std/assert";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import {
   Actor,
   ActorSystem,
@@ -18,6 +16,7 @@ import { protocol } from "../../remote/mod.ts";
 import { serve, Source } from "../remote/stage.ts";
 import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
 import { pageOf, present, removed } from "../support/cluster_records.ts";
+import { collect, leftOf } from "../support/garbage.ts";
 
 interface Ping extends Message<string> {
   type: "ping";
@@ -29,19 +28,6 @@ class Idle extends Actor<Ping> {
   ping(): string {
     return `${this.#kept.length}`;
   }
-}
-
-setFlagsFromString("--expose-gc");
-const collect: () => void = runInNewContext("gc");
-
-/** How many of the objects survive garbage collection. */
-async function leftOf(refs: readonly WeakRef<object>[]): Promise<number> {
-  const left = () => refs.filter((ref) => ref.deref() !== undefined).length;
-  for (let round = 0; round < 20 && left() > 0; round++) {
-    await new Promise((resolve) => setTimeout(resolve, 10));
-    collect();
-  }
-  return left();
 }
 
 /** A system that nobody shuts down, whose actors have all had messages; all that is left of them. */

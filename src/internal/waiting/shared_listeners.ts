@@ -11,7 +11,8 @@ export type ListenerSignals = WeakMap<object, AbortSignal>;
  * be removed through any of them.
  */
 export function shareListeners(signal: AbortSignal, signals: ListenerSignals): void {
-  const { addEventListener: add, removeEventListener: remove } = EventTarget.prototype;
+  // Deno overrides these methods of `EventTarget`, to keep a signal of `AbortSignal.any` alive while it has listeners.
+  const { addEventListener: add, removeEventListener: remove }: EventTarget = signal;
   signal.removeEventListener = (...[type, listener, options]: Parameters<typeof remove>): void => {
     remove.call((listener && signals.get(listener)) ?? signal, type, listener, options);
   };
