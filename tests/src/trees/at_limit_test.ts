@@ -1,6 +1,7 @@
-import { assert, assertEquals, assertLess, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import { SupervisorStrategy } from "../../../mod.ts";
 import { test } from "../../support/pure.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 import { act } from "../../support/scripted.ts";
 import { escalateAfter, fail, failAtRestart, FAILURE, type Plan, TreeStage } from "./stage.ts";
 
@@ -22,6 +23,21 @@ for (const children of ["one-for-one", "one-for-all", "rest-for-one"] as const) 
     assertEquals((await stage.at("b").closed).reason, "restart-limit");
     assertEquals((await parent.closed).error, FAILURE);
     assertEquals(stage.unobserved.filter(({ isFatal }) => isFatal !== false).map(({ addr }) => addr.id), ["/parent"]);
+  });
+}
+
+for (const [name, strategy] of Object.entries({ restarts: escalateAfter(3), resumes: SupervisorStrategy.resume })) {
+  test(`an escalation at the limit in an ask goes only to the log, if the parent ${name}`, async () => {
+    using log = recordLog();
+    await using stage = new TreeStage();
+    stage.add("parent", { strategy, started: stage.inOrder({ db: { strategy: escalateAfter(1) } }) });
+    await stage.after(0);
+    for (let n = 0; n < 2; n++) await assertRejects(() => stage.at("db").send(act(fail)));
+    await stage.after(10);
+    assertEquals({ logged: log.records.map(({ subject, error }) => ({ subject, error })), reported: stage.reported }, {
+      logged: [{ subject: "/parent/db", error: FAILURE }],
+      reported: [],
+    });
   });
 }
 
