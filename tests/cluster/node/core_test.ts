@@ -18,6 +18,8 @@ class Nodes {
   readonly parted: Set<string> = new Set();
   /** Larger messages to and from these are lost. */
   readonly narrow: Map<string, number> = new Map();
+  /** Whether requests for entries, and their pages, are lost. */
+  losesEntries = false;
   now = 0;
   /** The knobs of those that are made from now on. */
   config = PRESETS.lan;
@@ -67,6 +69,7 @@ class Nodes {
   }
 
   #isLost(from: string, to: string, message: ClusterMessage): boolean {
+    if (this.losesEntries && message.kind === "directory") return true;
     const isParted = this.parted.has(`${from} ${to}`) || this.parted.has(`${to} ${from}`);
     const bytesMax = Math.min(this.narrow.get(from) ?? Infinity, this.narrow.get(to) ?? Infinity);
     if (isParted || bytesMax === Infinity) return isParted;
@@ -294,6 +297,45 @@ test("Core agrees on one owner of a name, and notifies the loser once", () => {
   nodes.do(winner!, (core) => core.unregister("leader", "stopped", nodes.now));
   nodes.pass(2_000);
   assertEquals([...nodes.cores.values()].map((core) => core.lookup("leader", "")!.node), [loser, loser, loser]);
+});
+
+/** Two nodes, which both know that "a" has the name "session". */
+function withSession(): Nodes {
+  const nodes = new Nodes("a", "b");
+  nodes.do("a", (core) => core.register("session", "S", false, 0));
+  nodes.join();
+  return nodes;
+}
+
+test("Core reports no loss of a name to an actor whose end it has not heard of yet", () => {
+  const nodes = withSession();
+  nodes.get("a").unregister("session", "stopped", nodes.now);
+  nodes.do("b", (core) => core.register("session", "S", false, nodes.now));
+  nodes.pass(5_000);
+  assertEquals(nodes.kinds("b", "name-lost"), []);
+  assertEquals(nodes.get("a").lookup("session", "")?.node, "b");
+});
+
+test("Core reports the loss of a name as soon as it has the winner's latest entries", () => {
+  const nodes = withSession();
+  nodes.get("a").register("other", "O", false, nodes.now);
+  nodes.do("b", (core) => core.register("session", "S", false, nodes.now));
+  assertEquals(nodes.kinds("b", "name-lost"), ["session lost to a"]);
+});
+
+test("Core reports the loss of a name once after 500 ms, if the winner's latest entries do not arrive", () => {
+  const nodes = withSession();
+  nodes.pass(30); // No gossip is due when the wait ends, so the wait needs a timer of its own.
+  nodes.losesEntries = true;
+  nodes.get("a").register("other", "O", false, nodes.now);
+  nodes.do("b", (core) => core.register("session", "S", false, nodes.now));
+  nodes.pass(490);
+  assertEquals(nodes.kinds("b", "name-lost"), []);
+  nodes.pass(10);
+  assertEquals(nodes.kinds("b", "name-lost"), ["session lost to a"]);
+  nodes.losesEntries = false;
+  nodes.pass(10_000);
+  assertEquals(nodes.kinds("b", "name-lost"), ["session lost to a"]);
 });
 
 for (const wakes of [false, true]) {
