@@ -42,7 +42,7 @@ export function scalarPreparer(type: string, field: string): Prepare {
       // In a short string, protobufjs writes half a surrogate pair as bytes that every reader refuses.
       return (value) => typeof value === "string" ? value.toWellFormed() : warnOfLoss(field, value, "a string");
     case "bool":
-      return (value) => Number(value) === (value ? 1 : 0) ? value : warnOfLoss(field, value, "a boolean");
+      return (value) => numberOf(value) === (value ? 1 : 0) ? value : warnOfLoss(field, value, "a boolean");
     case "bytes":
       return (value) => prepareBytes(value, field);
     case "float":
@@ -50,7 +50,7 @@ export function scalarPreparer(type: string, field: string): Prepare {
       return (value) => {
         if (typeof value === "bigint") return Number(value);
         if (typeof value === "number" || value === "NaN") return value;
-        return Number.isNaN(Number(value)) ? warnOfLoss(field, value, "a number") : value;
+        return Number.isNaN(numberOf(value)) ? warnOfLoss(field, value, "a number") : value;
       };
     default:
       return integerPreparer(type, field);
@@ -67,10 +67,15 @@ export function enumPreparer(numbers: Readonly<Record<string, number>>, field: s
 
 /** Warns once that a value will not arrive, and returns it. It is sent anyway: the receiver may not read the field. */
 export function warnOfLoss(field: string, value: unknown, expected: string): unknown {
-  const given = typeof value === "object" ? value?.constructor?.name ?? "value" : typeof value;
+  const given = value === null ? "null" : typeof value === "object" ? value.constructor?.name ?? "value" : typeof value;
   const text = `protobufjs cannot encode this ${given} as ${field}, which arrives empty or wrong: pass ${expected}`;
   warnOnce("lost-field", field, text);
   return value;
+}
+
+/** Unlike a field, an item of a list or a map cannot be absent, so its `null` would arrive as 0. */
+function numberOf(value: unknown): number {
+  return value === null ? NaN : Number(value);
 }
 
 function prepareBytes(value: unknown, field: string): unknown {
@@ -85,7 +90,7 @@ function integerPreparer(type: string, field: string, expected = `an integer tha
   const isLong = type.endsWith("64");
   const fits = (whole: number | bigint): boolean => whole >= min && whole < end;
   const isReadCorrectly = (value: unknown): boolean => {
-    if (!isLong) return Number.isInteger(Number(value)) && fits(Number(value));
+    if (!isLong) return Number.isInteger(numberOf(value)) && fits(Number(value));
     if (typeof value === "string") return /^-?\d+$/.test(value) && fits(BigInt(value));
     return typeof value === "object" && value !== null && "low" in value;
   };

@@ -204,3 +204,36 @@ Deno.test("a 64-bit key of a protobuf map may have leading zeros, and must fit",
   assertEquals([carry({ n: { "00001234": true } }).n, carry({ n }).n], [n, n]);
   assertThrows(() => carry({ n: new Map([[-1n, true]]) }), RangeError, "has a key that is -1");
 });
+
+Deno.test("null in a protobuf list or map arrives as zero, with a warning", { permissions: "none" }, async () => {
+  for (const [type, zero] of Object.entries({ double: 0, float: 0, int32: 0, fixed32: 0, E: 0, bool: false })) {
+    using log = recordLog();
+    const list = `listOf${type}`;
+    const map = `mapOf${type}`;
+    const { carry } = codecsOf(`repeated ${type} ${list} = 1; map<string, ${type}> ${map} = 2; ${type} n = 3;`);
+    carry({ [list]: [zero], [map]: { a: zero }, n: null });
+    carry({ [list]: null, [map]: null });
+    await Promise.resolve();
+    assertEquals(log.records, []);
+
+    const received: Record<string, unknown> = carry({ [list]: [zero, null], [map]: { a: null } });
+    await Promise.resolve();
+    assertEquals({ list: received[list], map: received[map] }, { list: [zero, zero], map: { a: zero } });
+    assertEquals(log.records.map(({ code, subject }) => `${code} ${subject}`), [
+      `lost-field M.${list}`,
+      `lost-field M.${map}`,
+    ]);
+  }
+});
+
+Deno.test("the refusal of a missing message in a list or map names the field", { permissions: "none" }, async () => {
+  using log = recordLog();
+  const { carry, type } = codecsOf("repeated M items = 1; map<string, M> named = 2;");
+  for (const missing of [null, undefined]) {
+    const { message } = assertThrows(() => type.encode({ items: [missing] }), TypeError);
+    assertThrows(() => carry({ items: [{}, missing] }), TypeError, `${message}. Cannot encode ${missing} as M.items`);
+    assertThrows(() => carry({ items: [{ named: { a: missing } }] }), TypeError, `${missing} as M.named`);
+  }
+  await Promise.resolve();
+  assertEquals(log.records, []);
+});
