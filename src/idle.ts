@@ -7,6 +7,8 @@ import type { AnyAddr } from "./addr.ts";
 import type { Cell } from "./internal/life/cell.ts";
 import { hasWork } from "./internal/life/idle_timer.ts";
 import { checkWaitOptions } from "./internal/options/check_wait_options.ts";
+import { IdleWait } from "./internal/sending/idle_wait.ts";
+import { currentSender } from "./internal/sending/sender.ts";
 import { cellOf, checkTimeout } from "./internal/sending/sending.ts";
 import { Delay } from "./internal/waiting/delay.ts";
 import { ActorSystem, runtimeOf } from "./system.ts";
@@ -81,22 +83,29 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
   }
   const { clock, scheduler, topLevel } = runtime;
   const deadline = clock.now() + (options?.timeout ?? Infinity);
+  const waiter = root && currentSender();
+  const wait = waiter && new IdleWait(waiter, clock);
   let busy: Cell | undefined;
-  for (;;) {
-    const turnsBefore = scheduler.turns;
-    // Each check needs a macrotask of its own, or it could fall between a reply and the message that the asker sends
-    // next. `scheduler.pause()` would share its macrotask with the actors.
-    await clock.yield();
-    // While the actor that the last check found still has work, no other needs a visit.
-    if (busy === undefined || !isUnfinished(busy)) busy = findBusy(root === undefined ? topLevel.list() : [root]);
-    if (busy === undefined) return true;
-    const leftMs = Math.ceil(deadline - clock.now());
-    if (leftMs <= 0) return false;
-    // Handlers take no virtual time, so a test need not advance its clock while they make progress.
-    const isVirtualTime = clock.tickMs === 0;
-    if (isVirtualTime && scheduler.turns !== turnsBefore) continue;
-    const pollMs = POLL_MS + Math.floor(runtime.living / ACTORS_PER_MS);
-    await new Delay(clock, Math.min(leftMs, pollMs)).over;
+  try {
+    for (;;) {
+      const turnsBefore = scheduler.turns;
+      // Each check needs a macrotask of its own, or it could fall between a reply and the message that the asker sends
+      // next. `scheduler.pause()` would share its macrotask with the actors.
+      await clock.yield();
+      // While the actor that the last check found still has work, no other needs a visit.
+      if (busy === undefined || !isUnfinished(busy)) busy = findBusy(root === undefined ? topLevel.list() : [root]);
+      if (busy === undefined) return true;
+      const leftMs = Math.ceil(deadline - clock.now());
+      if (leftMs <= 0) return false;
+      // Handlers take no virtual time, so a test need not advance its clock while they make progress.
+      const isVirtualTime = clock.tickMs === 0;
+      if (isVirtualTime && scheduler.turns !== turnsBefore) continue;
+      wait?.noteIfStuck(busy, leftMs);
+      const pollMs = POLL_MS + Math.floor(runtime.living / ACTORS_PER_MS);
+      await new Delay(clock, Math.min(leftMs, pollMs)).over;
+    }
+  } finally {
+    wait?.end();
   }
 }
 

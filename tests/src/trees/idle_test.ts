@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
-import { ActorSystem, LateReply, replyStream, SupervisorStrategy, whenIdle } from "../../../mod.ts";
+import { ActorSystem, type Clock, LateReply, replyStream, SupervisorStrategy, whenIdle } from "../../../mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { test } from "../../support/pure.ts";
 import { act, Scripted } from "../../support/scripted.ts";
 import { fail, type Job, TreeStage } from "./stage.ts";
@@ -139,4 +140,21 @@ test("whenIdle() waits for a stop that has to wait for its turn behind many othe
   const stops = [...others, last].map((addr) => stage.system.stop(addr));
   assertEquals((await stage.settle(whenIdle(last).then(() => stage.take()))).value, ["last-"]);
   await Promise.all(stops);
+});
+
+test("whenIdle() pauses between its checks in real time, even while actors make progress", async () => {
+  const manual = new ManualClock();
+  const clock: Clock = {
+    tickMs: 1,
+    now: () => manual.now(),
+    schedule: (ms, callback) => manual.schedule(ms, callback),
+    yield: () => manual.yield(),
+  };
+  const system = new ActorSystem({ clock });
+  const worker = system.spawn(() => new Scripted());
+  for (let n = 0; n < 20; n++) worker.doSend(act(() => clock.yield()));
+  const idleAt = whenIdle(system).then(() => clock.now());
+  await manual.advance(100);
+  assertEquals(await idleAt, 10);
+  await system.shutdown();
 });
