@@ -14,7 +14,6 @@
  * @module
  */
 
-import process from "node:process";
 import { ask } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { PingPongProtocol } from "./ping_pong.ts";
@@ -22,7 +21,7 @@ import { exitOnJoinFailure } from "../support/join_failure.ts";
 import { oneLine } from "../support/one_line.ts";
 import { readPort } from "../support/read_port.ts";
 
-const port = readPort(process.argv.slice(2), "cluster_pingpong/client.ts", 9_002);
+const port = readPort(Deno.args, "cluster_pingpong/client.ts", 9_002);
 await using node = new ClusterNode("node-1", "127.0.0.1:0"); // any free port
 try {
   // Without a signal it would keep retrying, because the seed may start later.
@@ -43,5 +42,5 @@ try {
 } catch (error) {
   if (!(error instanceof DOMException && error.name === "TimeoutError")) throw error;
   console.error(`Nobody answers at 127.0.0.1:${port}. Start deno run --allow-net examples/cluster_pingpong/server.ts`);
-  process.exitCode = 1;
+  Deno.exitCode = 1;
 }

@@ -15,7 +15,6 @@
  * @module
  */
 
-import process from "node:process";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { BindError } from "@cinema/cinema/remote";
@@ -24,7 +23,7 @@ import { interrupted } from "../support/interrupted.ts";
 import { oneLine } from "../support/one_line.ts";
 import { readPort } from "../support/read_port.ts";
 
-const port = readPort(process.argv.slice(2), "cluster_pingpong/server.ts", 9_002);
+const port = readPort(Deno.args, "cluster_pingpong/server.ts", 9_002);
 await using system = new ActorSystem();
 await using node = new ClusterNode("node-2", `127.0.0.1:${port}`);
 node.register("pingpong", system.spawn(() => new PingPong()), PingPongProtocol); // other nodes learn of it by gossip
@@ -39,7 +38,7 @@ try {
 } catch (error) {
   if (!(error instanceof BindError)) throw error;
   console.error(error.message);
-  process.exitCode = 1;
+  Deno.exitCode = 1;
 }
 
 async function report(): Promise<void> {

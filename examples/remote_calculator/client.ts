@@ -15,14 +15,13 @@
  * @module
  */
 
-import process from "node:process";
 import { Rejection } from "@cinema/cinema";
 import { ConnectError, RemoteClient } from "@cinema/cinema/remote";
 import { oneLine } from "../support/one_line.ts";
 import { readPort } from "../support/read_port.ts";
 import { CalculatorProtocol } from "./messages.ts";
 
-const port = readPort(process.argv.slice(2), "remote_calculator/client.ts", 8_080);
+const port = readPort(Deno.args, "remote_calculator/client.ts", 8_080);
 try {
   await using client = await RemoteClient.connect({ hostname: "127.0.0.1", port });
   const calculator = client.remoteAddr("calculator", CalculatorProtocol);
@@ -45,5 +44,5 @@ try {
 } catch (error) {
   if (!(error instanceof ConnectError)) throw error;
   console.error(`${error.message}\nIs the server running? deno run --allow-net examples/remote_calculator/server.ts`);
-  process.exitCode = 1;
+  Deno.exitCode = 1;
 }

@@ -15,7 +15,6 @@
  * @module
  */
 
-import process from "node:process";
 import { ActorSystem } from "@cinema/cinema";
 import { BindError, LocalNode, MessageRouter, RemoteServer } from "@cinema/cinema/remote";
 import { interrupted } from "../support/interrupted.ts";
@@ -23,7 +22,7 @@ import { readPort } from "../support/read_port.ts";
 import { Calculator } from "./calculator.ts";
 import { CalculatorProtocol } from "./messages.ts";
 
-const port = readPort(process.argv.slice(2), "remote_calculator/server.ts", 8_080);
+const port = readPort(Deno.args, "remote_calculator/server.ts", 8_080);
 await using system = new ActorSystem();
 const calculator = system.spawn(() => new Calculator());
 
@@ -38,5 +37,5 @@ try {
 } catch (error) {
   if (!(error instanceof BindError)) throw error;
   console.error(error.message);
-  process.exitCode = 1;
+  Deno.exitCode = 1;
 }

@@ -4,7 +4,6 @@
  * @module
  */
 
-import process from "node:process";
 import { CinemaError } from "@cinema/cinema";
 import { oneLine } from "./one_line.ts";
 
@@ -12,5 +11,5 @@ import { oneLine } from "./one_line.ts";
 export function exitOnJoinFailure(error: unknown): never {
   if (!(error instanceof CinemaError || error instanceof TypeError)) throw error;
   console.error(oneLine(error.message));
-  process.exit(1);
+  Deno.exit(1);
 }

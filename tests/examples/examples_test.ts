@@ -58,10 +58,23 @@ const SCENES: readonly Scene[] = [
 /** The examples that a test of their own starts, with `commandOf`. */
 const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts", "tenants/main.ts"];
 /** The files that no page starts, and that no example imports. */
-const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
+const NOT_ON_A_PAGE = [
+  "tracing/shop.ts",
+  "tracing/warehouse.ts",
+  "service/main.ts",
+  "service/service_test.ts",
+  "node/echo.ts",
+  "node/shell.ts",
+];
 /** The files that a suite of `deno task test:slow` runs. */
 const IN_SLOW_SUITES = Object.values({
   browser: ["web/main.ts", "web/page/main.ts"],
+  runtimes: [
+    "node/logs.ts",
+    ...["first", "restock", "order", "stuck", "server", "page", "orders_test"].map((name) =>
+      `node/tutorial/${name}.ts`
+    ),
+  ],
   examples: [
     "agent/answers_test.ts",
     "agent/chats_test.ts",

@@ -1,12 +1,11 @@
-// The manual's servers and its shell command through a restart, a port in use and a shutdown, with real I/O.
+// The manual's servers through a restart, a port in use and a shutdown, with real I/O.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { ActorSystem, SupervisorStrategy } from "../../mod.ts";
-import { HANG_MS, until } from "../support/patience.ts";
+import { until } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
-import { posixTest } from "../support/posix.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { act, boom, Scripted } from "../support/scripted.ts";
 import { edited } from "./edited.ts";
@@ -68,7 +67,7 @@ const ECHO_SERVERS: Record<string, LoadServer> = {
     return await run(code, "Server", { boom, ports });
   },
   async "node:net"({ run }, ports, edits) {
-    const code = edited(await blockOf("recipes/streams", "createServer"), {
+    const code = edited(await Deno.readTextFile(new URL("../../examples/node/echo.ts", import.meta.url)), {
       "port: 7000": "port: 0",
       "server.listen(": 'server.on("listening", () => ports.push(server.address().port)); $&',
       ...edits,
@@ -123,20 +122,4 @@ recipeTest("the echo server's program exits with 1 if it cannot listen", async (
   await run(await blockOf("actors/streams", "class Connection") + main, "undefined", { Deno, testSystem: system });
   await clock.settle();
   assertEquals(codes, [1]);
-});
-
-posixTest("the manual's shell command throws if it fails, and ends at an abort", "process groups", async () => {
-  const program = `${await blockOf("recipes/streams", "outputOf")}
-    for (const command of ["exit 3", "sleep 600 & echo started; wait"]) {
-      const controller = new AbortController();
-      try {
-        for await (const _ of outputOf(command, controller.signal)) controller.abort(new Error("Aborted"));
-      } catch (error) {
-        console.log(error.message);
-      }
-    }`;
-  // The program ends only when no command holds its pipe.
-  const options = { args: ["eval", program], signal: AbortSignal.timeout(HANG_MS) };
-  const { stdout } = await new Deno.Command(Deno.execPath(), options).output();
-  assertEquals(new TextDecoder().decode(stdout), "The command has failed\nAborted\n");
 });

@@ -26,6 +26,7 @@ await import("../examples/service_template_test.ts");
 await import("../examples/session_cache_test.ts");
 await import("../examples/shop_test.ts");
 await import("../examples/singleton_test.ts");
+await import("../examples/stream_recipes_test.ts");
 await import("../examples/systemd_test.ts");
 await import("../examples/tracing_test.ts");
 await import("../examples/undos_test.ts");

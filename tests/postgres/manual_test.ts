@@ -20,6 +20,7 @@ const isOfCaller = ({ path }: { path: string }): boolean => path.startsWith("src
 async function run(code: string, url: string): Promise<unknown[]> {
   const program = code
     .replaceAll(/process\.env(\.DATABASE_URL|\["DATABASE_URL"\])!/g, JSON.stringify(url))
+    .replaceAll('Deno.env.get("DATABASE_URL")!', JSON.stringify(url))
     .replace(/"npm:(postgres|pg)[^"]*"/, '"$1"');
   const output = "export const logged = []; const console = { log: (value) => logged.push(value), table() {} };";
   return (await import(`data:application/typescript,${encodeURIComponent(`${output} ${program}`)}`)).logged;

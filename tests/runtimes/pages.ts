@@ -2,6 +2,7 @@
 
 import { assert } from "@std/assert";
 import { readSources, ROOT } from "../../.tools/lint/source_tree.ts";
+import { withInlineTests } from "../examples/inline_tests.ts";
 
 /** Reads a file of the repository. */
 export function read(path: string): Promise<string> {
@@ -38,7 +39,7 @@ export function registryCommand(runtime: string): string {
   return new RegExp(`^\\| ${runtime} +\\| \`(.*)\``, "m").exec(install)![1]!;
 }
 
-/** The programs of the README and of all folders of the guide that do not call Deno itself, by a file name. */
+/** The programs of the README and of all folders of the guide that use no API of Deno but `test`, by a file name. */
 export async function programs(): Promise<Record<string, string>> {
   const pages: Record<string, string> = { "quick_start": readme };
   for (const { path, text } of await readSources(".md")) {
@@ -48,6 +49,7 @@ export async function programs(): Promise<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(pages)
       .flatMap(([page, text]) => blocks(text, "ts").map((code, index) => [`${page}_${index + 1}.ts`, code] as const))
+      .map(([file, code]) => [file, withInlineTests(code)] as const)
       .filter(([, code]) => !/\bDeno\./.test(code)),
   );
 }

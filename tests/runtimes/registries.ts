@@ -6,6 +6,13 @@ import { pack } from "../support/pack.ts";
 /** Installers may pass over a version that is only minutes old. */
 const PUBLISHED_AT = "2026-01-01T00:00:00.000Z";
 
+/** The fields of a `deno.json` that JSR reads. */
+interface PackageConfig {
+  readonly name: string;
+  readonly version: string;
+  readonly exports: Readonly<Record<string, string>>;
+}
+
 /** A server for files by their paths. */
 export class Registry implements AsyncDisposable {
   readonly #files = new Map<string, BlobPart>();
@@ -20,7 +27,22 @@ export class Registry implements AsyncDisposable {
   /** Offers the sources as JSR does. */
   async offerSources(): Promise<void> {
     const files = await pack();
-    const { name, version, exports } = JSON.parse(files["deno.json"]!);
+    this.#offerPackage(JSON.parse(files["deno.json"]!), files);
+  }
+
+  /** Offers the stand-ins for `@std` as JSR offers the real packages. */
+  async offerStd(): Promise<void> {
+    for (const name of ["assert", "async", "streams"]) {
+      const folder = new URL(`../../.ci/std/${name}/`, import.meta.url);
+      const files: Record<string, string> = {};
+      for await (const file of Deno.readDir(folder)) {
+        files[file.name] = await Deno.readTextFile(new URL(file.name, folder));
+      }
+      this.#offerPackage({ name: `@std/${name}`, version: "1.0.0", exports: { ".": "./mod.ts" } }, files);
+    }
+  }
+
+  #offerPackage({ name, version, exports }: PackageConfig, files: Readonly<Record<string, string>>): void {
     const manifest: Record<string, unknown> = {};
     for (const [path, text] of Object.entries(files)) {
       const bytes = new TextEncoder().encode(text);

@@ -4,7 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
-const LOGS = blocks(await read("examples/guide/recipes/streams.md"), "ts").find((code) => code.includes("class Logs"))!;
+const LOGS = await read("examples/node/logs.ts");
 
 function playerOf(project: Project, file: string): (scene: string) => Promise<string> {
   const flags = project.runtime.name === "Deno" ? "--allow-run --allow-env" : "";

@@ -1,11 +1,15 @@
 // examples/guide/tutorial.md, word for word: its files are saved, and its commands must print what it shows.
 
-import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { forbidPrompts } from "../support/prompts.ts";
-import { blocks, read } from "./pages.ts";
+import { blocks, GREETING, HELLO, read } from "./pages.ts";
 import { NODE, type Project } from "./project.ts";
+import { Registry } from "./registries.ts";
+
+const NODE_FOLDER = "examples/node/tutorial";
+const NODE_PAGE = await read(`${NODE_FOLDER}/README.md`);
 
 /** Ms after which a program has hung. */
 const LIMIT_MS = 120_000;
@@ -52,7 +56,11 @@ class Reader implements AsyncDisposable {
 
   async save(section: string): Promise<void> {
     for (const code of blocks(section, "ts ignore")) {
-      await this.#project.write({ [/^\/\/ (\S+)/.exec(code)![1]!]: code });
+      const file = /^\/\/ (\S+)/.exec(code)![1]!;
+      const nodeForm = await read(`${NODE_FOLDER}/${file}`);
+      assertNotMatch(code, /"node:|\bprocess\./);
+      if (!NODE_PAGE.includes(`](${file})`)) assertEquals(`// ${file}\n${nodeForm}`, code);
+      await this.#project.write({ [file]: this.#project.runtime === NODE ? nodeForm : code });
     }
   }
 
@@ -83,6 +91,7 @@ class Reader implements AsyncDisposable {
     } else if (shown.startsWith("Open ")) {
       this.servers.push(this.#project.serve(command));
       await prints(this.servers.at(-1)!, shown);
+      assertNotMatch(this.servers.at(-1)!.output(), /warning/i);
     } else {
       const pattern = shown.split("...").map((part) => RegExp.escape(part)).join("[^]*");
       assertMatch(await this.#project.sh(command), new RegExp(`^${pattern}$`));
@@ -107,9 +116,9 @@ class Reader implements AsyncDisposable {
   }
 }
 
-/** Replaces Deno's commands with those that the page's table gives for Node.js. */
+/** Replaces Deno's commands with those that the page for Node.js gives. */
 function forNode(page: string): string {
-  const rows = page.matchAll(/^\| `deno (\w+).*\| `(.+)` +\|$/gm);
+  const rows = NODE_PAGE.matchAll(/^\| `deno (\w+).*\| `(.+)` +\|$/gm);
   const table = Object.fromEntries(rows.map(([, verb, command]) => [verb, command]));
   return page
     .replaceAll(/deno run( -\w+)?/g, table.run)
@@ -132,6 +141,9 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
     .replaceAll(/\b800[01]\b/g, (port) => `${port === "8000" ? first : second}`)
     .replace(/postgres:\/\/\S+/, `${database}?schema=tutorial`);
   const [start, ...stages] = page.split(/^## (?=\d)/m);
+  await using registry = new Registry();
+  await registry.offerStd();
+  project.env["JSR_URL"] = registry.url;
   await using reader = new Reader(project);
   const follow = (stage: string, andThen?: () => Promise<void>) =>
     t.step(stage.slice(0, stage.indexOf("\n")), async () => {
@@ -142,8 +154,10 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
   const edit = async (file: string, from: RegExp, to: string) =>
     await project.write({ [file]: (await Deno.readTextFile(`${project.folder}/${file}`)).replace(from, to) });
 
-  if (isNode) await project.sh(/With Node\.js[^]*?`(npm install .*?)`/.exec(start!)![1]!);
-  else await project.sh(blocks(start!, "sh")[0]!.replace(/^mkdir.*/, ""));
+  const setup = blocks(isNode ? NODE_PAGE : start!, "sh")[0]!.replace(/^mkdir.*/, "");
+  assertNotMatch(await project.sh(setup), /warning/i);
+  await project.write({ "hello.ts": HELLO });
+  assertEquals(await project.sh(isNode ? "node hello.ts" : "deno run hello.ts"), GREETING);
   await project.write({ "visit.js": VISIT });
   assertEquals(stages.length, 8);
   for (const stage of stages.slice(0, 5)) await follow(stage);
@@ -153,7 +167,8 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
       reader.servers.push(project.serve(/^\$ (.* server\.ts)$/m.exec(stages[5]!)![1]!));
     }).finally(() => reader.stopServers()));
   await follow(stages[6]!, async () => {
-    if (isChecked && !isNode) await project.sh("deno check --quiet *.ts");
+    if (isNode) await project.sh("npm install @types/node @types/ws");
+    if (isChecked) await project.sh("deno check --quiet *.ts");
     await project.sh("cp orders.ts orders.kept");
     await edit("orders.ts", /undo: .*/, "");
     const [test, failure] = isNode ? ["node --test", "fail 1"] : ["deno test --no-check", "1 failed"];
@@ -161,6 +176,6 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
     await project.sh("mv orders.kept orders.ts");
   });
   if (database === undefined) return;
-  await edit("restock.ts", /"data\/shop.db"/, "process.env.DATABASE_URL!");
+  await edit("restock.ts", /"data\/shop.db"/, isNode ? "process.env.DATABASE_URL!" : 'Deno.env.get("DATABASE_URL")!');
   await follow(stages[7]!, () => reader.order(second, () => reader.servers.shift()![Symbol.asyncDispose]()));
 }

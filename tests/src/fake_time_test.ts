@@ -5,6 +5,7 @@ import { ActorSystem, LateReply } from "../../mod.ts";
 import { backgroundClock, currentTimers, systemClock } from "../../src/clock.ts";
 import { Entities, MemoryStore, workflow } from "../../src/durable/mod.ts";
 import { ManualClock } from "../../src/testing/manual_clock.ts";
+import { withInlineTests } from "../examples/inline_tests.ts";
 import { blockOf } from "../examples/recipes.ts";
 import { needs } from "../support/permissions.ts";
 import { act, Scripted } from "../support/scripted.ts";
@@ -166,8 +167,8 @@ Deno.test("asks under a FakeTime share one timer", async () => {
 });
 
 Deno.test("the manual's test of a timer passes with a FakeTime", async () => {
-  const [actor] = (await blockOf("development/testing", "class Light")).split("const clock");
-  const test = await blockOf("development/testing", "new FakeTime");
+  const [actor] = (await blockOf("development/testing", "class Light")).split("Deno.test(");
+  const test = withInlineTests(await blockOf("development/testing", "new FakeTime"));
   const code = actor + test.replace("@std/testing/time", import.meta.resolve("../support/std_testing.ts"));
   await import(`data:application/typescript,${encodeURIComponent(code)}`);
 });

@@ -17,6 +17,7 @@ import {
   assertMatch,
   assertNotEquals,
   assertNotInstanceOf,
+  assertNotMatch,
   assertNotStrictEquals,
   assertObjectMatch,
   assertRejects,
@@ -189,6 +190,7 @@ Deno.test("an assertion that holds does nothing", () => {
   assertNotInstanceOf({}, Named);
   assertStringIncludes("actor", "act");
   assertMatch("actor", /^act/);
+  assertNotMatch("actor", /x/);
   assertObjectMatch({ a: 1, b: { c: 2, d: 3 } }, { b: { c: 2 } });
   assertGreater(2, 1);
   assertGreaterOrEqual(2, 2);
@@ -210,6 +212,7 @@ Deno.test("an assertion that does not hold throws AssertionError", () => {
     () => assertNotInstanceOf(new Named(), Named),
     () => assertStringIncludes("actor", "x"),
     () => assertMatch("actor", /x/),
+    () => assertNotMatch("actor", /^act/),
     () => assertObjectMatch({ a: 1 }, { b: undefined }),
     () => assertGreater(1, 1),
     () => assertGreaterOrEqual(1, NaN),

@@ -23,6 +23,7 @@ export {
   assertMatch,
   assertNotEquals,
   assertNotInstanceOf,
+  assertNotMatch,
   assertNotStrictEquals,
   assertObjectMatch,
   assertStrictEquals,

@@ -99,6 +99,12 @@ export function assertMatch(actual: string, expected: RegExp, msg?: string): voi
   throw new AssertionError(`Expected actual: "${actual}" to match: "${expected}"${suffix(msg)}`);
 }
 
+/** Fails if `actual` matches `expected`. */
+export function assertNotMatch(actual: string, expected: RegExp, msg?: string): void {
+  if (!expected.test(actual)) return;
+  throw new AssertionError(`Expected actual: "${actual}" not to match: "${expected}"${suffix(msg)}`);
+}
+
 /**
  * Fails unless `actual` has, in depth, every property of `expected` as an own property; it may have more. An array must
  * have the same length, and maps, sets and other instances must be equal: the real function asks for less there.
