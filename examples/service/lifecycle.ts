@@ -32,7 +32,6 @@ export function within<T>({ system }: Entities, ms: number, work: PromiseLike<T>
  * process at once. Also resolves, and sets the exit code, when nothing can be stored any more.
  */
 export function untilStopped(storeLost: Promise<void>): Promise<string | undefined> {
-  const { promise, resolve } = Promise.withResolvers<string>();
-  process.on("SIGTERM", () => resolve("SIGTERM")).once("SIGINT", () => resolve("SIGINT"));
-  return Promise.race([promise, storeLost.then(() => void (process.exitCode = 1))]);
+  const stopSignal = new Promise<string>((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+  return Promise.race([stopSignal, storeLost.then(() => void (process.exitCode = 1))]);
 }
