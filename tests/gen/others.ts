@@ -8,6 +8,7 @@ await import("../examples/remedies/cluster_test.ts");
 await import("../examples/remedies/drains_test.ts");
 await import("../examples/remedies/entities_test.ts");
 await import("../examples/remedies/exceptions_test.ts");
+await import("../examples/remedies/idle_timeout_test.ts");
 await import("../examples/remedies/keyed_test.ts");
 await import("../examples/remedies/late_replies_test.ts");
 await import("../examples/remedies/load_test.ts");
