@@ -16,7 +16,7 @@ import "../src/signal_listeners_test.ts";
 import "../src/timers_test.ts";
 
 /** A test with thousands of steps would take minutes, so only its first ones get a collection. */
-const COLLECTIONS_MAX = 30;
+const COLLECTIONS_MAX = 15;
 
 // In virtual time, a step ends when the clock has settled, which it also does after each timer.
 const { settle } = ManualClock.prototype;
@@ -28,5 +28,8 @@ ManualClock.prototype.settle = async function (): Promise<void> {
   if (count < COLLECTIONS_MAX) await collectLater();
 };
 
-// Tests in real time get their collections from a timer.
-setInterval(collect, 100).unref();
+// Tests in real time get their collections from a timer. An interval could leave them no time between two collections.
+const timer = setTimeout(() => {
+  collect();
+  timer.refresh();
+}, 200).unref();
