@@ -111,8 +111,10 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    * The time in milliseconds without a message after which the actor and its children stop, as if it had called
    * `ctx.stop()`. Use it for actors that are created on demand. Stream items and termination notices count as messages;
    * the actor's own timer ticks do not. An actor with a running handler, a piped promise or an unsettled
-   * {@linkcode LateReply} is not idle. A later message is not lost silently: its sender gets `"closed"`. It must be >
-   * 0.
+   * {@linkcode LateReply} is not idle, and gets another full timeout. So an interval with an async handler can keep its
+   * actor alive, if the timeout is a multiple of that interval.
+   *
+   * A message that comes after the stop is not lost silently: its sender gets `"closed"`. The timeout must be > 0.
    *
    * @default {Infinity}
    */
