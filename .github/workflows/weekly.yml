@@ -47,6 +47,8 @@ jobs:
         with:
           node-version: 24
       - run: npx -y deno@${{ matrix.deno }} task test
+      - if: ${{ !cancelled() }}
+        run: npx -y deno@${{ matrix.deno }} task test:slow heavy
 
   replicas:
     runs-on: ubuntu-latest

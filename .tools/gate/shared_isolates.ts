@@ -46,6 +46,18 @@ interface ModuleOptions {
  */
 export async function testModules({ directory, part, excluded }: ModuleOptions): Promise<string[]> {
   const files = (await testFiles(excluded)).filter(({ path }) => partOf(path) === part);
+  return await suiteModules(directory, files, part);
+}
+
+/** Like {@linkcode testModules}, for the quick files that call `heavyTest`. */
+export async function mixedModules(directory: string, excluded: readonly string[]): Promise<string[]> {
+  const files = (await testFiles(excluded))
+    .filter(({ path, text }) => partOf(path) === "quick" && /\bheavyTest\(/.test(text));
+  await Deno.mkdir(`${directory}/mixed`);
+  return await suiteModules(`${directory}/mixed`, files, "quick");
+}
+
+async function suiteModules(directory: string, files: readonly SourceFile[], part: TestPart): Promise<string[]> {
   const groups = Map.groupBy(files, (file) => {
     return suiteOf(file) ?? (file.text.startsWith(OWN_ISOLATE) ? file.path : file.path.replace(/[^/]+$/, ""));
   });

@@ -1,6 +1,6 @@
 /**
  * The lists that decide which command runs a test file. Each entry is the start of a path. `deno task test` runs the
- * files that are in no list, and `tests/README.md` describes all commands.
+ * files that are in no list, without their calls of `heavyTest`. `tests/README.md` describes all commands.
  *
  * The folders that `deno.json` excludes need a configuration of their own, so a separate step or slow suite runs each.
  *
@@ -70,6 +70,7 @@ export const HEAVY: readonly string[] = [
   "tests/examples/tracing_",
   "tests/process/calls_",
   "tests/process/node_process_",
+  "tests/security/certificates_",
   "tests/security/permissions_",
   "tests/src/durable/feed/sqlite_",
   "tests/src/durable/host/crash_note_",
@@ -90,6 +91,8 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/guarantees_",
   "tests/cluster/membership/swim_faults_",
   "tests/cluster/name_handover_",
+  "tests/cluster/node/registration_after_restart_",
+  "tests/cluster/telemetry/troubles_",
   "tests/cluster/testing/simulated_entities_",
   "tests/cluster/wire/malformed_input_",
   "tests/examples/actor_faults_",
@@ -101,6 +104,7 @@ export const HEAVY: readonly string[] = [
   "tests/sim/ask_outcomes_",
   "tests/sim/chaos_",
   "tests/sim/durable_",
+  "tests/sim/keyed_deployments_",
   "tests/sim/keyed_order_",
   "tests/sim/process_faults_",
   "tests/sim/scenarios_",
@@ -112,6 +116,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/host/crash_loops_",
   "tests/src/durable/index/query_model_",
   "tests/src/durable/sharding/deployment_",
+  "tests/src/durable/sharding/incidents_",
   "tests/src/durable/sharding/remote_calls_",
   "tests/src/durable/sharding/sharded_projection_",
   "tests/src/durable/sharding/sticky_shards_",
@@ -127,8 +132,10 @@ export const HEAVY: readonly string[] = [
   "tests/src/values/array_fields_",
   "tests/src/web/disconnects_",
   "tests/transparency/deployments_",
+  "tests/transparency/error_texts_",
   "tests/transparency/lost_connections_",
   "tests/transparency/moving_shards_",
+  "tests/transparency/simulated_",
   "tests/values/client_errors_",
   "tests/values/table_",
 
@@ -149,6 +156,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/host/slow_actors_",
   "tests/src/durable/queue/ahead_",
   "tests/src/durable/queue/many_groups_",
+  "tests/src/durable/schedule/calendar_memory_",
   "tests/src/durable/sharding/balancer_",
   "tests/src/durable/workflow/client/call_queues_",
   "tests/src/durable/workflow/run/heavy_backlog_",
@@ -162,6 +170,7 @@ export const HEAVY: readonly string[] = [
 
   // PostgreSQL: faults, further clients, the manual, and what the tests on SQLite also cover.
   "tests/postgres/batching_",
+  "tests/postgres/certificates_",
   "tests/postgres/clients_",
   "tests/postgres/collections_",
   "tests/postgres/compaction_",

@@ -1,12 +1,12 @@
 /**
- * Writes `tests/gen/`, the modules through which plain `deno test` runs many test files in one isolate. They are
+ * Writes `tests/gen/`, the modules through which plain `deno test` runs many quick files in one isolate. They are
  * generated, because a test without permissions cannot list a folder. With `--check` it only compares.
  *
  * @module
  */
 
 import { testSuites } from "../gate/shared_isolates.ts";
-import { LONG } from "../gate/test_lists.ts";
+import { HEAVY, LONG } from "../gate/test_lists.ts";
 import { isThere, readText, ROOT } from "../lint/source_tree.ts";
 
 const FOLDER = "tests/gen/";
@@ -19,7 +19,7 @@ const texts = new Map<string, string | undefined>();
 for await (const { name } of Deno.readDir(new URL(FOLDER, ROOT))) texts.set(FOLDER + name, undefined);
 // `test.include` names the files that are in no suite.
 const included = config.test.include.map((pattern) => pattern.split("*")[0]!);
-for (const [suite, paths] of await testSuites([...config.exclude, ...LONG, ...included])) {
+for (const [suite, paths] of await testSuites([...config.exclude, ...HEAVY, ...LONG, ...included])) {
   texts.set(`${FOLDER}${suite}.ts`, HEADER + ["tests/support/quiet.ts", ...paths].map(importOf).join(""));
 }
 

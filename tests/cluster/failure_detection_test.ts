@@ -4,6 +4,7 @@ import { MessageRouter, RemoteServer } from "../../remote/mod.ts";
 import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
 import { watch } from "../support/signals.ts";
+import { heavyTest } from "../support/long.ts";
 
 /** Moves the time until a node has a member for `status`, and returns the ms that it took. */
 async function msUntil(cluster: Cluster, node: ClusterNode, id: string, status: string): Promise<number> {
@@ -90,7 +91,7 @@ Deno.test("two nodes that cannot reach each other stay up through a third node",
   for (const id of ["a", "b", "c"]) assertEquals(cluster.statuses(id).filter((line) => line.endsWith(" down")), []);
 });
 
-Deno.test("the sides of a long partition merge into one cluster when the network heals", async () => {
+heavyTest("the sides of a long partition merge into one cluster when the network heals", async () => {
   await using cluster = new Cluster();
   const nodes = await cluster.start("a", "b", "c", "d");
   const pairs = ["a", "b"].flatMap((one) => ["c", "d"].map((other) => [one, other] as const));

@@ -5,7 +5,7 @@ import { json, protocol, type Transport } from "../../remote/mod.ts";
 import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { Cluster, isUp } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
-import { isLong, shortened } from "../support/long.ts";
+import { isLong } from "../support/long.ts";
 
 type Run = Message<number> & { type: "run"; task: number };
 const RunProtocol = protocol<Run>({ run: { name: "Run", request: json(), reply: json() } });
@@ -115,7 +115,7 @@ async function trial(seed: number): Promise<void> {
 }
 
 Deno.test("during name handovers, messages reach the current holder and each watched holder's end is reported", async () => {
-  for (let seed = 1; seed <= (isLong ? 300 : shortened(12)); seed++) {
+  for (let seed = 1; seed <= (isLong ? 300 : 12); seed++) {
     await trial(seed).catch((cause) => Promise.reject(new Error(`Seed ${seed} has failed`, { cause })));
   }
 });

@@ -16,6 +16,7 @@ import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 import { forbidPrompts } from "../support/prompts.ts";
 import { test } from "../support/pure.ts";
+import { heavyTest } from "../support/long.ts";
 
 needs("net", "read", "run", "write");
 
@@ -118,7 +119,7 @@ Deno.test("service/: the Dockerfile's health check asks the port of the process'
   }, { web: 0, failingWeb: 1, worker: 0, failingWorker: 1, workerWithoutPort: 0 });
 });
 
-Deno.test("service/: its passing tests print no failure and no stack", async () => {
+heavyTest("service/: its passing tests print no failure and no stack", async () => {
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["test", "--no-check", CONFIG, "examples/service/service_test.ts"],
     cwd: ROOT,

@@ -15,5 +15,4 @@ await import("../src/log_test.ts");
 await import("../src/mailbox_stream_test.ts");
 await import("../src/method_calls_test.ts");
 await import("../src/trees/surroundings_test.ts");
-await import("../src/two_copies_test.ts");
 await import("../src/unhandled_asks_test.ts");

@@ -5,7 +5,7 @@ import { SeededRandom } from "../../src/testing/mod.ts";
 import { outliveDeadlyTimer } from "../support/deadly_timer.ts";
 import { inFolder } from "../support/folder.ts";
 import { payUnderKills } from "../support/payments_kills.ts";
-import { isLong } from "../support/long.ts";
+import { heavyTest, isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 
 needs("read", "write", "run");
@@ -24,5 +24,7 @@ for (const durability of isLong ? ["power-cut", "crash"] as const : ["power-cut"
   });
 }
 
-Deno.test("an order ships although a timer on SQLite kills each process that runs it", () =>
-  inFolder((folder) => outliveDeadlyTimer(`${folder}/store.db`)));
+heavyTest(
+  "an order ships although a timer on SQLite kills each process that runs it",
+  () => inFolder((folder) => outliveDeadlyTimer(`${folder}/store.db`)),
+);

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { among, type NodeError, type NodeProcess, startCluster } from "../support/node_process.ts";
-import { isLong } from "../support/long.ts";
+import { heavyTest, isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 
 needs("run");
@@ -43,34 +43,37 @@ for (const count of isLong ? [3, 5, 12] : [3]) {
   });
 }
 
-Deno.test("ClusterRemoteAddr.send rejects promptly when the actor's process is killed, and the name is removed", async () => {
-  await among(startCluster(3, LOCAL), async ([one, two, victim]) => {
-    await victim!.ask({ kind: "register", name: "store" });
-    for (const node of [one!, two!]) await node.ask({ kind: "wait", name: "store" });
-    assertEquals(await one!.call("store", "hello"), "node-3: hello");
+heavyTest(
+  "ClusterRemoteAddr.send rejects promptly when the actor's process is killed, and the name is removed",
+  async () => {
+    await among(startCluster(3, LOCAL), async ([one, two, victim]) => {
+      await victim!.ask({ kind: "register", name: "store" });
+      for (const node of [one!, two!]) await node.ask({ kind: "wait", name: "store" });
+      assertEquals(await one!.call("store", "hello"), "node-3: hello");
 
-    const inFlight = one!.failure({ kind: "ask", name: "store", text: "", slow: true });
-    await victim!.line("that it has the message", ({ kind }) => kind === "hanging");
-    const from = one!.mark;
-    await victim!.kill();
-    const lost = await inFlight;
-    assertEquals([lost.name, lost.outcome], ["ConnectionLostError", "unknown"]);
-    // By now the connection is known to be lost; that the node is down may not be known yet.
-    const next = await one!.failure({ kind: "ask", name: "store", text: "next" });
-    assert(isNotDelivered(next), `The next ask failed with ${JSON.stringify(next)}`);
-    for (const node of [one!, two!]) {
-      await node.event("unregistered", "store");
-      assertEquals(await node.ask({ kind: "actors" }), []);
-      const { name, outcome } = await node.failure({ kind: "ask", name: "store", text: "late" });
-      assertEquals([name, outcome], ["NoActorError", "not-delivered"]);
-    }
-    const gone = await one!.event("unregistered", "store", from);
-    assert(gone.kind === "event" && gone.event.kind === "unregistered");
-    assertEquals([gone.event.node, gone.event.reason], ["node-3", "node-down"]);
-  });
-});
+      const inFlight = one!.failure({ kind: "ask", name: "store", text: "", slow: true });
+      await victim!.line("that it has the message", ({ kind }) => kind === "hanging");
+      const from = one!.mark;
+      await victim!.kill();
+      const lost = await inFlight;
+      assertEquals([lost.name, lost.outcome], ["ConnectionLostError", "unknown"]);
+      // By now the connection is known to be lost; that the node is down may not be known yet.
+      const next = await one!.failure({ kind: "ask", name: "store", text: "next" });
+      assert(isNotDelivered(next), `The next ask failed with ${JSON.stringify(next)}`);
+      for (const node of [one!, two!]) {
+        await node.event("unregistered", "store");
+        assertEquals(await node.ask({ kind: "actors" }), []);
+        const { name, outcome } = await node.failure({ kind: "ask", name: "store", text: "late" });
+        assertEquals([name, outcome], ["NoActorError", "not-delivered"]);
+      }
+      const gone = await one!.event("unregistered", "store", from);
+      assert(gone.kind === "event" && gone.event.kind === "unregistered");
+      assertEquals([gone.event.node, gone.event.reason], ["node-3", "node-down"]);
+    });
+  },
+);
 
-Deno.test("ClusterRemoteAddr.send reaches the next owner of a name whose node was killed", async () => {
+heavyTest("ClusterRemoteAddr.send reaches the next owner of a name whose node was killed", async () => {
   await among(startCluster(3, LOCAL), async ([one, two, victim]) => {
     await victim!.ask({ kind: "register", name: "store" });
     await one!.ask({ kind: "wait", name: "store" });
@@ -84,7 +87,7 @@ Deno.test("ClusterRemoteAddr.send reaches the next owner of a name whose node wa
   });
 });
 
-Deno.test("ctx.watch tells a watcher exactly once that the process of an actor was killed", async () => {
+heavyTest("ctx.watch tells a watcher exactly once that the process of an actor was killed", async () => {
   await among(startCluster(3, LOCAL), async ([one, two, victim]) => {
     await victim!.ask({ kind: "register", name: "store" });
     for (const node of [one!, two!]) {

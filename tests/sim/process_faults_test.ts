@@ -3,13 +3,12 @@ import { SeededRandom } from "../../cluster/testing/mod.ts";
 import { test } from "../support/pure.ts";
 import { upTo } from "../soak/experiments.ts";
 import { hosts, settled } from "./scenes.ts";
-import { shortened } from "../support/long.ts";
 
 test("a process paused for 1 to 60 s suspects no peer on resume, and rejoins within seconds", () => {
   // On a slow network an answer is nearly always under way when it is stopped.
   const network = { delayMs: [150, 240] as const };
   for (const seconds of [1, 3, 10, 60]) {
-    for (const seed of upTo(shortened(10))) {
+    for (const seed of upTo(10)) {
       const sim = settled(5, seed);
       sim.setNetwork(network);
       sim.run(2_000);
@@ -43,7 +42,7 @@ test(
 );
 
 test("clocks that jump an hour, forwards and back, take nobody down and leave detection as it was", () => {
-  for (const seed of upTo(shortened(5))) {
+  for (const seed of upTo(5)) {
     const sim = settled(5, seed);
     sim.jumpClock("node-1", 3_600_000);
     sim.jumpClock("node-2", -3_600_000);
@@ -58,7 +57,7 @@ test("clocks that jump an hour, forwards and back, take nobody down and leave de
 });
 
 test("a node that restarts immediately at its address is known by its new uid within a second", () => {
-  for (const seed of upTo(shortened(20))) {
+  for (const seed of upTo(20)) {
     const sim = settled(5, seed);
     const { uid } = sim.node("node-3").self;
     sim.crash("node-3");
@@ -69,7 +68,7 @@ test("a node that restarts immediately at its address is known by its new uid wi
 });
 
 test("a node that was down for long rejoins after a restart without seeds", () => {
-  for (const seed of upTo(shortened(5))) {
+  for (const seed of upTo(5)) {
     const sim = settled(5, seed);
     sim.crash("node-3", { isFast: false });
     sim.run(600_000);
@@ -79,7 +78,7 @@ test("a node that was down for long rejoins after a restart without seeds", () =
 });
 
 test("the first seed rejoins its cluster after restarting with only itself as a seed", () => {
-  for (const seed of upTo(shortened(5))) {
+  for (const seed of upTo(5)) {
     const sim = settled(5, seed, { isFormed: false });
     sim.crash("node-1");
     sim.run(30_000);
@@ -89,7 +88,7 @@ test("the first seed rejoins its cluster after restarting with only itself as a 
 });
 
 test("a second host with the name of a node is refused, and takes nothing from the first", () => {
-  for (const seed of upTo(shortened(5))) {
+  for (const seed of upTo(5)) {
     const sim = settled(4, seed);
     sim.register("node-2", "store");
     sim.run(2_000);
@@ -105,7 +104,7 @@ test("a second host with the name of a node is refused, and takes nothing from t
 });
 
 test("a leaving node is marked `left` everywhere within a second, and never down", () => {
-  for (const seed of upTo(shortened(10))) {
+  for (const seed of upTo(10)) {
     const sim = settled(10, seed);
     sim.leave("node-4");
     sim.run(1_000);
@@ -118,7 +117,7 @@ test("a leaving node is marked `left` everywhere within a second, and never down
 });
 
 test("duplicate, late and reordered packets neither revive a dead node nor prevent convergence", () => {
-  for (const seed of upTo(shortened(5))) {
+  for (const seed of upTo(5)) {
     const sim = settled(7, seed, { network: { duplicates: 0.3, reordered: 0.3, delayMs: [0.2, 5] } });
     sim.run(120_000);
     sim.crash("node-3");
@@ -131,7 +130,7 @@ test("duplicate, late and reordered packets neither revive a dead node nor preve
 });
 
 test("membership state stays bounded through minutes of joins, leaves and crashes", () => {
-  for (const seed of upTo(shortened(3))) {
+  for (const seed of upTo(3)) {
     const sim = settled(10, seed);
     const random = new SeededRandom(seed);
     let started = 10;
@@ -154,7 +153,7 @@ test("membership state stays bounded through minutes of joins, leaves and crashe
 });
 
 test("thirty nodes that start at once through one seed are one cluster within 5 s", () => {
-  for (const seed of upTo(shortened(3))) {
+  for (const seed of upTo(3)) {
     const sim = settled(30, seed, { isFormed: false });
     assert(sim.isConverged);
     assertEquals(sim.node("node-17").members.length, 29);

@@ -4,7 +4,6 @@ import { configOf, PRESETS } from "../../cluster/membership/config.ts";
 import { test } from "../support/pure.ts";
 import { upTo } from "../soak/experiments.ts";
 import { hosts, settled } from "./scenes.ts";
-import { shortened } from "../support/long.ts";
 
 const SECOND_MS = 1_000;
 
@@ -35,7 +34,7 @@ test("three healthy nodes have no false suspicion when its timeout is five gossi
 });
 
 test("a cluster converges after a flapping partition ends", () => {
-  for (const seed of upTo(shortened(3))) {
+  for (const seed of upTo(3)) {
     for (const [cutMs, wholeMs] of [[300, 700], [8_000, 4_000], [20_000, 10_000]] as const) {
       const sim = settled(6, seed);
       for (let round = 0; round < 10; round++) {

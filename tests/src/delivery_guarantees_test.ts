@@ -18,6 +18,7 @@ import { deadLetters, recordAll, recordEvents } from "../support/record.ts";
 import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { storm } from "../support/storm.ts";
 import { act, boom, Scripted, Stage } from "../support/scripted.ts";
+import { heavyTest } from "../support/long.ts";
 import "../support/quiet.ts";
 
 Deno.test("A tell that returns `sent` is not guaranteed to be handled.", async () => {
@@ -193,7 +194,7 @@ class Ledger extends Actor<Note> {
   }
 }
 
-Deno.test("Retrying failed asks against a deduplicating receiver handles each exactly once.", async () => {
+heavyTest("Retrying failed asks against a deduplicating receiver handles each exactly once.", async () => {
   const transport = new MemoryNetwork({ random: new SeededRandom(11), faults: { reset: 0.2 } });
   await using office = await Office.open({ transport: new MemoryNetwork() });
   const entries: number[] = [];

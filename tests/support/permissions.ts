@@ -33,13 +33,13 @@ export function needs(...names: Permission[]): boolean {
   return false;
 }
 
-/** Prints one line if anything was skipped in this run. */
+/** Prints one line if this run has skipped a test for lack of a permission. */
 export function reportSkipped(): void {
   const keys = Object.keys(localStorage).filter((key) => key.startsWith(KEY));
   const count = keys.reduce((sum, key) => sum + Number(localStorage.getItem(key)), 0);
   // Runs of single files leave their counts behind, so all are removed.
   localStorage.clear();
-  if (count > 0) console.log(`Skipped for lack of permissions: ${count} tests. "deno test -A" runs them all.`);
+  if (count > 0) console.log(`Skipped for lack of permissions: ${count} tests. "deno task test" runs them.`);
 }
 
 /** The flags of those permissions that are not granted, or an empty string. */

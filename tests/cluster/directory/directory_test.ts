@@ -13,7 +13,7 @@ import {
   present,
   removed,
 } from "../../support/cluster_records.ts";
-import { shortened } from "../../support/long.ts";
+import { heavyTest } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";
 
 const permissions = "none";
@@ -156,21 +156,17 @@ Deno.test({
   },
 });
 
-Deno.test({
-  name: "a large directory syncs in pages of 1,000, and later changes sync incrementally",
-  permissions,
-  fn() {
-    const own = ownEntries();
-    const directory = new Directory(200_000);
-    for (let n = 0; n < shortened(100_000); n++) own.set(`actor-${n}`, "A", n % 7 === 0);
-    assertEquals(catchUp(directory, "a", 5, own).length, shortened(100));
-    assertEquals(knownLocations(directory, "a"), ownLocations(own, "a", 5));
-    own.set("actor-500", "B", false);
-    own.delete("actor-501", "failed");
-    const [page, ...more] = catchUp(directory, "a", 5, own);
-    assertEquals([page?.changes.length, more.length, directory.size], [2, 0, shortened(100_000) - 1]);
-    assertEquals(catchUp(directory, "a", 5, own), []);
-  },
+heavyTest("a large directory syncs in pages of 1,000, and later changes sync incrementally", () => {
+  const own = ownEntries();
+  const directory = new Directory(200_000);
+  for (let n = 0; n < 100_000; n++) own.set(`actor-${n}`, "A", n % 7 === 0);
+  assertEquals(catchUp(directory, "a", 5, own).length, 100);
+  assertEquals(knownLocations(directory, "a"), ownLocations(own, "a", 5));
+  own.set("actor-500", "B", false);
+  own.delete("actor-501", "failed");
+  const [page, ...more] = catchUp(directory, "a", 5, own);
+  assertEquals([page?.changes.length, more.length, directory.size], [2, 0, 100_000 - 1]);
+  assertEquals(catchUp(directory, "a", 5, own), []);
 });
 
 /** Adds and takes away one entry so many times. */
@@ -181,36 +177,32 @@ function churn(own: OwnEntries, times: number): void {
   }
 }
 
-Deno.test({
-  name: "a directory behind the compacted history resyncs in full, and lookups work meanwhile",
-  permissions,
-  fn() {
-    const own = ownEntries();
-    for (let n = 0; n < 3_500; n++) own.set(`n${n}`, "A", false);
-    const [late, fresh] = [new Directory(10_000), new Directory(10_000)];
-    catchUp(late, "a", 5, own);
-    const [gone, changed] = [Array.from({ length: 50 }, (_, i) => `n${i * 7}`), "n1"];
-    for (const name of gone) own.delete(name, "failed");
-    own.set(changed, "B", false);
-    churn(own, 6 * REMOVALS_KEPT);
-    const events: string[] = [];
-    for (let pages = 0; late.versionOf("a", 5) < own.version; pages++) {
-      assert(pages < 10, "It starts again and again");
-      const { since, compacted } = late.requestOf("a", 5);
-      const page = own.page(5, since, compacted)!;
-      if (pages === 0) assertEquals([since > 0, page.since], [true, 0]);
-      for (const { name, reason } of late.take("a", page)) events.push(`${name} ${reason}`);
-      // Half of the pages have not come, and yet nothing is missing but what is changed or gone.
-      assert(late.lookup("n3499").length === 1 && late.lookup("n2").length === 1);
-    }
-    catchUp(fresh, "a", 5, own);
-    assertEquals(knownLocations(late, "a"), ownLocations(own, "a", 5));
-    assertEquals(knownLocations(fresh, "a"), ownLocations(own, "a", 5));
-    // What had gone is told as gone, and of what has not changed nothing is told.
-    const told = events.filter((event) => !event.startsWith("n1 "));
-    assertEquals(told.sort(), gone.map((name) => `${name} stopped`).sort());
-    assertEquals(events.filter((event) => !told.includes(event)), ["n1 "]);
-  },
+heavyTest("a directory behind the compacted history resyncs in full, and lookups work meanwhile", () => {
+  const own = ownEntries();
+  for (let n = 0; n < 3_500; n++) own.set(`n${n}`, "A", false);
+  const [late, fresh] = [new Directory(10_000), new Directory(10_000)];
+  catchUp(late, "a", 5, own);
+  const [gone, changed] = [Array.from({ length: 50 }, (_, i) => `n${i * 7}`), "n1"];
+  for (const name of gone) own.delete(name, "failed");
+  own.set(changed, "B", false);
+  churn(own, 6 * REMOVALS_KEPT);
+  const events: string[] = [];
+  for (let pages = 0; late.versionOf("a", 5) < own.version; pages++) {
+    assert(pages < 10, "It starts again and again");
+    const { since, compacted } = late.requestOf("a", 5);
+    const page = own.page(5, since, compacted)!;
+    if (pages === 0) assertEquals([since > 0, page.since], [true, 0]);
+    for (const { name, reason } of late.take("a", page)) events.push(`${name} ${reason}`);
+    // Half of the pages have not come, and yet nothing is missing but what is changed or gone.
+    assert(late.lookup("n3499").length === 1 && late.lookup("n2").length === 1);
+  }
+  catchUp(fresh, "a", 5, own);
+  assertEquals(knownLocations(late, "a"), ownLocations(own, "a", 5));
+  assertEquals(knownLocations(fresh, "a"), ownLocations(own, "a", 5));
+  // What had gone is told as gone, and of what has not changed nothing is told.
+  const told = events.filter((event) => !event.startsWith("n1 "));
+  assertEquals(told.sort(), gone.map((name) => `${name} stopped`).sort());
+  assertEquals(events.filter((event) => !told.includes(event)), ["n1 "]);
 });
 
 Deno.test({

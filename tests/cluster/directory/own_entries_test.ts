@@ -4,6 +4,7 @@ import { PAGE_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries, REMOVALS_KEPT } from "../../../cluster/directory/own_entries.ts";
 import { CinemaError } from "../../../src/errors.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
+import { heavyTest } from "../../support/long.ts";
 
 const permissions = "none";
 const UID = 5;
@@ -216,30 +217,22 @@ Deno.test({
   },
 });
 
-Deno.test({
-  name: "directory history stays bounded when a name is added and removed 100,000 times",
-  permissions,
-  fn() {
-    const own = ownEntries();
-    churn(own, 100_000);
-    const changes = pagesOf(own).reduce((sum, page) => sum + page.changes.length, 0);
-    assertLessOrEqual(changes, 2 * REMOVALS_KEPT + 2);
-    assertEquals([own.version, own.size], [200_000, 0]);
-  },
+heavyTest("directory history stays bounded when a name is added and removed 100,000 times", () => {
+  const own = ownEntries();
+  churn(own, 100_000);
+  const changes = pagesOf(own).reduce((sum, page) => sum + page.changes.length, 0);
+  assertLessOrEqual(changes, 2 * REMOVALS_KEPT + 2);
+  assertEquals([own.version, own.size], [200_000, 0]);
 });
 
-Deno.test({
-  name: "directory history is compacted when all 100,000 entries are removed",
-  permissions,
-  fn() {
-    const own = ownEntries();
-    for (let n = 0; n < 100_000; n++) own.set(`n${n}`, "A", false);
-    for (let n = 0; n < 100_000; n++) own.delete(`n${n}`, "shutdown");
-    const page = own.page(UID, 0, 0)!;
-    assertEquals(page.changes.length, PAGE_MAX);
-    const rest = own.page(UID, page.version, page.compacted);
-    assertLessOrEqual(rest?.changes.length ?? 0, PAGE_MAX + 2);
-    assertEquals(rest?.version ?? page.version, own.version);
-    assertEquals(own.page(UID, own.version - 10, 0)?.changes.map(({ reason }) => reason), Array(10).fill("shutdown"));
-  },
+heavyTest("directory history is compacted when all 100,000 entries are removed", () => {
+  const own = ownEntries();
+  for (let n = 0; n < 100_000; n++) own.set(`n${n}`, "A", false);
+  for (let n = 0; n < 100_000; n++) own.delete(`n${n}`, "shutdown");
+  const page = own.page(UID, 0, 0)!;
+  assertEquals(page.changes.length, PAGE_MAX);
+  const rest = own.page(UID, page.version, page.compacted);
+  assertLessOrEqual(rest?.changes.length ?? 0, PAGE_MAX + 2);
+  assertEquals(rest?.version ?? page.version, own.version);
+  assertEquals(own.page(UID, own.version - 10, 0)?.changes.map(({ reason }) => reason), Array(10).fill("shutdown"));
 });

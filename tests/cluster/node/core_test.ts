@@ -325,9 +325,10 @@ test("Core reports the loss of a name as soon as it has the winner's latest entr
 
 test("Core reports the loss of a name once after 500 ms, if the winner's latest entries do not arrive", () => {
   const nodes = withSession();
-  nodes.pass(30); // No gossip is due when the wait ends, so the wait needs a timer of its own.
   nodes.losesEntries = true;
-  nodes.get("a").register("other", "O", false, nodes.now);
+  nodes.do("a", (core) => core.register("other", "O", false, nodes.now));
+  // The retries of the fetch start earlier, so that none of them happens to end the wait.
+  nodes.pass(1_330);
   nodes.do("b", (core) => core.register("session", "S", false, nodes.now));
   nodes.pass(490);
   assertEquals(nodes.kinds("b", "name-lost"), []);

@@ -7,6 +7,7 @@ import { DEAD_LETTERS_MAX, FAILED_ACTORS_MAX, FAILURES_MAX } from "../../../clus
 import { Troubles } from "../../../cluster/observer/troubles.ts";
 import type { AnyAddr, AnyMessage } from "../../../mod.ts";
 import { test } from "../../support/pure.ts";
+import { heavyTest } from "../../support/long.ts";
 
 const at = (id: string): AnyAddr => ({ id }) as AnyAddr;
 const unused = (): never => {
@@ -85,7 +86,7 @@ test("the observer's failure log calls its callback when the system ends", () =>
   assertEquals(ends, 1);
 });
 
-Deno.test("the observer's failure log does not retain the large strings that it has truncated", () => {
+heavyTest("the observer's failure log does not retain the large strings that it has truncated", () => {
   setFlagsFromString("--expose-gc");
   const collect: () => void = runInNewContext("gc");
   const heapBytes = () => {

@@ -12,7 +12,7 @@ import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
 import { Process } from "../../src/durable/scripted.ts";
 import { upTo, Worker, Workers } from "../../src/durable/workers.ts";
-import { longTest } from "../../support/long.ts";
+import { heavyTest, longTest } from "../../support/long.ts";
 import { get } from "../../support/observer.ts";
 import { MemoryTelemetry } from "../../support/otel.ts";
 import { parkAll } from "../../support/parking.ts";
@@ -124,7 +124,7 @@ Deno.test("metrics count a timer delivery in progress", async () => {
   assertEquals(await monitors.read(entities, "deliveries"), 1);
 });
 
-Deno.test("metrics report recent event loop lag and a shard that cannot move", async () => {
+heavyTest("metrics report recent event loop lag and a shard that cannot move", async () => {
   using monitors = new Monitors();
   using _log = recordLog();
   const [sim, store] = [new Simulation({ seed: 7 }), new MemoryStore({ shards: 4 })];

@@ -8,6 +8,7 @@ import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
 import { Spans } from "../../../cluster/telemetry/spans.ts";
 import { MemoryTelemetry, type RecordedSpan } from "../../support/otel.ts";
 import { act, boom, hang, Scripted, Stage } from "../../support/scripted.ts";
+import { heavyTest } from "../../support/long.ts";
 
 const activeName = (otel: MemoryTelemetry): string | undefined => {
   const id = trace.getActiveSpan()?.spanContext().spanId;
@@ -264,7 +265,7 @@ Deno.test("metrics have units and at most 100 distinct class labels", async () =
   });
 });
 
-Deno.test("telemetry truncates long types, ids and class names, and bounds the number of series", async () => {
+heavyTest("telemetry truncates long types, ids and class names, and bounds the number of series", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using stage = new Stage();

@@ -7,7 +7,6 @@ import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { ActorSystem, type Message, MessageError } from "../../../mod.ts";
 import { DurableActor, Entities, entity, type EntityRef, MemoryStore } from "../../../src/durable/mod.ts";
-import { shortened } from "../../support/long.ts";
 
 interface Add extends Message<number> {
   type: "add";
@@ -97,7 +96,7 @@ async function story(seed: number): Promise<Bank> {
 }
 
 Deno.test("entities keep acknowledged changes and apply none twice under simulated host faults", async () => {
-  for (let seed = 1; seed <= shortened(3); seed++) {
+  for (let seed = 1; seed <= 3; seed++) {
     const bank = await story(seed);
     for (const key of KEYS) {
       const totals = [];

@@ -8,7 +8,6 @@ import { WireError } from "../../../remote/wire/wire_error.ts";
 import { KINDS, packetOf, randomDirectoryMessage, randomPacket } from "../../support/cluster_records.ts";
 import { fromHex, toHex } from "../../support/frames.ts";
 import { forSeeds, Seeded } from "../../support/seeded.ts";
-import { shortened } from "../../support/long.ts";
 
 const permissions = "none";
 
@@ -111,13 +110,13 @@ Deno.test({
     const good = randomPacket(random, "state");
     const goodBytes = codec.encodePacket(good);
     let decoded = 0;
-    for (let n = 0; n < shortened(20_000); n++) {
+    for (let n = 0; n < 20_000; n++) {
       if (isDecoded(codec, damaged(random, corpus))) decoded++;
       if (n % 1_000 === 0) assertEquals(codec.decode(goodBytes), { kind: "packet", packet: good });
     }
     // Both happened: otherwise the damage was too great or too small to find anything.
-    assertGreater(decoded, shortened(2_000));
-    assertLess(decoded, shortened(18_000));
+    assertGreater(decoded, 2_000);
+    assertLess(decoded, 18_000);
   },
 });
 

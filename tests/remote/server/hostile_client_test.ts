@@ -12,6 +12,7 @@ import { recordAll } from "../../support/record.ts";
 import { Seeded } from "../../support/seeded.ts";
 import { HANG_MS } from "../../support/patience.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
+import { heavyTest } from "../../support/long.ts";
 import "../../support/dirty_buffers.ts";
 
 needs("net");
@@ -226,7 +227,7 @@ Deno.test("a silent client is disconnected after handshakeTimeout", async () => 
   assertEquals(event.error.message, "The handshake did not finish within 30 ms");
 });
 
-Deno.test("a flood of silent connections does not lock out a real client", async () => {
+heavyTest("a flood of silent connections does not lock out a real client", async () => {
   await using office = await Office.open();
   const flood: RawPeer[] = [];
   try {

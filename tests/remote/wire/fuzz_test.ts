@@ -2,7 +2,6 @@
 
 import { assert } from "@std/assert";
 import { fuzz } from "./fuzz.ts";
-import { shortened } from "../../support/long.ts";
 import "../../support/dirty_buffers.ts";
 
 Deno.test({
@@ -10,8 +9,8 @@ Deno.test({
   permissions: "none",
   fn() {
     const before = Deno.memoryUsage().external;
-    const { refused, read } = fuzz(shortened(50_000), 20_261_124);
-    assert(Math.min(refused, read) > shortened(10_000), `${refused} were refused, ${read} were read`);
+    const { refused, read } = fuzz(50_000, 20_261_124);
+    assert(Math.min(refused, read) > 10_000, `${refused} were refused, ${read} were read`);
     assert(Deno.memoryUsage().external - before < 50_000_000);
   },
 });

@@ -7,6 +7,7 @@ import { Actor, ActorSystem, type Addr, type Message } from "../../../mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { forSeeds } from "../../support/seeded.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
+import { heavyTest } from "../../support/long.ts";
 
 Deno.test({
   name: "ManualClock does not move or fire timers until advance()",
@@ -157,18 +158,14 @@ class Player extends Actor<Ball> {
   }
 }
 
-Deno.test({
-  name: "ManualClock.settle() rejects if actors keep each other busy forever",
-  permissions: "none",
-  async fn() {
-    const clock = new ManualClock();
-    await using system = new ActorSystem({ clock });
-    const [ping, pong] = [new Player(), new Player()];
-    pong.other = system.spawn(() => ping);
-    ping.other = system.spawn(() => pong);
-    ping.other.trySend({ type: "ball" });
-    await assertRejects(() => clock.settle(), Error, "actors are still busy");
-  },
+heavyTest("ManualClock.settle() rejects if actors keep each other busy forever", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  const [ping, pong] = [new Player(), new Player()];
+  pong.other = system.spawn(() => ping);
+  ping.other = system.spawn(() => pong);
+  ping.other.trySend({ type: "ball" });
+  await assertRejects(() => clock.settle(), Error, "actors are still busy");
 });
 
 Deno.test({

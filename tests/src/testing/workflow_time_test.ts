@@ -9,7 +9,7 @@ import { test } from "../../support/pure.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
 import { at, type Code, Counters, live } from "../durable/workflow/jobs.ts";
 import { needs } from "../../support/permissions.ts";
-import { shortened } from "../../support/long.ts";
+import { heavyTest } from "../../support/long.ts";
 
 needs("read", "write");
 
@@ -22,14 +22,14 @@ const sleeper: Code = async (days, { step, sleep }) => {
   return await step("second", ({ at }) => at(Counters, "a").send({ type: "add", n: 1 }));
 };
 
-test("ManualClock.settle() waits for a workflow of many steps", () =>
+heavyTest("ManualClock.settle() waits for a workflow of many steps", () =>
   live(async (_, { step }) => {
-    for (let n = 0; n < shortened(200); n++) await step("page", () => n);
+    for (let n = 0; n < 200; n++) await step("page", () => n);
   }, async (job, clock) => {
     await job.start(undefined);
     await clock.settle();
     const { kind, done } = await job.status();
-    assertEquals([kind, done, clock.now()], ["done", shortened(200), 0]);
+    assertEquals([kind, done, clock.now()], ["done", 200, 0]);
   }));
 
 test("ManualClock.runUntilIdle() waits for workflow sleeps but not for history retention", () =>

@@ -15,6 +15,7 @@ import { engineOf } from "../engines.ts";
 import { type Fault, FaultyStore } from "../faulty_store.ts";
 import { Box, Boxes, doing, fill, type Inside, open } from "./boxes.ts";
 import { compareKeys } from "./model.ts";
+import { heavyTest } from "../../../support/long.ts";
 
 /** A store that keeps caches, as a database does. */
 const lasting = () => new MemoryStore({ forgets: false });
@@ -200,7 +201,7 @@ Deno.test("A handler that loads rows one by one is reported once, and sequential
   }
 });
 
-Deno.test("A turn that needs more than 1,000 row loads fails", async () => {
+heavyTest("A turn that needs more than 1,000 row loads fails", async () => {
   await using box = await open(new AuditedStore());
   await box.run(fill(1_001, () => 0));
   const failure = await failureOf(box.run(({ rows }) => {

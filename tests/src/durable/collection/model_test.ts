@@ -1,6 +1,6 @@
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { inFolder } from "../../../support/folder.ts";
-import { isLong, sampleOf, shortened } from "../../../support/long.ts";
+import { isLong, sampleOf } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs.ts";
 
@@ -11,7 +11,7 @@ Deno.test("A Collection behaves like a Map under every store fault, in one proce
 });
 
 Deno.test("A Collection behaves like a Map while nodes join, leave, are killed and lose the store", async () => {
-  for (let seed = 1; seed <= (isLong ? 40 : shortened(4)); seed++) await checkInCluster(seed, 160);
+  for (let seed = 1; seed <= (isLong ? 40 : 4); seed++) await checkInCluster(seed, 160);
 });
 
 Deno.test("A Collection behaves like a Map through failed and lost commits, on SQLite", () =>

@@ -6,7 +6,6 @@ import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { note, Process, Scripts } from "../scripted.ts";
 import { upTo, Worker, Workers } from "../workers.ts";
-import { shortened } from "../../../support/long.ts";
 
 async function start(begun: number[], store: Store = new AuditedStore()): Promise<Process> {
   const process = await Process.start(store);
@@ -42,7 +41,7 @@ Deno.test("tells to a slow actor wait in the store, delay nobody else, and are r
 });
 
 Deno.test("actors that have fallen behind get their tells in order and before a later timer, despite faults", async () => {
-  for (let seed = 1; seed <= shortened(3); seed++) {
+  for (let seed = 1; seed <= 3; seed++) {
     const [clock, random] = [new ManualClock(1_000), new SeededRandom(seed)];
     const store = new FaultyStore(new AuditedStore(), clock, random);
     await using process = await Process.start(store, clock);

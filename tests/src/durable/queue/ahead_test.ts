@@ -6,7 +6,7 @@ import { ShardDispatchers } from "../../../../src/durable/queue/shard_dispatcher
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { SeededRandom } from "../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../support/audited.ts";
-import { isLong, shortened } from "../../../support/long.ts";
+import { isLong } from "../../../support/long.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";
@@ -249,7 +249,7 @@ test("a pre-admitted job notifies its queue of a sleep in the commit that stores
 
 test("a queue's concurrency limit holds while one node joins, one dies and one closes", async () => {
   using _quiet = recordLog();
-  for (let seed = 0; seed < (isLong ? 20 : shortened(2)); seed++) {
+  for (let seed = 0; seed < (isLong ? 20 : 2); seed++) {
     await using nodes = new Nodes(new MemoryStore({ forgets: false, shards: 7 }));
     const { clock } = nodes;
     const [keys, ran, working, random] = [keysUpTo(150), new Set<string>(), new Set<object>(), new SeededRandom(seed)];

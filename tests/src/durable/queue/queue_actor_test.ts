@@ -8,7 +8,7 @@ import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, Jobs, live } from "../workflow/jobs.ts";
-import { isLong, shortened } from "../../../support/long.ts";
+import { heavyTest, isLong } from "../../../support/long.ts";
 import { alarmOf, HOUR, sample } from "../workflow/stories.ts";
 import { byTask, type Options, outcomesOf, Record, startAll, type Task, Tasks } from "./tasks.ts";
 
@@ -382,72 +382,78 @@ test("a queue keeps long Unicode keys and group names distinct", async () => {
   });
 });
 
-test("random workflow trees with cancels and terminations finish within the queue's limits and leak no slot", async () => {
-  for (let seed = 1; seed <= (isLong ? 400 : shortened(8)); seed++) {
-    const random = new SeededRandom(seed);
-    const below = (n: number) => Math.floor(random.next() * n);
-    const limits = { limit: 1 + below(4), groupLimit: 1 + below(2) };
-    // Locks that are taken in different orders block each other. So groups only rise, but for leaves in the root's.
-    const returns = below(2) === 0;
-    const tree = (depth: number, held: readonly number[]): Task => {
-      const group = returns && held.length > 0 && below(3) === 0 ? held[0]! : Math.max(0, ...held) + below(2);
-      const length = returns && group === held[0] ? 0 : below(depth + 1);
-      const children = Array.from({ length }, () => tree(depth - 1, [...held, group]));
-      return { group: `${group}`, priority: below(3), ms: below(50), children };
-    };
-    const tasks = Object.fromEntries(Array.from({ length: 6 }, (_, n) => [`t${n}`, tree(3, [])]));
-    const world = new World(seed % 8 === 0);
-    const rate = below(3) === 0 ? { count: 2, per: 10 } : undefined;
-    const busy = (["wait", "wait", "skip", "replace"] as const)[below(4)];
-    await world.live(byTask({ ...limits, rate, busy }), async (entities) => {
-      await startAll(entities, tasks);
-      await world.clock.advance(below(100));
-      await entities.at(Tasks, `t${below(6)}`).cancel();
-      const { most, mostInGroup } = world.record;
-      if (seed % 2 === 0) await entities.at(Tasks, `t${below(6)}`).terminate();
-      await world.clock.advance(MINUTE);
-      // What was terminated stays in the record.
-      const seen = seed % 2 === 0 ? { most, mostInGroup } : world.record;
-      assert(seen.most <= limits.limit && seen.mostInGroup <= limits.groupLimit, `seed ${seed}`);
-      const { running, waiting, groups } = await entities.queue(Tasks);
-      assertEquals({ running, waiting, groups }, { running: 0, waiting: 0, groups: [] }, `seed ${seed}`);
-    });
-  }
-});
-
-test("random workflow trees whose steps fail or hang end at their timeouts and run the required undos", async () => {
-  const Trees = workflow<number>("tree");
-  for (let seed = 1; seed <= (isLong ? 300 : shortened(6)); seed++) {
-    const clock = new ManualClock();
-    await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-    await using entities = await Entities.open(system, { store: new AuditedStore({ forgets: seed % 3 > 0 }) });
-    const [begun, taken] = [new Set<string>(), new Set<string>()];
-    entities.host(Trees, async (n, { key, step, call, sleep, receive }) => {
-      const random = new SeededRandom(n);
+heavyTest(
+  "random workflow trees with cancels and terminations finish within the queue's limits and leak no slot",
+  async () => {
+    for (let seed = 1; seed <= (isLong ? 400 : 8); seed++) {
+      const random = new SeededRandom(seed);
       const below = (n: number) => Math.floor(random.next() * n);
-      await step("take", () => void (begun.add(key), taken.add(key)), { undo: () => taken.delete(key) });
-      const parts = Array.from({ length: 1 + below(3) }, (_, at): Promise<unknown> => {
-        const [kind, ms, abortOnCancel] = [below(key.length < 3 ? 6 : 4), 1 + below(3_000), below(2) === 0];
-        const options = { abortOnCancel, ...below(2) > 0 && { undo: () => {} }, backoff: () => ms * 10 };
-        if (kind === 0) return step("fail", () => Promise.reject(new Error("Down")), options);
-        if (kind === 1) return step("hang", () => new Promise<void>(() => {}), { ...options, timeout: ms });
-        if (kind < 4) return kind === 2 ? sleep(ms) : receive("never" as never);
-        return call(Trees, `${key}${at}`, below(1e9), { timeout: kind === 4 ? ms : Infinity });
+      const limits = { limit: 1 + below(4), groupLimit: 1 + below(2) };
+      // Locks that are taken in different orders block each other. So groups only rise, but for leaves in the root's.
+      const returns = below(2) === 0;
+      const tree = (depth: number, held: readonly number[]): Task => {
+        const group = returns && held.length > 0 && below(3) === 0 ? held[0]! : Math.max(0, ...held) + below(2);
+        const length = returns && group === held[0] ? 0 : below(depth + 1);
+        const children = Array.from({ length }, () => tree(depth - 1, [...held, group]));
+        return { group: `${group}`, priority: below(3), ms: below(50), children };
+      };
+      const tasks = Object.fromEntries(Array.from({ length: 6 }, (_, n) => [`t${n}`, tree(3, [])]));
+      const world = new World(seed % 8 === 0);
+      const rate = below(3) === 0 ? { count: 2, per: 10 } : undefined;
+      const busy = (["wait", "wait", "skip", "replace"] as const)[below(4)];
+      await world.live(byTask({ ...limits, rate, busy }), async (entities) => {
+        await startAll(entities, tasks);
+        await world.clock.advance(below(100));
+        await entities.at(Tasks, `t${below(6)}`).cancel();
+        const { most, mostInGroup } = world.record;
+        if (seed % 2 === 0) await entities.at(Tasks, `t${below(6)}`).terminate();
+        await world.clock.advance(MINUTE);
+        // What was terminated stays in the record.
+        const seen = seed % 2 === 0 ? { most, mostInGroup } : world.record;
+        assert(seen.most <= limits.limit && seen.mostInGroup <= limits.groupLimit, `seed ${seed}`);
+        const { running, waiting, groups } = await entities.queue(Tasks);
+        assertEquals({ running, waiting, groups }, { running: 0, waiting: 0, groups: [] }, `seed ${seed}`);
       });
-      await (below(2) === 0 ? Promise.all(parts) : Promise.race([...parts, sleep(below(3_000))]));
-    }, { timeout: 2_000, queue: { limit: 1 + seed % 4 } });
-    for (const n of [0, 1, 2]) await entities.at(Trees, `${n}`).start(seed * 3 + n);
-    await clock.advance(seed * 397 % 3_000);
-    await entities.at(Trees, "0").cancel();
-    await clock.advance(10 * MINUTE);
-    for (const key of begun) {
-      const { kind } = await entities.at(Trees, key).status();
-      assertEquals(kind, taken.has(key) ? "done" : "undone", `seed ${seed}, key ${key}`);
     }
-    const { running, waiting } = await entities.queue(Trees);
-    assertEquals([running, waiting], [0, 0], `seed ${seed}`);
-  }
-});
+  },
+);
+
+heavyTest(
+  "random workflow trees whose steps fail or hang end at their timeouts and run the required undos",
+  async () => {
+    const Trees = workflow<number>("tree");
+    for (let seed = 1; seed <= (isLong ? 300 : 6); seed++) {
+      const clock = new ManualClock();
+      await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+      await using entities = await Entities.open(system, { store: new AuditedStore({ forgets: seed % 3 > 0 }) });
+      const [begun, taken] = [new Set<string>(), new Set<string>()];
+      entities.host(Trees, async (n, { key, step, call, sleep, receive }) => {
+        const random = new SeededRandom(n);
+        const below = (n: number) => Math.floor(random.next() * n);
+        await step("take", () => void (begun.add(key), taken.add(key)), { undo: () => taken.delete(key) });
+        const parts = Array.from({ length: 1 + below(3) }, (_, at): Promise<unknown> => {
+          const [kind, ms, abortOnCancel] = [below(key.length < 3 ? 6 : 4), 1 + below(3_000), below(2) === 0];
+          const options = { abortOnCancel, ...below(2) > 0 && { undo: () => {} }, backoff: () => ms * 10 };
+          if (kind === 0) return step("fail", () => Promise.reject(new Error("Down")), options);
+          if (kind === 1) return step("hang", () => new Promise<void>(() => {}), { ...options, timeout: ms });
+          if (kind < 4) return kind === 2 ? sleep(ms) : receive("never" as never);
+          return call(Trees, `${key}${at}`, below(1e9), { timeout: kind === 4 ? ms : Infinity });
+        });
+        await (below(2) === 0 ? Promise.all(parts) : Promise.race([...parts, sleep(below(3_000))]));
+      }, { timeout: 2_000, queue: { limit: 1 + seed % 4 } });
+      for (const n of [0, 1, 2]) await entities.at(Trees, `${n}`).start(seed * 3 + n);
+      await clock.advance(seed * 397 % 3_000);
+      await entities.at(Trees, "0").cancel();
+      await clock.advance(10 * MINUTE);
+      for (const key of begun) {
+        const { kind } = await entities.at(Trees, key).status();
+        assertEquals(kind, taken.has(key) ? "done" : "undone", `seed ${seed}, key ${key}`);
+      }
+      const { running, waiting } = await entities.queue(Trees);
+      assertEquals([running, waiting], [0, 0], `seed ${seed}`);
+    }
+  },
+);
 
 test("a queue's limit holds while nodes are killed, and a node without the queue option drains it", async () => {
   await using nodes = new Nodes(new MemoryStore({ forgets: false }));

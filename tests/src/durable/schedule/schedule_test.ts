@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { observer } from "../../../../cluster/observer/mod.ts";
 import { killEverywhere } from "../../../support/audited.ts";
-import { isPlain } from "../../../support/long.ts";
+import { heavyTest, isPlain } from "../../../support/long.ts";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { Entities, type ScheduleRules, workflow } from "../../../../src/durable/mod.ts";
 import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
@@ -58,7 +58,7 @@ for (
   });
 }
 
-test("pause, trigger, backfill, resume and delete run each instant once, wherever they are killed", async () => {
+heavyTest("pause, trigger, backfill, resume and delete run each instant once, wherever they are killed", async () => {
   let [runs, phase] = [new Map<string, number>(), 0];
   await killEverywhere({
     before: () => [runs, phase] = [new Map(), 0],

@@ -12,7 +12,6 @@ import {
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../support/audited.ts";
-import { isPlain } from "../../../support/long.ts";
 
 /** A service outside, which does nothing twice for one key. */
 class Service {
@@ -109,7 +108,7 @@ Deno.test({
         end = await entities.at(Letters, "a").result();
       },
       after: () => assertEquals([end, service.left], ["reminder receipt", ["letter", "reminder"]]),
-    }, { kills: isPlain ? 1 : 2 });
+    }, { kills: 2 });
   },
 });
 
@@ -137,7 +136,7 @@ Deno.test({
           await trip.result().catch((error) => error);
         },
         after: () => assertEquals(service.left, refuses.length === 0 ? places.toSorted() : []),
-      }, { kills: isPlain ? 1 : 2 });
+      }, { kills: 2 });
     }
   },
 });

@@ -11,7 +11,6 @@ import {
   type WorkflowStatus,
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../support/audited.ts";
-import { isPlain } from "../../../support/long.ts";
 import { forSeeds, type Seeded } from "../../../support/seeded.ts";
 import { sample } from "./stories.ts";
 
@@ -158,6 +157,6 @@ Deno.test({
         },
       }, sample(5));
     });
-    if (!isPlain) assertEquals(ends, new Set(["done", "undone", "held"]));
+    assertEquals(ends, new Set(["done", "undone", "held"]));
   },
 });

@@ -1,28 +1,25 @@
 import { assertEquals } from "@std/assert";
 import { Queue } from "../../../../src/internal/data/queue.ts";
 import { forSeeds } from "../../../support/seeded.ts";
+import { heavyTest } from "../../../support/long.ts";
 
-Deno.test({
-  name: "Queue matches an array under random operations",
-  permissions: "none",
-  async fn() {
-    await forSeeds(100, (random) => {
-      const queue = new Queue<number>();
-      let model: number[] = [];
-      for (let step = 0; step < 200; step++) {
-        const dice = random.next();
-        if (dice < 0.5) { for (let n = random.below(5); n > 0; n--) model.push(step), queue.push(step); }
-        else if (dice < 0.6) model.pop(), queue.pop();
-        else if (dice < 0.98) assertEquals(queue.shift(), model.shift());
-        else {
-          queue.clear();
-          model = [];
-        }
-        assertEquals([queue.length, queue.list(), queue.first], [model.length, model, model[0]]);
-        assertEquals(queue.last, model.at(-1));
+heavyTest("Queue matches an array under random operations", async () => {
+  await forSeeds(100, (random) => {
+    const queue = new Queue<number>();
+    let model: number[] = [];
+    for (let step = 0; step < 200; step++) {
+      const dice = random.next();
+      if (dice < 0.5) { for (let n = random.below(5); n > 0; n--) model.push(step), queue.push(step); }
+      else if (dice < 0.6) model.pop(), queue.pop();
+      else if (dice < 0.98) assertEquals(queue.shift(), model.shift());
+      else {
+        queue.clear();
+        model = [];
       }
-    });
-  },
+      assertEquals([queue.length, queue.list(), queue.first], [model.length, model, model[0]]);
+      assertEquals(queue.last, model.at(-1));
+    }
+  });
 });
 
 Deno.test({

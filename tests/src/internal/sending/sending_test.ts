@@ -13,6 +13,7 @@ import { act, Stage } from "../../../support/scripted.ts";
 import { CountingSignal, watch } from "../../../support/signals.ts";
 import { spawnTaker, type Take, take } from "../../../support/taker.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
+import { heavyTest } from "../../../support/long.ts";
 
 /** What is no message, though a caller without types may send it. */
 function nonMessages(): unknown[] {
@@ -285,26 +286,29 @@ Deno.test("stop() resolves a blocked doSend() to `closed` and rejects a blocked 
   assertEquals(deadLetters(events), [["closed", take(2)], ["stopped", take(1)]]);
 });
 
-Deno.test("a million unawaited doSend() calls queue a bounded number, and each resolves to `sent` or `full`", async () => {
-  await using system = new ActorSystem();
-  const { addr, ledger } = spawnTaker(system);
-  const total = 1_000_000;
-  const outcomes = new Map<string, number>();
-  const results: Promise<unknown>[] = [];
-  for (let n = 0; n < total; n++) results.push(addr.doSend(take(n)));
-  assertEquals(addr.desiredSize, -10_000);
-  for (const result of results) {
-    const outcome = String(await result);
-    outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
-  }
-  // The first 256 fit, 10,000 waited, and there was room for nobody else in between.
-  assertEquals(Object.fromEntries(outcomes), { sent: 10_256, full: total - 10_256 });
-  await addr.send(take(total));
-  assertEquals(ledger.handled.length, 10_257);
-  assertEquals(ledger.handled.slice(0, 10_256), Array.from({ length: 10_256 }, (_, n) => n));
-});
+heavyTest(
+  "a million unawaited doSend() calls queue a bounded number, and each resolves to `sent` or `full`",
+  async () => {
+    await using system = new ActorSystem();
+    const { addr, ledger } = spawnTaker(system);
+    const total = 1_000_000;
+    const outcomes = new Map<string, number>();
+    const results: Promise<unknown>[] = [];
+    for (let n = 0; n < total; n++) results.push(addr.doSend(take(n)));
+    assertEquals(addr.desiredSize, -10_000);
+    for (const result of results) {
+      const outcome = String(await result);
+      outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
+    }
+    // The first 256 fit, 10,000 waited, and there was room for nobody else in between.
+    assertEquals(Object.fromEntries(outcomes), { sent: 10_256, full: total - 10_256 });
+    await addr.send(take(total));
+    assertEquals(ledger.handled.length, 10_257);
+    assertEquals(ledger.handled.slice(0, 10_256), Array.from({ length: 10_256 }, (_, n) => n));
+  },
+);
 
-Deno.test("100,000 awaited doSend() calls arrive in order through a mailbox of capacity 1", async () => {
+heavyTest("100,000 awaited doSend() calls arrive in order through a mailbox of capacity 1", async () => {
   await using system = new ActorSystem();
   const { addr, ledger } = spawnTaker(system, { capacity: 1 });
   for (let n = 0; n < 100_000; n++) assertEquals(await addr.doSend(take(n)), "sent");

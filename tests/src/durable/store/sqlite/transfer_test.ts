@@ -6,7 +6,7 @@ import type { ExclusiveStore } from "../../../../../src/durable/store/store.ts";
 import { readImport } from "../../../../../src/durable/store/import_source.ts";
 import { DELETED } from "../../../../../src/durable/store/turn.ts";
 import { inFolder } from "../../../../support/folder.ts";
-import { longTest } from "../../../../support/long.ts";
+import { heavyTest, longTest } from "../../../../support/long.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { Kept, live, Plain } from "../../accounts.ts";
 import { add } from "../../accounts.ts";
@@ -90,23 +90,26 @@ Deno.test("SqliteStore.export() followed by import() reproduces the store", () =
     assertEquals((await to.history("kept", 0)).events.at(-1)!.seq, 4);
   }));
 
-Deno.test("SqliteStore.import() accepts re-encoded and compressed exports in chunks of any size", () =>
-  withStores(async (store) => {
-    const forms = Object.entries(await formsOfSample());
-    const signal = new AbortController().signal;
-    for (const [name, bytes] of forms.slice(2, -1)) {
-      const chunks = await Array.fromAsync(
-        readImport(ReadableStream.from(Array.from(bytes, (byte) => Uint8Array.of(byte))), signal),
-      );
-      assertEquals(await new Blob(chunks).text(), `${SAMPLE.join("\n")}\n`, name);
-    }
-    await store.import(ReadableStream.from(Array.from(forms[0]![1], (byte) => Uint8Array.of(byte))));
-    assertEquals(await linesOf(store), [...SAMPLE]);
-    // The last check of all is what refuses these.
-    for (const [name, bytes] of forms) {
-      await assertRejects(() => store.import(new Blob([bytes]).stream()), StoreError, "already has data", name);
-    }
-  }));
+heavyTest(
+  "SqliteStore.import() accepts re-encoded and compressed exports in chunks of any size",
+  () =>
+    withStores(async (store) => {
+      const forms = Object.entries(await formsOfSample());
+      const signal = new AbortController().signal;
+      for (const [name, bytes] of forms.slice(2, -1)) {
+        const chunks = await Array.fromAsync(
+          readImport(ReadableStream.from(Array.from(bytes, (byte) => Uint8Array.of(byte))), signal),
+        );
+        assertEquals(await new Blob(chunks).text(), `${SAMPLE.join("\n")}\n`, name);
+      }
+      await store.import(ReadableStream.from(Array.from(forms[0]![1], (byte) => Uint8Array.of(byte))));
+      assertEquals(await linesOf(store), [...SAMPLE]);
+      // The last check of all is what refuses these.
+      for (const [name, bytes] of forms) {
+        await assertRejects(() => store.import(new Blob([bytes]).stream()), StoreError, "already has data", name);
+      }
+    }),
+);
 
 Deno.test("The releases of a kind are imported and exported in their order", () =>
   withStores(async (one, two) => {

@@ -4,6 +4,7 @@ import { test } from "../../../../support/pure.ts";
 import { killEverywhere } from "../../../../support/audited.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../jobs.ts";
 import { HOUR } from "../stories.ts";
+import { heavyTest } from "../../../../support/long.ts";
 
 const refuse = (): never => {
   throw new Rejection("No");
@@ -58,7 +59,7 @@ test("a cancel that arrives while the code fails is carried out", async () => {
   });
 });
 
-test("a message and a cancel may come at any moment while a step ends", async () => {
+heavyTest("a message and a cancel may come at any moment while a step ends", async () => {
   const seen: string[] = [];
   const code: Code = async (turns, { step, receive, key }) => {
     const note = receive("note");

@@ -14,6 +14,7 @@ import { at, type Code, delay, Jobs, live, newWorld, type Note } from "../jobs.t
 import { alarmOf, sample } from "../stories.ts";
 import { OUTPUTS } from "../../../../../src/durable/workflow/output/actor.ts";
 import { engineOf } from "../../engines.ts";
+import { heavyTest } from "../../../../support/long.ts";
 
 const echo: Code = (input, { step }) => step("echo", () => input);
 const slow: Code = (input, { sleep }) => sleep(100).then(() => input);
@@ -238,7 +239,7 @@ test("an invalid rerun or delay option throws in host(), or holds the workflow u
   }, { ...world, options: { delay: 5_000 } });
 });
 
-test("rerun() repeats a failed workflow and its child once, wherever the process is killed", async () => {
+heavyTest("rerun() repeats a failed workflow and its child once, wherever the process is killed", async () => {
   const keys = new Set<string>();
   const Uploads = workflow("upload", (n: number, { step }) =>
     step("put", ({ idempotencyKey }) => {
