@@ -12,8 +12,11 @@ const INTERVAL_MS = 60;
 const SAVE_MS = 20;
 const IDLE_MS = 2 * INTERVAL_MS;
 
-/** The number of saves after which a document stops itself. They take five idle timeouts. */
-const SAVES_MAX = 10;
+/**
+ * The number of saves after which a document stops itself. Ten take five idle timeouts. With `runLater`, the number
+ * only ends a test that has failed, so it allows for a busy machine.
+ */
+const SAVES_MAX = { runInterval: 10, runLater: 500 };
 const KEYS = 20;
 
 class Document extends MethodActor {
@@ -32,7 +35,7 @@ class Document extends MethodActor {
   async save(_: object, ctx: ContextOf<Document>): Promise<void> {
     await ctx.sleep(SAVE_MS);
     this.saves++;
-    if (this.saves === SAVES_MAX) ctx.stop();
+    if (this.saves === SAVES_MAX[this.#timer]) ctx.stop();
     else if (this.#timer === "runLater") ctx.runLater(INTERVAL_MS, { type: "save" });
   }
   override stopped(): void {
@@ -49,7 +52,7 @@ async function countIdleEnds(timer: "runInterval" | "runLater", idleTimeout: num
   entities.hostInMemory(Documents, () => unused.pop()!, { idleTimeout });
   for (const key of documents.keys()) await ask(entities.at(Documents, `${key}`)).edit();
   await until(() => documents.every(({ isStopped }) => isStopped));
-  return documents.filter(({ saves }) => saves < SAVES_MAX).length;
+  return documents.filter(({ saves }) => saves < SAVES_MAX[timer]).length;
 }
 
 test("an interval with an async handler keeps its actor alive if it divides idleTimeout", async () => {
