@@ -48,9 +48,12 @@ async function skipShipping(program: Served): Promise<void> {
 class Reader implements AsyncDisposable {
   readonly servers: Served[] = [];
   readonly #project: Project;
+  /** The free port that stands for 8000. */
+  readonly #port: number;
   readonly #audits = new DisposableStack();
 
-  constructor(project: Project) {
+  constructor(project: Project, port: number) {
+    this.#port = port;
     this.#project = project;
   }
 
@@ -60,7 +63,9 @@ class Reader implements AsyncDisposable {
       const nodeForm = await read(`${NODE_FOLDER}/${file}`);
       assertNotMatch(code, /"node:|\bprocess\./);
       if (!NODE_PAGE.includes(`](${file})`)) assertEquals(`// ${file}\n${nodeForm}`, code);
-      await this.#project.write({ [file]: this.#project.runtime === NODE ? nodeForm : code });
+      await this.#project.write({
+        [file]: this.#project.runtime === NODE ? nodeForm.replace("8000", `${this.#port}`) : code,
+      });
     }
   }
 
@@ -144,7 +149,7 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
   await using registry = new Registry();
   await registry.offerStd();
   project.env["JSR_URL"] = registry.url;
-  await using reader = new Reader(project);
+  await using reader = new Reader(project, first);
   const follow = (stage: string, andThen?: () => Promise<void>) =>
     t.step(stage.slice(0, stage.indexOf("\n")), async () => {
       await reader.save(stage);
