@@ -1,5 +1,5 @@
 /**
- * A local stand-in for the three functions of `@std/async` that this project uses.
+ * A local stand-in for the functions of `@std/async` that this project uses.
  *
  * `"scopes"` in `deno.json` puts it in the place of the real package, so that the tests also run where its registry
  * cannot be reached. Names, signatures and failures are those of version 1 of the real package; nothing else of it is
@@ -11,3 +11,4 @@
 export { abortable } from "./abortable.ts";
 export { deadline, type DeadlineOptions } from "./deadline.ts";
 export { delay, type DelayOptions } from "./delay.ts";
+export { retry, RetryError, type RetryOptions } from "./retry.ts";

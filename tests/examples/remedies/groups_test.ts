@@ -1,6 +1,8 @@
 // The manual's advice for groups whose actors leave or get stuck, in virtual time.
 
 import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
+import { retry } from "@std/async";
+import { FakeTime } from "../../support/std_testing.ts";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import {
@@ -87,10 +89,13 @@ recipeTest("a hand-over loses other nodes' tells, but none of the asks that they
     using group = new Group({ seed: 1 });
     group.setDelay([5, 10]);
     const workers = poolByKey(await group.open());
-    const delay = await group.start("timers", ({ clock }) => {
-      return (ms: number): Promise<void> => new Promise((resolve) => clock.schedule(ms, resolve));
-    });
-    const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", { delay });
+    const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", { retry });
+    // The delays of `retry` use the global timers, which must keep pace with the simulation.
+    using time = new FakeTime();
+    async function advance(ms: number): Promise<void> {
+      await time.tickAsync(ms);
+      await group.advance(ms);
+    }
     const pending: Promise<unknown>[] = [];
     for (let n = 0; n < count; n++) {
       if (n === count / 2) {
@@ -100,8 +105,9 @@ recipeTest("a hand-over loses other nodes' tells, but none of the asks that they
       }
       const job = { key: `${n}` };
       pending.push(way === "tells" ? tell(workers).work(job) : askAgain(() => ask(workers).work(job)));
-      await group.advance(1);
+      await advance(1);
     }
+    for (let second = 0; second < 30; second++) await advance(1_000);
     await group.run(Promise.all(pending));
     await group.advance(5_000);
     return group.handled.length;
