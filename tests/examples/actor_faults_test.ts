@@ -21,7 +21,7 @@ async function startService(
   { run, clock }: RecipeContext,
   connectMs: number,
 ): Promise<{ service: Untyped; listenedAt: number[] }> {
-  const block = await blockOf("actors/supervision", "class Service", "const system");
+  const block = await blockOf("actors/supervision", "class Service", "const stopSignal");
   const code = edited(block, { "sleep(500)": `sleep(${connectMs})`, "new Listener(pool(workers))": "listener()" });
   const listenedAt: number[] = [];
   const listener = (): Scripted => new Scripted({ started: () => listenedAt.push(clock.now()) });
@@ -44,7 +44,7 @@ recipeTest("the service fails if its database never connects, and a stop does no
 });
 
 recipeTest("the service survives a reconnect of 25 s under traffic", async ({ run, clock }) => {
-  const code = edited(await blockOf("actors/supervision", "class Service", "const system"), {
+  const code = edited(await blockOf("actors/supervision", "class Service", "const stopSignal"), {
     "sleep(500)": "sleep(ctx.restarts === 0 ? 0 : 25_000)",
     'return "42 rows";': "onQuery(); $&",
     "new Listener(pool(workers))": "listener(ask(pool(workers)))",
@@ -66,6 +66,36 @@ recipeTest("the service survives a reconnect of 25 s under traffic", async ({ ru
   }
   const responses = await Promise.all(requests);
   assertEquals({ first: responses[0], last: responses.at(-1) }, { first: 503, last: "Found 42 rows" });
+});
+
+/** Spawns the tree with a database whose first query hangs, and whose later connects take `reconnectMs`. */
+async function startWithHungQuery({ run, clock }: RecipeContext, reconnectMs: number) {
+  const code = edited(await blockOf("actors/supervision", "class Service", "const stopSignal"), {
+    "sleep(500)": `sleep(ctx.restarts === 0 ? 0 : ${reconnectMs})`,
+    "class Database": "let queries = 0; $&",
+    'return "42 rows";': "if (++queries === 1) return new Promise(() => {}); $&",
+  });
+  const logged: string[] = [];
+  let request!: () => Promise<Response>;
+  const service = await run(code, "system.spawn(() => new Service())", {
+    Deno: { serve: (_options: object, handler: typeof request) => void (request = handler) },
+    console: { error: (line: string) => logged.push(line) },
+  });
+  await clock.advance(1_000);
+  return { service, request, logged };
+}
+
+recipeTest("the service logs a hung query, and answers again after a reconnect of 25 s", async (test) => {
+  const { request, logged } = await startWithHungQuery(test, 25_000);
+  const [hung] = await Promise.all([request(), test.clock.advance(56_000)]);
+  const [later] = await Promise.all([request(), test.clock.advance(60_000)]);
+  assertEquals({ hung: hung.status, later: later.status, logged: logged.length }, { hung: 503, later: 200, logged: 1 });
+});
+
+recipeTest("the service fails if every reconnect of its database times out", async (test) => {
+  const { service, request } = await startWithHungQuery(test, 1e9);
+  await Promise.all([request(), test.clock.advance(130_000)]);
+  assertEquals(service.isAlive, false);
 });
 
 /** A `fetch` that answers with its URL, except that the URL "hang" waits for its signal, and "fail" fails. */
@@ -130,7 +160,7 @@ recipeTest("the drain of a slow pipeline loses no row, even if the writer's mail
   for (const _ of range(20)) parser.trySend(act(() => writer.doSend(write)));
   const code = await blockOf("recipes/actors", "whenIdle(system");
   const drain = await test.run(code, "drain");
-  // The listener of SIGTERM calls it twice, during the first call or after it.
+  // A program may call it twice, during the first call or after it.
   await Promise.all([
     drain(),
     test.clock.advance(2_000).then(() => Promise.all([drain(), test.clock.advance(200_000)])),

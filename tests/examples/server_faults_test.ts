@@ -18,15 +18,17 @@ const LOOPBACK = { hostname: "127.0.0.1", port: 0 };
 /** Serves HTTP with the manual's listener of SIGTERM, whose timer follows the test's clock. `terminate` calls it. */
 async function serve({ run, clock }: RecipeContext, handler: Deno.ServeHandler) {
   const server = Deno.serve({ ...LOOPBACK, onListen() {} }, handler);
-  let terminate!: () => void;
-  await run(await blockOf("actors/actors", "SIGTERM"), "undefined", {
-    server,
-    process: { once: (_signal: string, listener: () => void) => terminate = listener, exit: () => {} },
-    setTimeout(callback: () => void, ms: number) {
-      clock.schedule(ms, callback);
-      return { unref() {} };
+  const listening = Promise.withResolvers<() => void>();
+  const process = {
+    on(_signal: string, listener: () => void) {
+      listening.resolve(listener);
+      return { once() {} };
     },
-  });
+    exit() {},
+  };
+  const delay = (ms: number) => new Promise<void>((resolve) => clock.schedule(ms, resolve));
+  run(await blockOf("actors/actors", "SIGTERM"), "undefined", { server, process, delay }).catch(listening.reject);
+  const terminate = await listening.promise;
   return { server, terminate, url: `http://127.0.0.1:${server.addr.port}` };
 }
 

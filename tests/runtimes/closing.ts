@@ -17,6 +17,12 @@ const LISTENER = blocks(await read("examples/guide/production/operation.md"), "t
 /** The handler of a server without a framework. */
 const HANDLER = 'async ({ url }, response) => response.end(await bodyOf(url.split("/")[2], server))';
 
+/** Turns the manual's shutdown into its form for Node.js. */
+const FOR_NODE = {
+  '{ delay } from "@std/async"': '{ setTimeout as delay } from "node:timers/promises"',
+  "server.shutdown()": "server[Symbol.asyncDispose]()",
+};
+
 /** What the clients have seen of a shutdown. */
 interface Closing {
   /** Whether the busy connection got a response to a request that it sent during the shutdown. */
@@ -120,8 +126,8 @@ export async function testClosing(t: Deno.TestContext, project: Project): Promis
     const system = new ActorSystem();
     const server = createServer(${HANDLER});
     ${LISTENER}
-    ${edited(onSigterm, { "server.shutdown().then(drain)": "server.close(drain)" })}
-    server.listen(process.env.PORT, "127.0.0.1");`;
+    server.listen(process.env.PORT, "127.0.0.1");
+    ${edited(onSigterm, FOR_NODE)}`;
   await t.step("the listener closes a busy connection", () => assertClosesCleanly(project, "plain.js", plain));
   await t.step("closeIdleConnections() in its place cuts the download off", async () => {
     const code = edited(plain, { "socket.destroySoon()": "server.closeIdleConnections()" });

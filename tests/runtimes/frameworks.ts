@@ -61,9 +61,7 @@ async function filesOfManual(port: number): Promise<Record<string, string>> {
   );
   const files = ["ts ignore", "tsx ignore", "svelte"].flatMap((language) => blocks(pages.join("\n"), language));
   return Object.fromEntries(files.flatMap((code) => {
-    const local = code.replace("localhost:3000", `127.0.0.1:${port}`)
-      .replace("port: 3000", `port: ${port}, hostname: "127.0.0.1"`)
-      .replace("listen(3000)", `listen(${port}, "127.0.0.1")`);
+    const local = code.replace("localhost:3000", "127.0.0.1:3000").replaceAll("3000", `${port}`);
     return /^(?:\/\/|<!--) (\S+\.(?:tsx?|svelte))\b/.exec(code)?.slice(1).map((file) => [file, local]) ?? [];
   }));
 }

@@ -27,8 +27,8 @@ export async function testGateway(project: Project): Promise<void> {
   listener.close();
   const url = `http://127.0.0.1:${port}/api`;
   const files = blocks(await read("examples/guide/web/live_pages.md"), "ts ignore").flatMap((code) => {
-    const local = code.replace("port: 8000", `port: ${port}, hostname: "127.0.0.1"`).replace('"/api"', `"${url}"`)
-      .replace("listen(8000)", `listen(${port}, "127.0.0.1")`);
+    const local = code.replace("port: 8000", `port: ${port}`).replace('"/api"', `"${url}"`)
+      .replace("listen(8000", `listen(${port}`);
     return /^\/\/ (\w+\.ts)/.exec(code)?.slice(1).map((file) => [file, local]) ?? [];
   });
   const server = { "Deno": "deno.ts", "Node.js": "node.ts", "Bun": "bun.ts" }[name];

@@ -1,4 +1,4 @@
-// The service of the page on supervision, as a real process.
+// The service of the page on supervision, as a real process. Node.js and Bun run its form with `node:http`.
 
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -12,10 +12,15 @@ const CONNECT = "await ctx.sleep(500);";
 const QUERY = 'return "42 rows";';
 const REPORT = "async report(): Promise<string> {";
 
+const SIGNALLED = 'await new Promise((resolve) => process.once("SIGTERM", resolve));';
+
+/** Edits with which each form of the program prints its port. */
+const DENO_PORT = { "Deno.serve({": '$& onListen: ({ port }) => console.log("Listening on " + port),' };
+const NODE_PORT = { '"Listening on http://127.0.0.1:8000"': '"Listening on " + this.#server.address().port' };
+
 /** Edits with which the program takes a free port, and prints what the tests look for. */
 const PROBES = {
-  "listen(8000": "listen(0",
-  '"Listening on http://127.0.0.1:8000"': '"Listening on " + this.#server.address().port',
+  "8000": "0",
   "// Disconnect here": 'console.log("Disconnected"); $&',
   "const system =": 'console.log("Process " + process.pid); $&',
 };
@@ -31,13 +36,15 @@ interface ServiceProcess extends AsyncDisposable {
   ended(): Promise<{ code: number; lines: string[] }>;
 }
 
-async function program(): Promise<string> {
+async function program({ runtime }: Project): Promise<string> {
+  if (runtime.name !== "Deno") return await read("examples/node/supervision_tree.ts");
   const page = await read("examples/guide/actors/supervision.md");
   return blocks(page, "ts ignore").find((code) => code.includes("class Service"))!;
 }
 
 async function start(project: Project, edits: Record<string, string> = {}): Promise<ServiceProcess> {
-  await project.write({ "tree.ts": edited(await program(), { ...PROBES, ...edits }) });
+  const port = project.runtime.name === "Deno" ? DENO_PORT : NODE_PORT;
+  await project.write({ "tree.ts": edited(await program(project), { ...PROBES, ...port, ...edits }) });
   const run = project.runtime.name === "Deno" ? "deno run --allow-net" : project.runtime.run;
   const running = project.serve(`(set +e; ${run} tree.ts; echo "Exit $?")`);
   const printed = async (text: string): Promise<string> =>
@@ -62,7 +69,7 @@ async function start(project: Project, edits: Record<string, string> = {}): Prom
 export async function testSupervisionTree(t: Deno.TestContext, project: Project): Promise<void> {
   if (project.runtime.name === "Deno") {
     await t.step("the program compiles", async () => {
-      await project.write({ "tree.ts": await program() });
+      await project.write({ "tree.ts": await program(project) });
       await project.sh("deno check tree.ts");
     });
   }
@@ -71,7 +78,7 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     await using service = await start(project, {
       [CONNECT]: '$& console.log("Connected");',
       [REPORT]: `$& console.log("Working");
-        await once(process, "SIGTERM");
+        ${SIGNALLED}
         await new Promise((resolve) => setTimeout(resolve, 100));`,
     });
     const [body] = await Promise.all([service.request(), service.printed("Working").then(service.terminate)]);
@@ -85,11 +92,11 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
       "whenStarted }": "whenIdle, $&",
       "class Service": `${recipes.find((code) => code.includes("whenIdle"))} let listener; $&`,
       "await whenStarted(ctx.spawnChild(() => new Listener(pool(workers)), {": "listener = $& stopTimeout: 61_000,",
-      "system.shutdown({ drain: isUp })": "isUp ? system.stop(listener).then(drain) : $&",
+      "system.shutdown({ drain: isUp })": "(isUp ? system.stop(listener).then(drain) : $&)",
       "new ActorSystem(": "$&{ askTimeout: 60_000 }",
       "4_000": "60_000",
       [REPORT]: `$& console.log("Working");
-        await once(process, "SIGTERM");
+        ${SIGNALLED}
         await new Promise((resolve) => setTimeout(resolve, 5_500));`,
     });
     const [body] = await Promise.all([service.request(), service.printed("Working").then(service.terminate)]);
@@ -101,7 +108,11 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     await using service = await start(project, { [CONNECT]: 'console.log("Connecting"); await ctx.sleep(1e9);' });
     await service.printed("Connecting");
     await service.terminate();
-    assertEquals(await service.ended(), { code: 0, lines: ["Connecting", "Disconnected"] });
+    const { code, lines } = await service.ended();
+    assertEquals({ code, lines: lines.sort() }, {
+      code: 0,
+      lines: ["Connecting", "Disconnected", "The service did not start"],
+    });
   });
 
   await t.step("the service stops cleanly at SIGTERM although a client never finishes its request", async () => {
@@ -124,7 +135,7 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
 
   await t.step("the service disconnects, and exits with 1, if its port is taken", async () => {
     using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    await using service = await start(project, { "listen(8000": `listen(${taken.addr.port}` });
+    await using service = await start(project, { "8000": `${taken.addr.port}` });
     const { code, lines } = await service.ended();
     assertEquals({ code, hasDisconnected: lines.includes("Disconnected") }, { code: 1, hasDisconnected: true });
     assertStringIncludes(lines.join("\n"), "in use");
@@ -141,6 +152,6 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     }
     const { code, lines } = await service.ended();
     assertEquals(code, 1);
-    assertStringIncludes(lines.join("\n"), "Connection lost");
+    assertEquals(lines.filter((line) => /^Answered 503: .*Connection lost/.test(line)).length, 4);
   });
 }

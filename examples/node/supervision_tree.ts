@@ -1,0 +1,84 @@
+/**
+ * The service of `guide/actors/supervision.md` with `node:http`, for Node.js and Bun. Copy it into a project that has
+ * Cinema installed, and run `node supervision_tree.ts`.
+ *
+ * @module
+ */
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import process from "node:process";
+import { ActorSystem, ask, MethodActor, pool, Rejection, SupervisorStrategy, whenStarted } from "@cinema/cinema";
+import type { ActorRef, AddrOf, ContextOf, MessagesOf } from "@cinema/cinema";
+
+class Database extends MethodActor {
+  override async started(ctx: ContextOf<Database>): Promise<void> {
+    await ctx.sleep(500); // connect here, with ctx.signal
+  }
+  override stopped(): void {
+    // Disconnect here, if connected: this also runs after a failed or aborted start.
+  }
+  query(): string {
+    return "42 rows";
+  }
+}
+
+class Worker extends MethodActor {
+  readonly #database: AddrOf<Database>;
+  constructor(database: AddrOf<Database>) {
+    super();
+    this.#database = database;
+  }
+  async report(): Promise<string> {
+    const rows = await ask(this.#database).query().catch((error) => {
+      throw new Rejection(`The query failed: ${error}`); // or an outage would use up this worker's restarts
+    });
+    return `Found ${rows}`;
+  }
+}
+
+class Listener extends MethodActor {
+  readonly #server = createServer();
+  constructor(workers: ActorRef<MessagesOf<Worker>>) {
+    super();
+    this.#server.on("request", ({ socket }, response) => {
+      ask(workers).report().then((text) => response.end(text), (error) => {
+        console.error(`Answered 503: ${error}`);
+        response.writeHead(503).end();
+      });
+      response.on("close", () => {
+        if (!this.#server.listening) socket.destroySoon(); // no keep-alive while stopping
+      });
+    });
+  }
+  override async started(): Promise<void> {
+    await once(this.#server.listen(8000, "127.0.0.1"), "listening");
+    console.log("Listening on http://127.0.0.1:8000");
+  }
+  override async stopped(): Promise<void> {
+    setTimeout(() => this.#server.closeAllConnections(), 4_000).unref(); // before this hook's stopTimeout
+    await once(this.#server.close(), "close");
+  }
+}
+
+class Service extends MethodActor {
+  override async started(ctx: ContextOf<Service>): Promise<void> {
+    const strategy = SupervisorStrategy.restart(3, 300_000, { backoff: 200, atLimit: "escalate" });
+    const database = ctx.spawnChild(() => new Database(), { strategy, handlerTimeout: 30_000 }); // a hang fails it too
+    await whenStarted(database, { timeout: 60_000 });
+    const workers = [1, 2].map(() => ctx.spawnChild(() => new Worker(database), { strategy }));
+    await Promise.all(workers.map((worker) => whenStarted(worker)));
+    await whenStarted(ctx.spawnChild(() => new Listener(pool(workers)), { strategy }));
+  }
+}
+
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+const system = new ActorSystem();
+const service = system.spawn(() => new Service());
+let isUp = false;
+whenStarted(service).then(() => isUp = true, () => console.error("The service did not start"));
+
+await Promise.race([stopSignal, service.closed]);
+await system.shutdown({ drain: isUp }); // a drain would let the start continue
+const { reason } = await service.closed;
+process.exit(reason === "shutdown" ? 0 : 1);
