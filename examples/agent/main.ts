@@ -4,6 +4,7 @@
  * @module
  */
 
+import process from "node:process";
 import { Entities } from "@cinema/cinema/durable";
 import { gateway } from "@cinema/cinema/web";
 import { z } from "zod";
@@ -15,6 +16,7 @@ const html = await Deno.readTextFile(new URL("index.html", import.meta.url));
 const script = await Deno.readTextFile(new URL("dist/page.js", import.meta.url));
 
 await using entities = await Entities.open(store);
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
 entities.host(Chats, () => new Chat({ messages: [], answer: null, problem: "" }));
 entities.host(Answers, { keep: 86_400_000 }); // Each answer gets a new key, so a deleted one is never started again.
 
@@ -47,6 +49,8 @@ const server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen 
   return api.fetch(request);
 });
 
-await new Promise<void>((resolve) => Deno.addSignalListener("SIGINT", resolve));
+await stopSignal;
 await api.close();
-await server.shutdown();
+await Promise.race([server.shutdown(), new Promise((resolve) => setTimeout(resolve, 2_000))]);
+await entities.close();
+process.exit();

@@ -13,6 +13,7 @@
 
 import type { SystemEvent } from "@cinema/cinema";
 import { oneLine } from "../support/one_line.ts";
+import { listenForStop } from "../support/stopping.ts";
 import { type Command, readCommandLine, USAGE } from "./command_line.ts";
 import { Chat } from "./server.ts";
 
@@ -22,16 +23,13 @@ else if (command.kind === "wrong") giveUp(`${command.problem}\n\n${USAGE}`, 2);
 else await serve(command);
 
 async function serve(where: Command & { kind: "listen" }): Promise<void> {
+  const stopSignal = listenForStop();
   const chat = listen(where);
   if (chat === undefined) return;
-  // Only the first Ctrl-C is handled. A second one ends the process at once, as usual.
-  const signals: Deno.Signal[] = Deno.build.os === "windows" ? ["SIGINT"] : ["SIGINT", "SIGTERM"];
-  const close = (): void => {
-    for (const signal of signals) Deno.removeSignalListener(signal, close);
+  stopSignal.then(() => {
     console.log("Closing");
-    chat.close();
-  };
-  for (const signal of signals) Deno.addSignalListener(signal, close);
+    return chat.close();
+  }).catch(reportError);
   const { hostname, port } = chat.address;
   console.log(`Listening on ${hostname}:${port}. Join with: nc ${hostname} ${port}`);
   await logFailures(chat.events);

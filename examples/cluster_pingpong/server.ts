@@ -19,11 +19,12 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { BindError } from "@cinema/cinema/remote";
 import { PingPong, PingPongProtocol } from "./ping_pong.ts";
-import { interrupted } from "../support/interrupted.ts";
+import { listenForStop } from "../support/stopping.ts";
 import { oneLine } from "../support/one_line.ts";
 import { readPort } from "../support/read_port.ts";
 
 const port = readPort(Deno.args, "cluster_pingpong/server.ts", 9_002);
+const stopSignal = listenForStop();
 await using system = new ActorSystem();
 await using node = new ClusterNode("node-2", `127.0.0.1:${port}`);
 node.register("pingpong", system.spawn(() => new PingPong()), PingPongProtocol); // other nodes learn of it by gossip
@@ -34,7 +35,7 @@ try {
   console.log(
     `In another terminal: deno run --allow-net examples/cluster_pingpong/client.ts ${node.addr.split(":").at(-1)}`,
   );
-  await interrupted();
+  await stopSignal;
 } catch (error) {
   if (!(error instanceof BindError)) throw error;
   console.error(error.message);

@@ -10,6 +10,7 @@
 import { ActorSystem } from "@cinema/cinema";
 import { SqliteStore } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
+import { closeServer, listenForStop } from "../support/stopping.ts";
 import { BRIEFING, TroubledShop } from "./troubled_shop.ts";
 
 const ORDERS = 10_000;
@@ -26,6 +27,7 @@ try {
 } finally {
   await Deno.remove(folder, { recursive: true });
 }
+Deno.exit(); // A stalled request would keep the process alive.
 
 async function drill(): Promise<string[]> {
   console.log(`Placing ${ORDERS} orders…`);
@@ -33,12 +35,14 @@ async function drill(): Promise<string[]> {
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   await using store = await SqliteStore.open(`${folder}/shop.db`);
   await using shop = await TroubledShop.open(system, store, ORDERS);
+  const stopSignal = listenForStop();
   const token = crypto.randomUUID();
   const page = observer(system, { name: "Shop", token, control: true, data: true, hide: ["card"] });
-  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request, info) => {
+  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request, info) => {
     const isCheck = new URL(request.url).pathname === "/check";
     return isCheck ? new Response(`${verdictOf(await shop.problems())}\n`) : await page(request, info);
   });
+  await using _server = { [Symbol.asyncDispose]: () => closeServer(server) };
   using _streams = page;
   const url = `http://127.0.0.1:${server.addr.port}/`;
   console.log(`\n${BRIEFING}\n\nPage:  ${url}\nToken: ${token}\nCheck: curl ${url}check\n`);
@@ -46,7 +50,7 @@ async function drill(): Promise<string[]> {
   const start = performance.now();
   let end = start + minutes * 60_000;
   let isRepaired = false;
-  for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, () => end = 0);
+  stopSignal.then(() => end = 0, reportError);
   while (performance.now() < end) {
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     if (isRepaired || (await shop.problems()).length > 0) continue;

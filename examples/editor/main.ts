@@ -4,6 +4,7 @@
  * @module
  */
 
+import process from "node:process";
 import { Entities } from "@cinema/cinema/durable";
 import { Document, Documents } from "./documents.ts";
 import { serveSocket } from "./socket.ts";
@@ -13,10 +14,11 @@ const html = await Deno.readTextFile(new URL("index.html", import.meta.url));
 const script = await Deno.readTextFile(new URL("dist/page.js", import.meta.url));
 
 const entities = await Entities.open(store);
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
 entities.host(Documents, () => new Document({ rows: 0 }));
 
 const onListen = () => console.log(`Open http://localhost:${port}/`);
-Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, (request) => {
+const server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, (request) => {
   const { pathname, host } = new URL(request.url);
   if (pathname === "/") return new Response(html, { headers: { "content-type": "text/html" } });
   if (pathname === "/page.js") return new Response(script, { headers: { "content-type": "text/javascript" } });
@@ -30,5 +32,7 @@ Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, (request) =>
   return response;
 });
 
-// Closing hands the documents over to the other replicas.
-Deno.addSignalListener("SIGINT", () => entities.close().then(() => Deno.exit()));
+await stopSignal;
+await Promise.race([server.shutdown(), new Promise((resolve) => setTimeout(resolve, 2_000))]);
+await entities.close(); // hands the documents over to the other replicas
+process.exit();

@@ -79,6 +79,6 @@ let isUp = false;
 whenStarted(service).then(() => isUp = true, () => console.error("The service did not start"));
 
 await Promise.race([stopSignal, service.closed]);
-await system.shutdown({ drain: isUp }); // a drain would let the start continue
+await system.shutdown({ drain: isUp, timeout: 20_000 }); // a drain would let the start continue
 const { reason } = await service.closed;
 process.exit(reason === "shutdown" ? 0 : 1);

@@ -16,7 +16,7 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { observer } from "@cinema/cinema/observer";
-import { interrupted } from "../support/interrupted.ts";
+import { closeServer, listenForStop } from "../support/stopping.ts";
 import { type Command, readCommandLine, USAGE } from "./command_line.ts";
 import { openShop } from "./shop.ts";
 import { ThreeNodes } from "./three_nodes.ts";
@@ -26,6 +26,7 @@ if (command.kind === "help") console.log(USAGE);
 else if (command.kind === "wrong") giveUp(`${command.problem}\n\n${USAGE}`, 2);
 else if (command.isEmpty) await runEmpty(command);
 else await runShop(command);
+Deno.exit(); // A stalled request would keep the process alive.
 
 async function runEmpty({ port }: Command & { kind: "run" }): Promise<void> {
   await using system = new ActorSystem();
@@ -55,10 +56,11 @@ async function runShop({ port, cutAfterMs }: Command & { kind: "run" }): Promise
 async function serve(port: number, page: ReturnType<typeof observer>): Promise<void> {
   const onListen = ({ port }: { port: number }) => console.log(`Look at http://127.0.0.1:${port}/`);
   try {
+    const stopSignal = listenForStop();
     const server = Deno.serve({ hostname: "127.0.0.1", port, onListen }, page);
-    await interrupted();
+    await stopSignal;
     page[Symbol.dispose]();
-    await server.shutdown();
+    await closeServer(server);
   } catch (error) {
     if (!(error instanceof Deno.errors.AddrInUse)) throw error;
     giveUp(`Cannot listen on 127.0.0.1:${port}: the port is in use. Choose another one with --port`, 1);

@@ -17,12 +17,13 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { BindError, LocalNode, MessageRouter, RemoteServer } from "@cinema/cinema/remote";
-import { interrupted } from "../support/interrupted.ts";
+import { listenForStop } from "../support/stopping.ts";
 import { readPort } from "../support/read_port.ts";
 import { Calculator } from "./calculator.ts";
 import { CalculatorProtocol } from "./messages.ts";
 
 const port = readPort(Deno.args, "remote_calculator/server.ts", 8_080);
+const stopSignal = listenForStop();
 await using system = new ActorSystem();
 const calculator = system.spawn(() => new Calculator());
 
@@ -32,7 +33,7 @@ try {
   await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port }, router);
   console.log(`Listening on ${server.address.hostname}:${server.address.port}`);
   console.log(`In another terminal: deno run --allow-net examples/remote_calculator/client.ts ${server.address.port}`);
-  await interrupted();
+  await stopSignal;
   console.log("Closing");
 } catch (error) {
   if (!(error instanceof BindError)) throw error;

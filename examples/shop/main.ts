@@ -15,7 +15,7 @@
 
 import { ask, MessageError, Rejection, setLogger } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { interrupted } from "../support/interrupted.ts";
+import { closeServer, listenForStop } from "../support/stopping.ts";
 import { Accounts, Carts, countBooks, hostShop, type Order, PRICES, Shelves } from "./shop.ts";
 
 const [port = "8000", path = "data/shop.db", parcels] = Deno.args;
@@ -36,6 +36,7 @@ setLogger(({ level, code, message, error }) => {
 });
 
 await using entities = await Entities.open(path);
+const stopSignal = listenForStop();
 hostShop(entities, ship);
 for (const sku of Object.keys(PRICES)) {
   // For a day, the key keeps a restart of the shop from filling the shelf again.
@@ -72,5 +73,9 @@ async function serve(request: Request): Promise<Response> {
 
 const onListen = ({ port }: Deno.NetAddr) =>
   console.log(`The shop is open on port ${port}. Try: curl localhost:${port}/books`);
-await using _server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, serve);
-await interrupted();
+const server = Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen }, serve);
+
+await stopSignal;
+await closeServer(server);
+await entities.close();
+Deno.exit();

@@ -11,12 +11,13 @@
 
 import { AskTimeoutError, Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { interrupted } from "../support/interrupted.ts";
+import { closeServer, listenForStop } from "../support/stopping.ts";
 import { signUpWorkflow } from "./sign_up.ts";
 
 const [port = "8000", path = "data/sign_ups.db"] = Deno.args;
 
 await using entities = await Entities.open(path);
+const stopSignal = listenForStop();
 const SignUps = signUpWorkflow((address, text) => {
   console.log(`A mail to ${address}: ${text}`);
   return Promise.resolve();
@@ -63,8 +64,12 @@ function answerTimeout(error: unknown): Response {
 
 const onListen = ({ port }: Deno.NetAddr) =>
   console.log(`Sign up on port ${port}: curl -X POST localhost:${port}/sign-ups -d ada@example.com`);
-await using _server = Deno.serve(
+const server = Deno.serve(
   { hostname: "127.0.0.1", port: Number(port), onListen },
   (request) => serve(request).catch(answerTimeout),
 );
-await interrupted();
+
+await stopSignal;
+await closeServer(server);
+await entities.close();
+Deno.exit();

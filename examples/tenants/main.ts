@@ -5,6 +5,7 @@
  */
 
 import process from "node:process";
+import { delay } from "@std/async";
 import type { Entities } from "@cinema/cinema/durable";
 import { storeOf } from "./directory.ts";
 import { TenantStore } from "./store.ts";
@@ -17,6 +18,7 @@ if (urls.size === 0 || urls.has("") || new Set(urls.values()).size < named.lengt
   console.error("Give each store a name and a URL of its own, as in: east=postgres://... west=postgres://...");
   process.exit(2);
 }
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
 const stores = new Map(
   [...urls].map(([name, url]) => [name, new TenantStore(name, { url, observerToken, entitiesOf })]),
 );
@@ -44,8 +46,9 @@ const server = Deno.serve({
   onListen: ({ port }) => console.log(JSON.stringify({ kind: "listening", url: `http://${HOST}:${port}` })),
 }, route);
 
-await new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+await stopSignal;
 // All at once, so that a store whose database is down delays the hand-over of no other.
 const closed = await Promise.allSettled([...stores.values()].map((store) => store.close()));
 for (const result of closed) if (result.status === "rejected") console.error(result.reason);
-await server.shutdown();
+await Promise.race([server.shutdown(), delay(2_000)]); // a stalled request never ends
+process.exit();

@@ -14,6 +14,9 @@ import { hostPayments } from "./payments.ts";
 
 const RETRY_MS = 2_000;
 
+/** How long closing waits for a store that is still opening, whose database may be silent. */
+const OPENING_MS = 5_000;
+
 /** How long closing waits for calls, and then for steps. */
 const GRACE = { timeout: 2_000 };
 
@@ -49,7 +52,7 @@ export class TenantStore {
   /** Ends the streams and answers the calls of its clients, and then hands its shards over. */
   async close(): Promise<void> {
     this.#isClosing = true;
-    await this.#opening;
+    await Promise.race([this.#opening, delay(OPENING_MS, { persistent: false })]);
     this.parts?.page[Symbol.dispose]();
     await this.parts?.api.close(GRACE);
     await this.parts?.entities.close(GRACE);

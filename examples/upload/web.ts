@@ -12,7 +12,7 @@
 
 import { ActorSystem, ask, MessageError } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
-import { interrupted } from "../support/interrupted.ts";
+import { closeServer, listenForStop } from "../support/stopping.ts";
 import { exitOnJoinFailure } from "../support/join_failure.ts";
 import { readPort } from "../support/read_port.ts";
 import { CompressorProtocol, Progress } from "./compressor.ts";
@@ -41,9 +41,15 @@ async function respond(request: Request): Promise<Response> {
   }
 }
 
-await using _server = Deno.serve({
+const stopSignal = listenForStop();
+const server = Deno.serve({
   hostname: "127.0.0.1",
   port: 0,
   onListen: ({ port }) => console.log(`Try: curl -sT README.md http://127.0.0.1:${port}/ | gunzip`),
 }, respond);
-await interrupted();
+
+await stopSignal;
+await closeServer(server, 60_000); // a large upload takes a while
+await node.leave();
+await system.shutdown();
+Deno.exit();

@@ -8,7 +8,7 @@
  */
 
 import { Entities } from "@cinema/cinema/durable";
-import { interrupted } from "../support/interrupted.ts";
+import { closeServer, listenForStop } from "../support/stopping.ts";
 import { Answers } from "./answers.ts";
 import { openApi } from "./api.ts";
 import { serveFile } from "./files.ts";
@@ -21,6 +21,7 @@ if (!/^[1-9]\d{0,4}$/.test(port)) {
 }
 
 await using entities = await Entities.open(file);
+const stopSignal = listenForStop();
 entities.host(Rooms, () => new Room(new Log()));
 entities.host(Answers);
 
@@ -30,6 +31,8 @@ const server = Deno.serve(
   (request) => new URL(request.url).pathname.startsWith("/api") ? api.fetch(request) : serveFile(request),
 );
 
-await interrupted();
+await stopSignal;
 await api.close(); // answers the open calls; the pages wait for the next start
-await server.shutdown();
+await closeServer(server);
+await entities.close();
+Deno.exit();
