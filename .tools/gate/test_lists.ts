@@ -67,6 +67,7 @@ export const HEAVY: readonly string[] = [
   "tests/examples/service_money_",
   "tests/examples/service_server_",
   "tests/examples/shop_",
+  "tests/examples/stopping/",
   "tests/examples/tracing_",
   "tests/process/calls_",
   "tests/process/node_process_",

@@ -71,6 +71,7 @@ const IN_SLOW_SUITES = Object.values({
   browser: ["web/main.ts", "web/page/main.ts"],
   runtimes: [
     "node/logs.ts",
+    "node/supervision_tree.ts",
     ...["first", "restock", "order", "stuck", "server", "page", "orders_test"].map((name) =>
       `node/tutorial/${name}.ts`
     ),

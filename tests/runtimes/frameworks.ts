@@ -7,6 +7,7 @@ import { edited } from "../examples/edited.ts";
 import { assertClosesCleanly } from "./closing.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
+import { type Row, testStopping } from "./stopping.ts";
 
 const PACKAGES = [
   "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7",
@@ -54,6 +55,28 @@ const CLOSING_ROUTES = {
   express: 'app.use("/test/:name", async ({ params }, response) => response.send(await bodyOf(params.name, server)));',
 };
 
+const PROBED_NODE = "node --import ./probe.ts";
+
+/**
+ * How the table of shutdowns starts each server. The page says that `deno serve` and Next.js cut open requests off.
+ * SvelteKit and Next.js accept no WebSocket, and the probe cannot see when `deno serve` starts to listen.
+ */
+const STOPPING: Record<string, Omit<Row, "limitMs">> = {
+  "deno serve": {
+    command: "deno serve -A --host 127.0.0.1 --port $PORT probed_serve.ts",
+    except: ["an open request", "a signal during the start"],
+  },
+  "Deno.serve": { command: "deno run -A probed_deno.ts" },
+  "Hono": { command: `${PROBED_NODE} hono.ts` },
+  "Express": { command: `${PROBED_NODE} express.ts` },
+  "NestJS": { command: `${PROBED_NODE} dist/nest.js`, raisesSignal: true },
+  "SvelteKit": { command: `HOST=127.0.0.1 SHUTDOWN_TIMEOUT=2 ${PROBED_NODE} build`, except: ["a silent WebSocket"] },
+  "Next.js": {
+    command: `NEXT_MANUAL_SIG_HANDLE=true ${PROBED_NODE} node_modules/.bin/next start --hostname 127.0.0.1`,
+    except: ["an open request", "a silent WebSocket"],
+  },
+};
+
 /** The blocks that begin with the name of a file, for a server on this port. */
 async function filesOfManual(port: number): Promise<Record<string, string>> {
   const pages = await Promise.all(
@@ -70,6 +93,7 @@ async function filesOfManual(port: number): Promise<Record<string, string>> {
 export async function testFrameworks(t: Deno.TestContext, project: Project): Promise<void> {
   const port = freePort();
   const files = await filesOfManual(port);
+  files["api.ts"] += 'Reflect.get(globalThis, "probeSystem")?.(entities.system);';
   await project.write({ ...files, ...YOURS });
   for (const name of ["approve.js", "components.js", "observe.js", "reactive_state.js"]) {
     await project.write({ [name]: await read(`tests/runtimes/frameworks/${name}`) });
@@ -167,4 +191,15 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     await approves("httpTransport", "fallbackTransport");
     assertStringIncludes(await (await fetch(`http://127.0.0.1:${port}`)).text(), "<p>Connecting</p>");
   });
+  const probed = `import "./probe.ts";\n${files["serve.ts"]}`;
+  await project.write({
+    "probed_serve.ts": edited(probed, { 'new Response("Not found"': "probeRequest(request) ?? $&" }),
+    "probed_deno.ts": edited(probed, {
+      "export default": "const app =",
+      "shutDown());": "shutDown(server)); const server = Deno.serve({}, app.fetch);",
+    }),
+  });
+  for (const [name, row] of Object.entries(STOPPING)) {
+    await t.step(`${name} stops`, (t) => testStopping(t, project, { ...row, limitMs: 12_000, socketPath: "/api" }));
+  }
 }

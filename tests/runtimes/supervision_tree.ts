@@ -7,6 +7,7 @@ import { edited } from "../examples/edited.ts";
 import { until } from "../support/patience.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
+import { testStopping } from "./stopping.ts";
 
 const CONNECT = "await ctx.sleep(500);";
 const QUERY = 'return "42 rows";';
@@ -74,6 +75,16 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     });
   }
 
+  if (project.runtime.name === "Node.js") {
+    const edits = { "8000": "process.env.PORT", "const service =": "probeSystem(system); $&" };
+    await project.write({ "tree.ts": edited(await program(project), edits) });
+    await testStopping(t, project, {
+      command: "node --import ./probe.ts tree.ts",
+      limitMs: 20_000,
+      except: ["a silent WebSocket"],
+    });
+  }
+
   await t.step("the service starts in order, and answers its open request at SIGTERM", async () => {
     await using service = await start(project, {
       [CONNECT]: '$& console.log("Connected");',
@@ -92,7 +103,7 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
       "whenStarted }": "whenIdle, $&",
       "class Service": `${recipes.find((code) => code.includes("whenIdle"))} let listener; $&`,
       "await whenStarted(ctx.spawnChild(() => new Listener(pool(workers)), {": "listener = $& stopTimeout: 61_000,",
-      "system.shutdown({ drain: isUp })": "(isUp ? system.stop(listener).then(drain) : $&)",
+      "system.shutdown({ drain: isUp, timeout: 20_000 })": "(isUp ? system.stop(listener).then(drain) : $&)",
       "new ActorSystem(": "$&{ askTimeout: 60_000 }",
       "4_000": "60_000",
       [REPORT]: `$& console.log("Working");
