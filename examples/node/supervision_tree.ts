@@ -31,7 +31,8 @@ class Worker extends MethodActor {
   }
   async report(): Promise<string> {
     const rows = await ask(this.#database).query().catch((error) => {
-      throw new Rejection(`The query failed: ${error}`); // or an outage would use up this worker's restarts
+      // With any other error, an outage would use up this worker's restarts.
+      throw new Rejection(`The query failed: ${error.cause ?? error}`);
     });
     return `Found ${rows}`;
   }

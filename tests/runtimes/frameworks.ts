@@ -59,12 +59,12 @@ const PROBED_NODE = "node --import ./probe.ts";
 
 /**
  * How the table of shutdowns starts each server. The page says that `deno serve` and Next.js cut open requests off.
- * SvelteKit and Next.js accept no WebSocket, and the probe cannot see when `deno serve` starts to listen.
+ * SvelteKit and Next.js accept no WebSocket.
  */
 const STOPPING: Record<string, Omit<Row, "limitMs">> = {
   "deno serve": {
     command: "deno serve -A --host 127.0.0.1 --port $PORT probed_serve.ts",
-    except: ["an open request", "a signal during the start"],
+    except: ["an open request"],
   },
   "Deno.serve": { command: "deno run -A probed_deno.ts" },
   "Hono": { command: `${PROBED_NODE} hono.ts` },
@@ -193,7 +193,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   });
   const probed = `import "./probe.ts";\n${files["serve.ts"]}`;
   await project.write({
-    "probed_serve.ts": edited(probed, { 'new Response("Not found"': "probeRequest(request) ?? $&" }),
+    "probed_serve.ts": probed,
     "probed_deno.ts": edited(probed, {
       "export default": "const app =",
       "shutDown());": "shutDown(server)); const server = Deno.serve({}, app.fetch);",

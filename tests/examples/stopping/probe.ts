@@ -85,7 +85,7 @@ Server.prototype.emit = function (this: Server, name: string, ...args: unknown[]
 if (globalThis.Deno) {
   const { serve } = Deno;
   Object.defineProperty(Deno, "serve", {
-    value(options: Deno.ServeTcpOptions, handler: Deno.ServeHandler): Deno.HttpServer {
+    value(options: Deno.ServeTcpOptions & Deno.ServeInit, handler: Deno.ServeHandler = options.handler): Deno.HttpServer {
       const address = { hostname: "127.0.0.1", port: Number(process.env["PORT"]) };
       if (CONDITION === "a signal during the start") signalStart();
       return serve({ ...options, ...address }, (request, info) => probeRequest(request) ?? handler(request, info));
@@ -93,4 +93,4 @@ if (globalThis.Deno) {
   });
 }
 
-Object.assign(globalThis, { probeSystem, probeRequest });
+Object.assign(globalThis, { probeSystem });
