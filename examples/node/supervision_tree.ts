@@ -57,7 +57,7 @@ class Listener extends MethodActor {
     console.log("Listening on http://127.0.0.1:8000");
   }
   override async stopped(): Promise<void> {
-    setTimeout(() => this.#server.closeAllConnections(), 4_000).unref(); // before this hook's stopTimeout
+    setTimeout(() => this.#server.closeAllConnections(), 4_000).unref(); // this hook is abandoned after 5 s
     await once(this.#server.close(), "close");
   }
 }
@@ -80,6 +80,6 @@ let isUp = false;
 whenStarted(service).then(() => isUp = true, () => console.error("The service did not start"));
 
 await Promise.race([stopSignal, service.closed]);
-await system.shutdown({ drain: isUp, timeout: 20_000 }); // a drain would let the start continue
+await system.shutdown({ drain: isUp, timeout: 20_000 }); // aborts a start that is still in progress
 const { reason } = await service.closed;
 process.exit(reason === "shutdown" ? 0 : 1);

@@ -85,7 +85,10 @@ Server.prototype.emit = function (this: Server, name: string, ...args: unknown[]
 if (globalThis.Deno) {
   const { serve } = Deno;
   Object.defineProperty(Deno, "serve", {
-    value(options: Deno.ServeTcpOptions & Deno.ServeInit, handler: Deno.ServeHandler = options.handler): Deno.HttpServer {
+    value(
+      options: Deno.ServeTcpOptions & Deno.ServeInit,
+      handler: Deno.ServeHandler = options.handler,
+    ): Deno.HttpServer {
       const address = { hostname: "127.0.0.1", port: Number(process.env["PORT"]) };
       if (CONDITION === "a signal during the start") signalStart();
       return serve({ ...options, ...address }, (request, info) => probeRequest(request) ?? handler(request, info));

@@ -24,6 +24,8 @@ interface Row {
   /** Returns the program, with a call of `probeSystem`. */
   code(): Promise<string>;
   readonly limitMs: number;
+  /** The limit with a hung handler, if that differs. */
+  readonly hungLimitMs?: number;
   readonly args?: readonly string[];
   readonly socketPath?: string;
   /** The conditions that apply, by default all. */
@@ -93,7 +95,7 @@ const ROWS: Record<string, Row> = {
     async code() {
       const channels = await blockOf("recipes/publish_and_subscribe", "function subscribe");
       const server = await blockOf("recipes/publish_and_subscribe", "Deno.serve(");
-      return SYSTEM + channels + edited(server, { "const server =": "probeSystem(system); $&" });
+      return channels + edited(server, { "const server =": "probeSystem(system); $&" });
     },
     limitMs: 12_000,
     socketPath: "/news",
@@ -111,7 +113,8 @@ const ROWS: Record<string, Row> = {
   },
   "examples/service": {
     code: () => example("service/main.ts", "hostWallets(entities"),
-    limitMs: 10_000,
+    limitMs: 5_000,
+    hungLimitMs: 10_000,
     socketPath: "/live",
     sample: ["a signal during the start"],
   },
@@ -143,7 +146,8 @@ for (const [name, row] of Object.entries(ROWS)) {
         const config = `--config=${fileURLToPath(new URL("deno.json", ROOT))}`;
         const command = [Deno.execPath(), "run", "--allow-all", "--no-lock", config, "main.ts", ...args];
         const env = { HOST: "127.0.0.1", DATABASE_URL: "store.db" };
-        const limitMs = isLong ? row.limitMs : HANG_MS; // the gate sets no bound on real time
+        const statedMs = condition === "a hung handler" ? row.hungLimitMs ?? row.limitMs : row.limitMs;
+        const limitMs = isLong ? statedMs : HANG_MS; // the gate sets no bound on real time
         const service = { command, cwd, env, port: freePort(), limitMs, socketPath };
         assertStringIncludes(await assertStops(service, condition), prints);
       }));
