@@ -6,6 +6,7 @@
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { type ClockTimer, systemClock } from "../../src/spi.ts";
+import { SocketConnection } from "./node_tcp.ts";
 import type { Address, Connection } from "./transport.ts";
 
 /** Decrypted bytes that may wait for a reader; beyond it no more encrypted ones are read. */
@@ -17,24 +18,24 @@ const CAUSE_WAIT_MS = 10;
 /** Bytes encrypted at a time, so that a large write is not duplicated in memory. */
 const WRITE_BYTES = 64 * 1024;
 
-/** A TLS socket of Node over a {@linkcode Carrier}, after the handshake. */
+/** A TLS socket of Node over a carrier, after the handshake. */
 export class TlsConnection implements Connection {
   readonly remote: Address;
   readonly #socket: TLSSocket;
-  readonly #carrier: Carrier;
+  readonly #carrier: Duplex;
   #isClosed = false;
   #error: unknown;
   #endWait: (() => void) | undefined;
   #failWrite: ((error: unknown) => void) | undefined;
 
   /** Takes ownership of the socket and its carrier. */
-  constructor(socket: TLSSocket, carrier: Carrier, remote: Address) {
+  constructor(socket: TLSSocket, carrier: Duplex, remote: Address) {
     this.#socket = socket;
     this.#carrier = carrier;
     this.remote = remote;
     // Beyond the socket's own limit, which is lower on Windows, Deno keeps the bytes where they cannot be counted.
     const limit = Math.min(READ_AHEAD_BYTES, socket.readableHighWaterMark);
-    carrier.isWanted = () => socket.readableLength < limit;
+    if (carrier instanceof Carrier) carrier.isWanted = () => socket.readableLength < limit;
     const ended = (): void => this.#endWait?.();
     const failed = (error: Error): void => this.#fail(error);
     socket.on("readable", ended).on("end", ended).on("close", ended).on("error", failed);
@@ -45,7 +46,7 @@ export class TlsConnection implements Connection {
     while (!this.#isClosed) {
       const bytes: Uint8Array | null = this.#socket.read();
       if (bytes !== null) {
-        this.#carrier.readOn();
+        if (this.#carrier instanceof Carrier) this.#carrier.readOn();
         // Convert the Buffer to a plain Uint8Array, because Buffer's slice() does not copy.
         return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
       }
@@ -90,6 +91,11 @@ export class TlsConnection implements Connection {
     this.#failWrite?.(this.#error);
     this.#endWait?.();
   }
+}
+
+/** The stream that TLS runs over. Given a real socket, Node.js and Bun move the encrypted bytes in native code. */
+export function carrierOf(connection: Connection): Duplex {
+  return connection instanceof SocketConnection ? connection.release() : new Carrier(connection);
 }
 
 /**
@@ -140,7 +146,7 @@ export class Carrier extends Duplex {
  * carrier ends first, closes the carrier and rejects.
  */
 export async function shakeHands(
-  carrier: Carrier,
+  carrier: Duplex,
   start: (done: (socket: TLSSocket) => void, failed: (error: Error) => void) => void,
 ): Promise<TLSSocket> {
   const { promise, resolve, reject } = Promise.withResolvers<TLSSocket>();
@@ -152,6 +158,8 @@ export async function shakeHands(
   };
   carrier.on("close", closed);
   try {
+    // A socket that was reset before TLS got it may have emitted its last event already.
+    if (carrier.destroyed) throw carrier.errored ?? handshakeError("the connection was closed");
     start(resolve, reject);
     return await promise;
   } catch (error) {

@@ -1,9 +1,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { once } from "node:events";
+import { createConnection } from "node:net";
 import { getDefaultHighWaterMark, setDefaultHighWaterMark } from "node:stream";
+import { nodeTcpTransport } from "../../../remote/transport/node_tcp.ts";
 import { tcpTransport } from "../../../remote/transport/tcp.ts";
 import { tlsTransport } from "../../../remote/transport/tls.ts";
 import type { Connection, Listener, Transport } from "../../../remote/transport/transport.ts";
 import { Delay, systemClock } from "../../../src/spi.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { Authority } from "../../support/certificates.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
@@ -78,6 +82,28 @@ Deno.test("tls: a server reports why it has refused a client's certificate", asy
   connection.close();
   listener.close();
   assert(/certificate/.test(why), why);
+});
+
+Deno.test("tls: a server reports a socket of Node.js that was reset before TLS gets it", async () => {
+  const tcp = nodeTcpTransport();
+  const inner = await tcp.listen(local);
+  const socket = createConnection(inner.address.port, local.hostname);
+  const [connection] = await Promise.all([inner.accept(), once(socket, "connect")]);
+  socket.resetAndDestroy();
+  await Promise.allSettled([connection!.read()]);
+  await new Delay(systemClock, 1).over;
+  const accepted = [connection];
+  const late: Listener = {
+    address: inner.address,
+    accept: () => Promise.resolve(accepted.pop()),
+    close: () => inner.close(),
+  };
+  const refusal = Promise.withResolvers();
+  // The clock stands still, so the report cannot come from the timeout of the handshake.
+  const under = { clock: new ManualClock(), transport: { ...tcp, listen: () => Promise.resolve(late) } };
+  const listener = await tlsTransport(mutual, under).listen(local, { refused: (_, error) => refusal.resolve(error) });
+  assert(await refusal.promise instanceof Error);
+  listener.close();
 });
 
 Deno.test("tls: serverName lets a certificate's name differ from the host", async () => {
