@@ -301,7 +301,11 @@ test("Core agrees on one owner of a name, and notifies the loser once", () => {
 
 /** Two nodes, which both know that "a" has the name "session". */
 function withSession(): Nodes {
-  const nodes = new Nodes("a", "b");
+  const nodes = new Nodes();
+  // With the usual timeout, the timer of a probe would hide that a wait of 500 ms has no timer of its own.
+  nodes.config = { ...PRESETS.lan, probeTimeoutMs: 300 };
+  nodes.create("a", 100);
+  nodes.create("b", 101);
   nodes.do("a", (core) => core.register("session", "S", false, 0));
   nodes.join();
   return nodes;
