@@ -15,11 +15,14 @@ import { install, ON_DENO } from "./install.ts";
 import { type Pair, startPair } from "./pair.ts";
 import { PAYLOADS } from "./values.ts";
 
+/** Cinema's file in `contenders/` for each kind of link. Beside a key, the peers use TLS. */
+const CINEMA = { plain: "cinema", tls: "cinema", key: "cinema_key", threads: "cinema_threads" } as const;
+
 /** One table. */
 interface Comparison {
   readonly title: string;
   readonly runtime: Runtime;
-  readonly link: "plain" | "encrypted" | "threads";
+  readonly link: keyof typeof CINEMA;
   /** The file in `contenders/` for each column besides Cinema's. */
   readonly peers: Readonly<Record<string, string>>;
 }
@@ -29,10 +32,17 @@ const COMPARISONS: readonly Comparison[] = [
   {
     title: "Processes on Deno, with a key",
     runtime: ON_DENO,
-    link: "encrypted",
+    link: "key",
+    peers: { "fetch over HTTPS": "fetch", "bare TLS": "floor" },
+  },
+  {
+    title: "Processes on Deno, with TLS",
+    runtime: ON_DENO,
+    link: "tls",
     peers: { "fetch over HTTPS": "fetch", "bare TLS": "floor" },
   },
   { title: "Processes on Node.js", runtime: NODE, link: "plain", peers: { gRPC: "grpc", "Cap'n Web": "capnweb" } },
+  { title: "Processes on Node.js, with TLS", runtime: NODE, link: "tls", peers: { "fetch over HTTPS": "node_fetch" } },
   { title: "Threads on Deno", runtime: ON_DENO, link: "threads", peers: { postMessage: "post_message" } },
   { title: "Threads on Node.js", runtime: NODE, link: "threads", peers: { Piscina: "piscina" } },
 ];
@@ -74,7 +84,7 @@ async function compare(
   folders: ReadonlyMap<string, string>,
 ): Promise<void> {
   const { env } = await Project.create(runtime);
-  const tls = link === "encrypted" ? certificates : undefined;
+  const tls = link === "tls" || link === "key" ? certificates : undefined;
   await using running = new AsyncDisposableStack();
   const pairs: Pair[] = [];
   async function start(folder: string, contender: string): Promise<void> {
@@ -82,7 +92,7 @@ async function compare(
     for (let batch = 0; batch < WARM_UP_BATCHES; batch++) await pair.measure("a number", WARM_UP_CALLS);
     pairs.push(pair);
   }
-  for (const folder of folders.values()) await start(folder, link === "threads" ? "cinema_threads" : "cinema");
+  for (const folder of folders.values()) await start(folder, CINEMA[link]);
   for (const peer of Object.values(peers)) await start(folders.get("Cinema")!, peer);
   const rows: Row[] = [];
   for (const name of Object.keys(PAYLOADS)) if (name.match(options.rows)) rows.push(await measureRow(name, pairs));

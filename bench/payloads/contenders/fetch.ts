@@ -3,7 +3,7 @@
 import { type Call, hostname, type Setup } from "../contender.ts";
 import { bytesOf, fromBytes, isBinary, type Kind, revived } from "../values.ts";
 
-function bodyOf(kind: Kind, value: unknown): BodyInit {
+export function bodyOf(kind: Kind, value: unknown): BodyInit {
   return isBinary(kind) ? bytesOf(value) : JSON.stringify(value);
 }
 
@@ -20,8 +20,11 @@ export function serve({ tls }: Setup): number {
 
 export function connect({ port, tls }: Setup): Call {
   const client = Deno.createHttpClient({ caCerts: tls ? [tls.ca] : [] });
-  const options = { client, method: "POST", headers: { "accept-encoding": "identity" } };
-  const origin = `${tls ? "https" : "http"}://${hostname}:${port}`;
+  return callTo(`${tls ? "https" : "http"}://${hostname}:${port}`, { client });
+}
+
+export function callTo(origin: string, init: object = {}): Call {
+  const options = { ...init, method: "POST", headers: { "accept-encoding": "identity" } };
   return async (kind, value) =>
     await valueOf(kind, await fetch(`${origin}/${kind}`, { ...options, body: bodyOf(kind, value) }));
 }
