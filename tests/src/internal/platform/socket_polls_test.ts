@@ -49,6 +49,25 @@ Deno.test("at most three slow messages run between two polls, and the loop goes 
   assertEquals(loop.pending, []);
 });
 
+Deno.test("poll() waits for the turns of a poll, in which no yield resolves", pure, async () => {
+  const loop = new EventLoop();
+  const polls = [loop.yield.poll(), loop.yield.poll()].map((poll) => poll.then(() => loop.turn));
+  const turns = await loop.backlog(2);
+  for (const endedAt of await Promise.all(polls)) assertGreater(endedAt, 60);
+  assertLessOrEqual(turns.filter((turn) => turn <= 60).length, 2);
+  assertEquals(turns.length, 100);
+});
+
+Deno.test("poll() does not separate yields that were requested together", pure, async () => {
+  const loop = new EventLoop();
+  const turns: number[] = [];
+  loop.yield(() => turns.push(loop.turn));
+  loop.yield.poll();
+  loop.yield(() => turns.push(loop.turn));
+  await loop.run();
+  assertEquals(turns, [0, 0]);
+});
+
 Deno.test("a single slow timer does not abort a pause", pure, async () => {
   const loop = new EventLoop();
   assertLessOrEqual(mostBetweenPolls(await loop.backlog(20, () => loop.now += loop.turn % 40 === 0 ? 50 : 0)), 3);
