@@ -83,6 +83,7 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
   }
   const { clock, scheduler, topLevel } = runtime;
   const deadline = clock.now() + (options?.timeout ?? Infinity);
+  // A handler that awaits its whole system waits for itself, which no capacity in its mailbox could resolve.
   const waiter = root && currentSender();
   const wait = waiter && new IdleWait(waiter, clock);
   let busy: Cell | undefined;

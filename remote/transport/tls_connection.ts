@@ -35,7 +35,7 @@ export class TlsConnection implements Connection {
     this.remote = remote;
     // Beyond the socket's own limit, which is lower on Windows, Deno keeps the bytes where they cannot be counted.
     const limit = Math.min(READ_AHEAD_BYTES, socket.readableHighWaterMark);
-    if (carrier instanceof Carrier) carrier.isWanted = () => socket.readableLength < limit;
+    if (carrier instanceof AdapterCarrier) carrier.isWanted = () => socket.readableLength < limit;
     const ended = (): void => this.#endWait?.();
     const failed = (error: Error): void => this.#fail(error);
     socket.on("readable", ended).on("end", ended).on("close", ended).on("error", failed);
@@ -46,7 +46,7 @@ export class TlsConnection implements Connection {
     while (!this.#isClosed) {
       const bytes: Uint8Array | null = this.#socket.read();
       if (bytes !== null) {
-        if (this.#carrier instanceof Carrier) this.#carrier.readOn();
+        if (this.#carrier instanceof AdapterCarrier) this.#carrier.readOn();
         // Convert the Buffer to a plain Uint8Array, because Buffer's slice() does not copy.
         return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
       }
@@ -95,15 +95,15 @@ export class TlsConnection implements Connection {
 
 /** The stream that TLS runs over. Given a real socket, Node.js and Bun move the encrypted bytes in native code. */
 export function carrierOf(connection: Connection): Duplex {
-  return connection instanceof SocketConnection ? connection.release() : new Carrier(connection);
+  return connection instanceof SocketConnection ? connection.socket : new AdapterCarrier(connection);
 }
 
 /**
  * Adapts a connection to the Node stream that TLS runs over. Deno's TLS buffers without limit however slow its reader
- * is, so back-pressure is applied here, through {@linkcode Carrier.isWanted}.
+ * is, so back-pressure is applied here, through {@linkcode AdapterCarrier.isWanted}.
  */
-export class Carrier extends Duplex {
-  /** Whether more data may be read. After it has returned false, call {@linkcode Carrier.readOn} to resume. */
+class AdapterCarrier extends Duplex {
+  /** Whether more data may be read. After it has returned false, call `readOn` to resume. */
   isWanted: () => boolean = () => true;
   readonly #connection: Connection;
   #isReading = false;
@@ -112,7 +112,7 @@ export class Carrier extends Duplex {
   constructor(connection: Connection) {
     super({
       read() {
-        (this as Carrier).readOn();
+        (this as AdapterCarrier).readOn();
       },
       write: (bytes: Uint8Array, _encoding, written) => {
         if (bytes.length === 0) written();

@@ -1,10 +1,11 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { once } from "node:events";
-import { createConnection } from "node:net";
+import { createConnection, Socket } from "node:net";
 import { getDefaultHighWaterMark, setDefaultHighWaterMark } from "node:stream";
 import { nodeTcpTransport } from "../../../remote/transport/node_tcp.ts";
 import { tcpTransport } from "../../../remote/transport/tcp.ts";
 import { tlsTransport } from "../../../remote/transport/tls.ts";
+import { carrierOf } from "../../../remote/transport/tls_connection.ts";
 import type { Connection, Listener, Transport } from "../../../remote/transport/transport.ts";
 import { Delay, systemClock } from "../../../src/spi.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
@@ -89,6 +90,7 @@ Deno.test("tls: a server reports a socket of Node.js that was reset before TLS g
   const inner = await tcp.listen(local);
   const socket = createConnection(inner.address.port, local.hostname);
   const [connection] = await Promise.all([inner.accept(), once(socket, "connect")]);
+  assert(carrierOf(connection!) instanceof Socket);
   socket.resetAndDestroy();
   await Promise.allSettled([connection!.read()]);
   await new Delay(systemClock, 1).over;

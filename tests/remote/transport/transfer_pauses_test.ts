@@ -1,6 +1,6 @@
 // Needs its own isolate: all connections of a thread share their pauses, and it replaces `Deno.connect`.
 
-import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
+import { assert, assertEquals, assertLessOrEqual, assertRejects } from "@std/assert";
 import { tcpTransport } from "../../../remote/transport/tcp.ts";
 import { pauseAfter } from "../../../remote/transport/transfer_pauses.ts";
 import type { Connection } from "../../../remote/transport/transport.ts";
@@ -8,18 +8,19 @@ import { Delay, systemClock } from "../../../src/spi.ts";
 import { HANG_MS } from "../../support/patience.ts";
 import { needs } from "../../support/permissions.ts";
 import { FakeTime, stub } from "../../support/std_testing.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("net");
 
 const local = { hostname: "127.0.0.1", port: 0 };
 const LARGE = new Uint8Array(8 * 1024 * 1024);
 
-/** A connection whose peer is so fast that no read or write has to wait. A read returns at most `readBytes`. */
-async function connectToFastPeer(readBytes = Infinity): Promise<Connection> {
+/** A connection whose peer is so fast that no read or write has to wait. Each moves at most `bytesMax`. */
+async function connectToFastPeer(bytesMax = Infinity): Promise<Connection> {
   const conn = {
     remoteAddr: local,
-    read: (buffer: Uint8Array) => Promise.resolve(Math.min(buffer.length, readBytes)),
-    write: (bytes: Uint8Array) => Promise.resolve(bytes.length),
+    read: (buffer: Uint8Array) => Promise.resolve(Math.min(buffer.length, bytesMax)),
+    write: (bytes: Uint8Array) => Promise.resolve(Math.min(bytes.length, bytesMax)),
     close() {},
   };
   using _ = stub(Deno, "connect", () => Promise.resolve(conn) as never);
@@ -83,6 +84,13 @@ Deno.test("an occasional large message does not pause", async () => {
   assertEquals(pauseAfter(1_000_000), undefined);
 });
 
+Deno.test("transfers run for at least 16 ms between two pauses", async () => {
+  await startPause();
+  const startedAt = performance.now();
+  for (let n = 0; n < 6; n++) await startPause();
+  assertLessOrEqual(startedAt + 5 * 16, performance.now());
+});
+
 Deno.test("transfers get four times as long as a pause that a slow handler has prolonged", async () => {
   const pause = startPause();
   const busyUntil = performance.now() + 20;
@@ -101,6 +109,16 @@ Deno.test("a close during a pause ends a read, and lets a complete write succeed
   await Promise.resolve();
   connection.close();
   assertEquals(await calls, [undefined, undefined]);
+});
+
+Deno.test("a close during a pause fails a write that has sent only a part", async () => {
+  const connection = await connectToFastPeer(LARGE.length - 1);
+  const pause = startPause();
+  const write = connection.write(LARGE);
+  await Promise.resolve();
+  connection.close();
+  await assertRejects(() => write, Deno.errors.Interrupted);
+  await pause;
 });
 
 Deno.test("a transfer does not wait under fake timers", async () => {

@@ -58,6 +58,15 @@ Deno.test("poll() waits for the turns of a poll, in which no yield resolves", pu
   assertEquals(turns.length, 100);
 });
 
+Deno.test("slow messages join the pause of poll(), and none is lost", pure, async () => {
+  const loop = new EventLoop();
+  const poll = loop.yield.poll();
+  const turns = loop.backlog(20);
+  loop.now += 20;
+  assertEquals((await turns).length, 100);
+  await poll;
+});
+
 Deno.test("poll() does not separate yields that were requested together", pure, async () => {
   const loop = new EventLoop();
   const turns: number[] = [];
