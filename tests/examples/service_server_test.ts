@@ -75,6 +75,24 @@ Deno.test("service/: the server is safe behind a proxy and with any client", (t)
       assertGreater(Number(response.headers.get("keep-alive")?.split("=")[1]), 3_600);
     });
 
+    await t.step("an odd request gets an answer, and its path is never taken for a host", async () => {
+      const statusOf = async (target: string, host = "localhost") => {
+        const socket = await Deno.connect({ hostname: "127.0.0.1", port: Number(new URL(url).port) });
+        await socket.write(
+          new TextEncoder().encode(`${target} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`),
+        );
+        return Number((await new Response(socket.readable).text()).split(" ")[1]);
+      };
+      await statusOf("PUT //x/wallets/eve");
+      await statusOf("PUT /", "x/wallets/eve?");
+      assertEquals({
+        eve: await statusOf("GET /wallets/eve"),
+        trace: await statusOf("TRACE /wallets/ada"),
+        emptyHost: await statusOf("GET /health", ""),
+        invalidHost: await statusOf("GET /health", "a b"),
+      }, { eve: 404, trace: 405, emptyHost: 204, invalidHost: 400 });
+    });
+
     await t.step("200 MB of fragments without a login grow it by less than 50 MB", async () => {
       const before = await residentBytes(service);
       using socket = await openRawSocket(`${url}/live`);
@@ -99,3 +117,16 @@ Deno.test("service/: the server is safe behind a proxy and with any client", (t)
       assertEquals((await balances.read()).value, 5);
     });
   }));
+
+Deno.test("service/: a quiet event stream gets its headers, and request.signal aborts when its client leaves", async () => {
+  const program = `import { serve } from ${JSON.stringify(new URL("examples/service/node_server.ts", ROOT))};
+    serve({ hostname: "127.0.0.1", port: 0, onListen: ({ port }) => console.log("port " + port) }, ({ signal }) => {
+      signal.addEventListener("abort", () => console.log("aborted"));
+      return new Response(new ReadableStream(), { headers: { "content-type": "text/event-stream" } });
+    });`;
+  await using server = new Program("--allow-all", `data:application/javascript,${encodeURIComponent(program)}`);
+  const port = (await server.until("port ")).split(" ")[1];
+  const { body } = await fetch(`http://127.0.0.1:${port}`);
+  await body!.cancel();
+  await server.until("aborted");
+});
