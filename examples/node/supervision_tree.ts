@@ -64,8 +64,12 @@ class Listener extends MethodActor {
 
 class Service extends MethodActor {
   override async started(ctx: ContextOf<Service>): Promise<void> {
-    const strategy = SupervisorStrategy.restart(3, 300_000, { backoff: 200, atLimit: "escalate" });
-    const database = ctx.spawnChild(() => new Database(), { strategy, handlerTimeout: 30_000 }); // a hang fails it too
+    const options = { backoff: 200, atLimit: "escalate" } as const;
+    const strategy = SupervisorStrategy.restart(3, 60_000, options);
+    const database = ctx.spawnChild(() => new Database(), {
+      handlerTimeout: 30_000, // a query or a connect that takes longer is a failure
+      strategy: SupervisorStrategy.restart(3, 120_000, options), // the window must cover three such timeouts
+    });
     await whenStarted(database, { timeout: 60_000 });
     const workers = [1, 2].map(() => ctx.spawnChild(() => new Worker(database), { strategy }));
     await Promise.all(workers.map((worker) => whenStarted(worker)));

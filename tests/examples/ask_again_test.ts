@@ -16,7 +16,11 @@ async function play(
   ask: (ms: number) => Promise<unknown>,
   attempts?: number,
 ): Promise<unknown> {
-  const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", { retry, MessageError: Error });
+  const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", {
+    retry,
+    RetryError,
+    MessageError: Error,
+  });
   using time = new FakeTime(0);
   const result = askAgain(() => ask(Date.now()), attempts);
   let isSettled = false;
@@ -32,8 +36,8 @@ recipeTest("askAgain() waits for seconds at most, however many attempts it gets"
     times.push(ms);
     return Promise.reject(UNDELIVERED);
   }
-  const { cause } = await assertRejects(() => play(test, ask, 30), RetryError);
-  assertEquals({ cause, attempts: times.length }, { cause: UNDELIVERED, attempts: 30 });
+  const error = await assertRejects(() => play(test, ask, 30));
+  assertEquals({ error, attempts: times.length }, { error: UNDELIVERED, attempts: 30 });
   assertLess(Math.max(...times.slice(1).map((ms, index) => ms - times[index]!)), 10_000);
 });
 

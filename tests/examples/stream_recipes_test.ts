@@ -33,7 +33,7 @@ posixTest("the recipe's logs report errors, and leave no file or child behind a 
     await Array.fromAsync(await logs.lines()).catch((error) => console.log(error.name));
     await Array.fromAsync(await logs.follow()).catch((error) => console.log(error.message));
 
-    await Deno.writeTextFile("app.log", ("é".repeat(499) + "\\n").repeat(1_000));
+    await Deno.writeTextFile("app.log", "é".repeat(499) + "\\r" + ("é".repeat(499) + "\\n").repeat(999));
     console.log((await Array.fromAsync(await logs.lines())).filter((line) => line === "é".repeat(499)).length);
     for (const method of ["lines", "follow"]) {
       for (const moment of ["first read", "between reads", "later read", "stop"]) {

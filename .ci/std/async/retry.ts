@@ -28,6 +28,7 @@ export class RetryError extends Error {
 /** Calls `fn` until it succeeds, with exponential backoff. An error that is not retriable is thrown unchanged. */
 export async function retry<T>(fn: (() => Promise<T>) | (() => T), options: RetryOptions = {}): Promise<T> {
   const { maxAttempts = 5, minTimeout = 1_000, maxTimeout = 60_000, multiplier = 2, jitter = 1, isRetriable } = options;
+  if (!Number.isInteger(maxAttempts) || maxAttempts < 1) throw new RangeError("maxAttempts must be a positive integer");
   for (let attempt = 1;; attempt++) {
     try {
       return await fn();

@@ -1,7 +1,7 @@
 // The manual's advice for groups whose actors leave or get stuck, in virtual time.
 
 import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
-import { retry } from "@std/async";
+import { retry, RetryError } from "@std/async";
 import { FakeTime } from "../../support/std_testing.ts";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
@@ -89,7 +89,7 @@ recipeTest("a hand-over loses other nodes' tells, but none of the asks that they
     using group = new Group({ seed: 1 });
     group.setDelay([5, 10]);
     const workers = poolByKey(await group.open());
-    const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", { retry });
+    const askAgain = await run(await blockOf("actors/clusters", "askAgain"), "askAgain", { retry, RetryError });
     // The delays of `retry` use the global timers, which must keep pace with the simulation.
     using time = new FakeTime();
     async function advance(ms: number): Promise<void> {
