@@ -6,6 +6,7 @@
 
 import { stripTypeScriptTypes } from "node:module";
 import { fileURLToPath } from "node:url";
+import { runPinnedDeno } from "./pinned_deno.ts";
 
 /** The root of the repository. */
 export const ROOT: URL = new URL("../../", import.meta.url);
@@ -16,9 +17,6 @@ const SERVER_ONLY = "src/durable/opening/server_only/cluster.js";
 /** `tar` gets only this name, because GNU tar takes the "C:" of a Windows path for a host. */
 const ARCHIVE = "packed.tgz";
 
-/** The Deno that packs. The `deno pack` of a later one downloads a further tool, and its output is untested. */
-const PINNED_DENO = "2.9.6";
-
 /** Writes the package into `folder`, which must not exist. The modules in `alsoKept` can still be imported by path. */
 export async function compile(folder: string, alsoKept: readonly string[] = []): Promise<void> {
   await Deno.mkdir(folder);
@@ -26,7 +24,7 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
   const archive = `${target}/${ARCHIVE}`;
   // Source maps would hold the paths of this machine.
   const flags = ["--config=deno.json", "--quiet", "--allow-dirty", "--no-source-maps"];
-  await denoPack([...flags, "--output", archive]);
+  checkSuccess(await runPinnedDeno(ROOT, ["pack", ...flags, "--output", archive]));
   await run(target, "tar", ["-xzf", ARCHIVE, "--strip-components=1"]);
   await Deno.remove(archive);
 
@@ -51,18 +49,6 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
     ...entries,
   ]);
   for (const path of Object.values(bin)) await makeExecutable(`${target}/${path}`);
-}
-
-/** Runs `deno pack`. A later Deno leaves that to the pinned one, unless there is no `npx` to install it. */
-async function denoPack(flags: readonly string[]): Promise<void> {
-  if (Deno.version.deno.localeCompare(PINNED_DENO, "en", { numeric: true }) > 0) {
-    try {
-      return await run(ROOT, "npx", ["--yes", `deno@${PINNED_DENO}`, "pack", ...flags]);
-    } catch (error) {
-      if (!(error instanceof Deno.errors.NotFound)) throw error;
-    }
-  }
-  await run(ROOT, Deno.execPath(), ["pack", ...flags]);
 }
 
 async function makeExecutable(path: string): Promise<void> {
@@ -99,7 +85,10 @@ export async function pack(file: string, alsoKept: readonly string[] = []): Prom
   }
 }
 
-async function run(cwd: string | URL, program: string, args: string[]): Promise<void> {
-  const { success, stderr } = await new Deno.Command(program, { cwd, args }).output();
+async function run(cwd: string, program: string, args: string[]): Promise<void> {
+  checkSuccess(await new Deno.Command(program, { cwd, args }).output());
+}
+
+function checkSuccess({ success, stderr }: Deno.CommandOutput): void {
   if (!success) throw new Error(`Cannot make the package:\n${new TextDecoder().decode(stderr)}`);
 }

@@ -8,6 +8,7 @@
  */
 
 import { ROOT } from "../../.tools/lint/source_tree.ts";
+import { runPinnedDeno } from "../../.tools/package/pinned_deno.ts";
 import { toLines } from "./to_lines.ts";
 import { HANG_MS } from "./patience.ts";
 
@@ -96,7 +97,7 @@ export function withFullSpecifiers(text: string, imports: Readonly<Record<string
 /** The files as they are published, by their paths. */
 export async function pack(): Promise<Record<string, string>> {
   // `deno task check` checks the types.
-  const { success, stderr } = await deno(ROOT, ["publish", "--dry-run", "--allow-dirty", "--no-check"]).output();
+  const { success, stderr } = await runPinnedDeno(ROOT, ["publish", "--dry-run", "--allow-dirty", "--no-check"]);
   const report = new TextDecoder().decode(stderr);
   if (!success) throw new Error(report);
   const { name, version, license, exports, imports } = JSON.parse(await Deno.readTextFile(new URL("deno.json", ROOT)));
