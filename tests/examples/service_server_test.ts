@@ -118,11 +118,11 @@ Deno.test("service/: the server is safe behind a proxy and with any client", (t)
     });
   }));
 
-Deno.test("service/: a quiet event stream gets its headers, and request.signal aborts when its client leaves", async () => {
+Deno.test("service/: a quiet stream gets its headers, and request.signal aborts when its client leaves", async () => {
   const program = `import { serve } from ${JSON.stringify(new URL("examples/service/node_server.ts", ROOT))};
     serve({ hostname: "127.0.0.1", port: 0, onListen: ({ port }) => console.log("port " + port) }, ({ signal }) => {
       signal.addEventListener("abort", () => console.log("aborted"));
-      return new Response(new ReadableStream(), { headers: { "content-type": "text/event-stream" } });
+      return new Response(new ReadableStream());
     });`;
   await using server = new Program("--allow-all", `data:application/javascript,${encodeURIComponent(program)}`);
   const port = (await server.until("port ")).split(" ")[1];

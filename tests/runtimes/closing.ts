@@ -150,6 +150,10 @@ export async function testClosing(t: Deno.TestContext, project: Project): Promis
       { ended: false, streamed: true },
     );
   });
+  await t.step("the server of examples/service notices clients that leave a refused upload or a poll", async () => {
+    await project.write({ "leaving.js": await read("tests/runtimes/service_server_program.js") });
+    assertEquals(await project.run("--expose-gc leaving.js"), "aborted");
+  });
   await t.step("the server of examples/service closes like the manual's", async () => {
     const code = `import { serve } from "./examples/service/node_server.ts";
       const options = { hostname: "127.0.0.1", port: Number(process.env.PORT), onListen() {} };
