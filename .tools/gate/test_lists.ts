@@ -119,6 +119,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/sharding/deployment_",
   "tests/src/durable/sharding/incidents_",
   "tests/src/durable/sharding/remote_calls_",
+  "tests/src/durable/sharding/shard_loans_",
   "tests/src/durable/sharding/sharded_projection_",
   "tests/src/durable/sharding/sticky_shards_",
   "tests/src/durable/sharding/workflows_",

@@ -124,7 +124,7 @@ Deno.test("a seed that is a plain server rather than a cluster node is reported 
   await cluster.run(joined);
 });
 
-Deno.test("an idle cluster opens few new connections", async () => {
+heavyTest("an idle cluster opens few new connections", async () => {
   await using cluster = new Cluster();
   await cluster.start("a", "b", "c");
   await cluster.clock.advance(60_000);

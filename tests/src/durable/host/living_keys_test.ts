@@ -8,6 +8,7 @@ import { compareText } from "../../../../src/durable/store/key_range.ts";
 import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { test } from "../../../support/pure.ts";
 import { replicaStarter } from "../../../support/simulated_replicas.ts";
+import { heavyTest } from "../../../support/long.ts";
 
 const SORTED = ["a", "b/", "7", "\uff5e", "😀"]
   .flatMap((start) => Array.from({ length: 500 }, (_, n) => `${start}${n}`))
@@ -69,24 +70,27 @@ test("a long listing has the actors that have started meanwhile, and not those t
   assertEquals(await Array.fromAsync(listing), [...SORTED.slice(1, 1_000), ...SORTED.slice(2_400), "😁"]);
 });
 
-test("keys() yields to the event loop while it scans and while it lists, unless there are few actors", async () => {
-  const clock = new WatchedClock();
-  await using entities = await startRooms(clock, MIXED.slice(0, 500));
-  /** For each yield, the number of keys that were listed by then. */
-  const yieldsOf = async (prefix: string) => {
-    const yields: number[] = [];
-    let listed = 0;
-    clock.onYield = () => yields.push(listed);
-    for await (const _ of entities.keys(Rooms, { prefix })) listed++;
-    clock.onYield = undefined;
-    return yields;
-  };
-  assertEquals(await yieldsOf(""), []);
-  await openRooms(entities, Array.from({ length: 20_000 }, (_, n) => `x${n}`));
-  assertGreater((await yieldsOf("none")).length, 0);
-  const yields = await yieldsOf("");
-  assertGreater(5_000, Math.max(...yields.map((listed, n) => listed - (yields[n - 1] ?? 0))));
-});
+heavyTest(
+  "keys() yields to the event loop while it scans and while it lists, unless there are few actors",
+  async () => {
+    const clock = new WatchedClock();
+    await using entities = await startRooms(clock, MIXED.slice(0, 500));
+    /** For each yield, the number of keys that were listed by then. */
+    const yieldsOf = async (prefix: string) => {
+      const yields: number[] = [];
+      let listed = 0;
+      clock.onYield = () => yields.push(listed);
+      for await (const _ of entities.keys(Rooms, { prefix })) listed++;
+      clock.onYield = undefined;
+      return yields;
+    };
+    assertEquals(await yieldsOf(""), []);
+    await openRooms(entities, Array.from({ length: 20_000 }, (_, n) => `x${n}`));
+    assertGreater((await yieldsOf("none")).length, 0);
+    const yields = await yieldsOf("");
+    assertGreater(5_000, Math.max(...yields.map((listed, n) => listed - (yields[n - 1] ?? 0))));
+  },
+);
 
 test("a page of keys() omits the actors that have ended since they were sorted", async () => {
   const clock = new ManualClock();

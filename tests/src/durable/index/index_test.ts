@@ -17,6 +17,7 @@ import { FaultyStore } from "../faulty_store.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { Carts, hostCarts, INDEXES, keysIn, set } from "./carts.ts";
 import { deploy } from "./rules.ts";
+import { heavyTest } from "../../../support/long.ts";
 
 /** A store with carts, and no index. */
 async function storeOf(count: number): Promise<MemoryStore> {
@@ -188,7 +189,7 @@ Deno.test("an index build keeps the entries of an actor that is recreated while 
   assertEquals(await keysIn(entities), ["0"]);
 });
 
-Deno.test("iterating list() terminates even if the loop moves each actor to the end of the index", async () => {
+heavyTest("iterating list() terminates even if the loop moves each actor to the end of the index", async () => {
   await deploy(await storeOf(1_010), async (entities) => {
     let seen = 0;
     for await (const { key } of entities.list(Carts, { index: "byCustomer", limit: 1_500 })) {

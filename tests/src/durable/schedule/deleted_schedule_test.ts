@@ -11,6 +11,7 @@ import { recordLog } from "../../../support/recorded_log.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, type Code, delay, Jobs, live, newWorld } from "../workflow/jobs.ts";
+import { heavyTest } from "../../../support/long.ts";
 
 const MINUTE = 60_000;
 const yearly = { cron: "0 0 1 6 *" };
@@ -120,7 +121,7 @@ test("a failed run is logged if its schedule cannot be read", async () => {
   assertEquals(log.records.map(({ code }) => code), ["entities.undone"]);
 });
 
-test("in a cluster, only the failed runs of deleted schedules are logged", async () => {
+heavyTest("in a cluster, only the failed runs of deleted schedules are logged", async () => {
   using log = recordLog();
   await using nodes = new Nodes();
   const host = (entities: Entities) => entities.host(Jobs, failing);

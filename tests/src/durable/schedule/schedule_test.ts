@@ -195,28 +195,31 @@ test("a schedule replaces a run whose step keeps failing, after a kill at any co
   }, sample());
 });
 
-test("after a week of downtime, a stored schedule applies `missed` without set() and reports the skipped runs", async () => {
-  const week = "from 1970-01-01T02:00:00.000Z to 1970-01-0";
-  for (
-    const [missed, count, first, report] of [
-      ["last", 1, "169@169.5", `167 runs ${week}8T00:00:00.000Z, because no process ran it in time`],
-      ["none", 0, undefined, `168 runs ${week}8T01:00:00.000Z`],
-      ["all", 168, "2@169.5", undefined],
-    ] as const
-  ) {
-    const world = newWorld();
-    await liveAndDie(logging([], world.clock), async (_, clock, entities) => {
-      await scheduleOf(entities).set({ ...hourly, missed });
-      await clock.advance(1.5 * HOUR);
-    }, world);
-    await world.clock.advance(7 * DAY);
-    const [log, failures] = [[] as string[], [] as UnobservedFailure[]];
-    await live(logging(log, world.clock), (_, clock) => clock.advance(HOUR), { ...world, failures });
-    assertEquals([log.pop(), log.length, log[0]], ["170@170", count, first]);
-    assertEquals(failures.length, report === undefined ? 0 : 1);
-    if (report !== undefined) assertStringIncludes(String(failures[0]!.error), report);
-  }
-});
+heavyTest(
+  "after a week of downtime, a stored schedule applies `missed` without set() and reports the skipped runs",
+  async () => {
+    const week = "from 1970-01-01T02:00:00.000Z to 1970-01-0";
+    for (
+      const [missed, count, first, report] of [
+        ["last", 1, "169@169.5", `167 runs ${week}8T00:00:00.000Z, because no process ran it in time`],
+        ["none", 0, undefined, `168 runs ${week}8T01:00:00.000Z`],
+        ["all", 168, "2@169.5", undefined],
+      ] as const
+    ) {
+      const world = newWorld();
+      await liveAndDie(logging([], world.clock), async (_, clock, entities) => {
+        await scheduleOf(entities).set({ ...hourly, missed });
+        await clock.advance(1.5 * HOUR);
+      }, world);
+      await world.clock.advance(7 * DAY);
+      const [log, failures] = [[] as string[], [] as UnobservedFailure[]];
+      await live(logging(log, world.clock), (_, clock) => clock.advance(HOUR), { ...world, failures });
+      assertEquals([log.pop(), log.length, log[0]], ["170@170", count, first]);
+      assertEquals(failures.length, report === undefined ? 0 : 1);
+      if (report !== undefined) assertStringIncludes(String(failures[0]!.error), report);
+    }
+  },
+);
 
 test("a schedule counts every missed run, and skips none after a short outage", async () => {
   const world = newWorld();

@@ -13,6 +13,7 @@ import {
 import { MAILBOX_CAPACITY } from "../../../../src/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
+import { heavyTest } from "../../../support/long.ts";
 
 interface Work extends Message<number> {
   readonly type: "work";
@@ -98,7 +99,7 @@ class Cluster extends Nodes {
   }
 }
 
-Deno.test("shards that move with 40 s of backlog fail no message, keep the order, and report nothing", async () => {
+heavyTest("shards that move with 40 s of backlog fail no message, keep the order, and report nothing", async () => {
   await using cluster = new Cluster(4);
   const [a, sender] = [await cluster.host("a"), await cluster.start("sender", () => {})];
   const keys = upTo(6).map((n) => `key ${n}`);

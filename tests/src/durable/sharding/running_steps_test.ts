@@ -8,7 +8,7 @@ import { durableStoresOf, type DurableView } from "../../../../src/durable/core/
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { AuditedStore } from "../../../support/audited.ts";
-import { longTest } from "../../../support/long.ts";
+import { heavyTest, longTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
 interface Job {
@@ -101,7 +101,7 @@ longTest("a shard that has waited an hour to move is logged as a warning", async
 });
 
 for (const names of ["repeat", "all differ"]) {
-  Deno.test(`a shard moves although its steps always overlap, if their names ${names}`, async () => {
+  heavyTest(`a shard moves although its steps always overlap, if their names ${names}`, async () => {
     const sim = new Replicas();
     const a = await sim.host("a");
     for (const prefix of ["x", "y", "z"]) {

@@ -3,7 +3,7 @@ import { ActorSystem, ask, type Clock } from "../../../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, type Store } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
-import { longTest } from "../../../../support/long.ts";
+import { heavyTest, longTest } from "../../../../support/long.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { upTo, Worker, Workers } from "../../workers.ts";
@@ -131,7 +131,7 @@ longTest("asks to async handlers are shed when they overload the store", async (
   assertShed(await service.offer(100, 45, (id) => service.sheet(id).fetch({ id })), service.begun, endOf(100));
 });
 
-Deno.test("callers on another node are refused when the store is overloaded", async () => {
+heavyTest("callers on another node are refused when the store is overloaded", async () => {
   const service = new Service();
   await using nodes = new Nodes(service.store, service.clock);
   await nodes.start("a", (entities) => service.host(entities));

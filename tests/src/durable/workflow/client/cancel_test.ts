@@ -143,29 +143,32 @@ test("cancel() undoes the completed steps and rejects result() with its reason",
   });
 });
 
-test("a cancel aborts a step with abortOnCancel, running or backing off, and undoes it first, wherever it is killed", async () => {
-  for (const run of [hang, fail]) {
-    let [undone, signals] = [[""], [] as AbortSignal[]];
-    let began = Promise.withResolvers<void>();
-    await killEverywhere({
-      before: () => [undone, signals, began] = [[], [], Promise.withResolvers()],
-      run: async (entities) => {
-        entities.host(Jobs, async (_, { step }) => {
-          await step("open", () => 1, { undo: (n) => undone.push(`open ${n}`) });
-          await step("render", ({ signal }) => (signals.push(signal), began.resolve(), run()), {
-            abortOnCancel: true,
-            backoff: () => 10_000 * HOUR,
-            undo: (n) => undone.push(`render ${n}`),
+heavyTest(
+  "a cancel aborts a step with abortOnCancel, running or backing off, and undoes it first, wherever it is killed",
+  async () => {
+    for (const run of [hang, fail]) {
+      let [undone, signals] = [[""], [] as AbortSignal[]];
+      let began = Promise.withResolvers<void>();
+      await killEverywhere({
+        before: () => [undone, signals, began] = [[], [], Promise.withResolvers()],
+        run: async (entities) => {
+          entities.host(Jobs, async (_, { step }) => {
+            await step("open", () => 1, { undo: (n) => undone.push(`open ${n}`) });
+            await step("render", ({ signal }) => (signals.push(signal), began.resolve(), run()), {
+              abortOnCancel: true,
+              backoff: () => 10_000 * HOUR,
+              undo: (n) => undone.push(`render ${n}`),
+            });
           });
-        });
-        await at(entities).start(1);
-        const before = signals.length;
-        await began.promise;
-        await at(entities).cancel("no");
-        await at(entities).result().catch(({ message }) => assertEquals(message, "no"));
-        if (run === hang) assertEquals(signals.slice(before).filter(({ aborted }) => !aborted), []);
-      },
-      after: () => assertEquals([...new Set(undone)], ["render undefined", "open 1"]),
-    });
-  }
-});
+          await at(entities).start(1);
+          const before = signals.length;
+          await began.promise;
+          await at(entities).cancel("no");
+          await at(entities).result().catch(({ message }) => assertEquals(message, "no"));
+          if (run === hang) assertEquals(signals.slice(before).filter(({ aborted }) => !aborted), []);
+        },
+        after: () => assertEquals([...new Set(undone)], ["render undefined", "open 1"]),
+      });
+    }
+  },
+);

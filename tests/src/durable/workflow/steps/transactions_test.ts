@@ -7,6 +7,7 @@ import { backendOf } from "../../../../../src/durable/store/store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../../support/audited.ts";
 import { type Code, Jobs, live, liveAndDie } from "../jobs.ts";
+import { heavyTest } from "../../../../support/long.ts";
 
 /** Rows that transactions add. `beforeCommit` and `afterCommit` let a test stop one at either side of its commit. */
 function ledger() {
@@ -35,33 +36,39 @@ async function rowsOf(store: MemoryStore, id: string): Promise<string[]> {
   return names.filter((_, at) => found[at] !== undefined);
 }
 
-Deno.test("transactions and their undos, also in losing race() branches, commit once after a kill at any point", async () => {
-  let books = ledger();
-  const Orders = workflow("order", async (round: number, { transaction, race, map, shield, sleep, again }) => {
-    if (round === 0) {
-      transaction("left", books.db, book("left"));
-      return await again(1);
-    }
-    const { at } = await transaction("date", books.db, (tx) => (tx.push("date"), { at: new Date(7) }));
-    await race([() => transaction("lose", books.db, book("lose"), { undo }).then(() => sleep(9_000)), () => sleep(10)]);
-    try {
-      await map(["a", "b"], (item) => transaction("item", books.db, book(item), { undo }));
-      throw new Rejection(`No, at ${at.getTime()}`);
-    } finally {
-      await shield(() => transaction("log", books.db, book("log")));
-    }
-  });
-  const kills = await killEverywhere({
-    before: () => books = ledger(),
-    run: async (entities) => {
-      entities.host(Orders);
-      await entities.at(Orders, "a").start(0);
-      await assertRejects(() => entities.at(Orders, "a").result(), Rejection, "No, at 7");
-    },
-    after: () => assertEquals(books.rows, ["left", "date", "lose", "undo lose", "a", "b", "log", "undo b", "undo a"]),
-  });
-  assert(kills > 20);
-});
+heavyTest(
+  "transactions and their undos, also in losing race() branches, commit once after a kill at any point",
+  async () => {
+    let books = ledger();
+    const Orders = workflow("order", async (round: number, { transaction, race, map, shield, sleep, again }) => {
+      if (round === 0) {
+        transaction("left", books.db, book("left"));
+        return await again(1);
+      }
+      const { at } = await transaction("date", books.db, (tx) => (tx.push("date"), { at: new Date(7) }));
+      await race([
+        () => transaction("lose", books.db, book("lose"), { undo }).then(() => sleep(9_000)),
+        () => sleep(10),
+      ]);
+      try {
+        await map(["a", "b"], (item) => transaction("item", books.db, book(item), { undo }));
+        throw new Rejection(`No, at ${at.getTime()}`);
+      } finally {
+        await shield(() => transaction("log", books.db, book("log")));
+      }
+    });
+    const kills = await killEverywhere({
+      before: () => books = ledger(),
+      run: async (entities) => {
+        entities.host(Orders);
+        await entities.at(Orders, "a").start(0);
+        await assertRejects(() => entities.at(Orders, "a").result(), Rejection, "No, at 7");
+      },
+      after: () => assertEquals(books.rows, ["left", "date", "lose", "undo lose", "a", "b", "log", "undo b", "undo a"]),
+    });
+    assert(kills > 20);
+  },
+);
 
 Deno.test("a transaction that is rejected or given up has no effect, and is not undone", async () => {
   for (const [error, expected] of [[new Rejection("No"), Rejection], [new Error("A bug"), StepGivenUpError]] as const) {
