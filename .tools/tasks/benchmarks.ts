@@ -146,7 +146,7 @@ export const BENCHMARKS: Choices = {
   },
   "payloads": {
     description:
-      "Objects, strings and bytes between processes and threads, beside fetch, gRPC, Cap'n Web and Piscina; in three minutes",
+      "Objects, strings and bytes between processes and threads, beside fetch, gRPC, Cap'n Web and Piscina; in four minutes",
     commands: ["run --quiet --allow-all bench/payloads/main.ts"],
   },
   "streams": {
