@@ -7,6 +7,7 @@
 import type { Context } from "../../context.ts";
 import { ContextClosedError } from "../../errors.ts";
 import { ActorContext } from "../life/actor_context.ts";
+import type { Cell } from "../life/cell.ts";
 import type { SideWork } from "../platform/async_context.ts";
 import { interceptRejections, muteExceptions } from "../platform/rejections.ts";
 import { newSideWork } from "../sending/waits.ts";
@@ -18,6 +19,14 @@ import { chunksOf, type ReplyChunks } from "./reply_chunks.ts";
 import type { Resumable } from "./scheduler.ts";
 
 type SourceState = "idle" | "reading" | "ended";
+
+/** The reply streams of each actor that were read and have not ended. Few actors have any, so `Cell` has no field. */
+const openSources: WeakMap<Cell, Set<Resumable>> = new WeakMap();
+
+/** Whether a reader is in the middle of one of an actor's reply streams. */
+export function hasOpenReplyStream(cell: Cell): boolean {
+  return (openSources.get(cell)?.size ?? 0) > 0;
+}
 
 /** The underlying source of one reply stream. It reads one chunk at a time, and only when the reader wants one. */
 export class ReplySource<T> implements Resumable {
@@ -131,6 +140,8 @@ export class ReplySource<T> implements Resumable {
     if (state === "ended") this.#stopListening?.();
     if (this.#actor === undefined) return;
     const { cell, incarnation } = this.#actor;
+    if (state === "ended") openSources.get(cell)?.delete(this);
+    else if (this.#chunks === undefined) openSources.set(cell, (openSources.get(cell) ?? new Set()).add(this));
     if (state === "reading") incarnation.pipes++;
     else if (wasReading) {
       incarnation.pipes--;

@@ -1,5 +1,5 @@
 /**
- * Timers for checks that only write to the log.
+ * Timers for checks that only write to the log or clean up.
  * @module
  */
 
