@@ -40,7 +40,8 @@ export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOpti
   /**
    * The keys of cluster singletons, such as a scheduler or a poller. Each always runs on one of the nodes that host the
    * kind. If that node stops, another one starts the actor. Only a store keeps the old and the new instance from
-   * overlapping when a node joins or leaves.
+   * overlapping when a node joins or leaves. Pass the same keys on every host: a singleton runs only if the node that
+   * owns its key lists it.
    *
    * @default {[]}
    */
