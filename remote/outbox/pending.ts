@@ -132,9 +132,9 @@ export class PendingAsk extends PendingSend {
   }
 
   override sendNow(session: OutgoingSession, now: () => number): boolean {
-    const { target, route } = this.outgoing;
+    const { target, route, key } = this.outgoing;
     const window = target.windowIn(session);
-    if (!session.canAsk(window) || !target.order.maySend()) return false;
+    if (!session.canAsk(window, target.isService ? key : "") || !target.order.maySend()) return false;
     // `expiresAt` is 0 until the deadline timer first ticks; until then the full timeout remains.
     const leftMs = this.expiresAt === 0 ? this.timeoutMs : this.expiresAt - now();
     const deadlineMs = leftMs > DEADLINE_MAX_MS ? 0 : Math.max(1, Math.ceil(leftMs));
@@ -148,6 +148,7 @@ export class PendingAsk extends PendingSend {
 
   protected override close(): void {
     if (this.#correlation !== 0) this.outgoing.target.askEnded();
+    this.outgoing.target.passers?.delete(this);
     super.close();
   }
 
@@ -156,8 +157,10 @@ export class PendingAsk extends PendingSend {
     if (this.isDone) return;
     const { codecs, target } = this.outgoing;
     const { streams } = target.outbox;
+    const hasPassed = target.passers?.has(this);
     this.#session = undefined;
     this.close();
+    if (hasPassed) target.outbox.resume(target.name);
     if (envelope.fault !== undefined) {
       const fault = codecs.takesOnlyJson ? withoutValues(envelope.fault) : envelope.fault;
       return this.#rejectWith(errorOf(fault, this.#about, this.outgoing.wholeTimeout ?? this.timeoutMs));
