@@ -78,32 +78,35 @@ export class InMemoryKind {
     return this.#className;
   }
 
-  /** Starts the actor of an entity id. `previous` is the last actor with that id, if that is still stopping. */
-  start(context: HomeContext, entityId: string, previous?: Addr<AnyMessage>): Addr<AnyMessage> {
-    const { system, clock, features: { changes } } = context;
+  /**
+   * Starts the actor of an entity id. `previous` is the last actor with that id, if that is still stopping. All actors
+   * share `changed`, and the caller counts their ends: closures and a promise would add a third to an actor's memory.
+   */
+  start(
+    { system, clock }: HomeContext,
+    entityId: string,
+    changed: (entityId: string) => void,
+    previous?: Addr<AnyMessage>,
+  ): Addr<AnyMessage> {
     const key = keyOf(entityId);
-    const isKept = this.always.includes(key);
     const options: SpawnOptions<AnyMessage> & DurableHooks = {
-      ...this.#options,
-      ...isKept ? { idleTimeout: Infinity } : {},
       [LABEL]: entityId,
       [IS_RESENT_TO]: true,
-      [AFTER_TURN]: () => changes.changed(entityId),
+      [AFTER_TURN]: changed,
+      ...this.#options,
+      ...this.always.includes(key) ? { idleTimeout: Infinity } : {},
       ...previous && startAfter(previous, clock),
     };
-    const make = (): AnyActor => {
-      const actor = this.#make(key);
-      this.#className = classNameOf(actor.constructor);
-      return actor;
-    };
     // The signature of `hostInMemory` has checked the handlers.
-    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(make as never, options);
+    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(this.#create.bind(this, key) as never, options);
     this.loaded++;
-    addr.closed.then(() => {
-      this.loaded--;
-      changes.changed(entityId);
-    });
     return addr;
+  }
+
+  #create(key: string): AnyActor {
+    const actor = this.#make(key);
+    this.#className = classNameOf(actor.constructor);
+    return actor;
   }
 }
 

@@ -37,7 +37,7 @@ export const ACTIVITY: unique symbol = Symbol("activity");
 export interface DurableHooks {
   readonly [LABEL]?: string;
   readonly [CLASS_NAME]?: string;
-  readonly [AFTER_TURN]?: () => void;
+  readonly [AFTER_TURN]?: (label: string) => void;
   readonly [IS_NEEDED]?: (cell: Cell) => boolean;
   readonly [IS_RESENT_TO]?: true;
   readonly [STARTS_AFTER]?: () => Promise<void> | undefined;
