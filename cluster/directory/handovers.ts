@@ -5,7 +5,7 @@
  */
 
 import type { Location } from "./entry.ts";
-import { HANDOVER_NAMES_MAX, HANDOVER_NODES_MAX } from "./limits.ts";
+import { DROPPED_NODES_MAX, HANDOVER_NAMES_MAX, HANDOVER_NODES_MAX } from "./limits.ts";
 
 /** The last known registration of a name on one node. */
 export interface Handover extends Omit<Location, "actorType"> {
@@ -23,6 +23,8 @@ export class Handovers {
   readonly #names: Map<string, { readonly handover: Handover; readonly number: number }[]> = new Map();
   /** The names, from the next to be dropped. A new iterator would first skip all that were dropped before. */
   #oldest: Iterator<string> | undefined;
+  /** For each node, the latest of its handovers that was dropped to make room. */
+  readonly #dropped: Map<string, Handover> = new Map();
   #last = 0;
 
   /** The number of the last handover; 0 before the first. */
@@ -36,17 +38,36 @@ export class Handovers {
     const all = this.#names.get(name);
     if (all === undefined) {
       this.#names.set(name, [{ handover, number: ++this.#last }]);
-      if (this.#names.size > HANDOVER_NAMES_MAX) this.#names.delete((this.#oldest ??= this.#names.keys()).next().value);
+      if (this.#names.size > HANDOVER_NAMES_MAX) this.#dropName((this.#oldest ??= this.#names.keys()).next().value);
       return true;
     }
     const known = all.find((one) => one.handover.node === node);
     if (known !== undefined && !isLater(handover, known.handover)) return false;
     const others = all.filter((one) => one !== known);
+    if (others.length === HANDOVER_NODES_MAX) this.#noteDropped(others.pop()!.handover);
     this.#names.delete(name);
-    this.#names.set(name, [{ handover, number: ++this.#last }, ...others].slice(0, HANDOVER_NODES_MAX));
+    this.#names.set(name, [{ handover, number: ++this.#last }, ...others]);
     // An idle iterator keeps all earlier hash tables of its map in memory.
     this.#oldest = undefined;
     return true;
+  }
+
+  #dropName(name: string): void {
+    for (const { handover } of this.#names.get(name)!) this.#noteDropped(handover);
+    this.#names.delete(name);
+  }
+
+  #noteDropped(handover: Handover): void {
+    const latest = this.#dropped.get(handover.node);
+    if (latest === undefined || isLater(handover, latest)) this.#dropped.set(handover.node, handover);
+    if (this.#dropped.size > DROPPED_NODES_MAX) this.#dropped.delete(this.#dropped.keys().next().value!);
+  }
+
+  /** Whether a handover may have been recorded before, and dropped since. */
+  mayHaveDropped(handover: Handover): boolean {
+    const latest = this.#dropped.get(handover.node);
+    if (latest === undefined || isLater(handover, latest)) return false;
+    return !this.#names.get(handover.name)?.some((one) => one.handover.node === handover.node);
   }
 
   /** Notes a new registration. */
