@@ -239,7 +239,7 @@ export class ClientAddr implements Loaded {
   #encode(
     message: AnyMessage,
     traceparent: string | undefined,
-    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout, onAbandoned }: KeyedSendOptions,
+    { key = this.#key ?? "", about, streamed, encoded, wholeTimeout, onAbandoned, isBehind }: KeyedSendOptions,
     largeBytes: number = LARGE_BYTES,
   ): OutgoingMessage | MessageRefusedError {
     noteSend();
@@ -283,6 +283,7 @@ export class ClientAddr implements Loaded {
         about,
         wholeTimeout,
         onAbandoned,
+        isBehind,
         kept: streamed ?? message,
       };
     } catch (cause) {
