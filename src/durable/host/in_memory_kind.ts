@@ -6,8 +6,16 @@
 import type { Actor } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
 import type { Clock } from "../../clock.ts";
-import { AFTER_TURN, type DurableHooks, IS_RESENT_TO, LABEL, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
+import {
+  AFTER_TURN,
+  CLASS_NAME,
+  type DurableHooks,
+  IS_RESENT_TO,
+  LABEL,
+  STARTS_AFTER,
+} from "../../internal/life/durable_hooks.ts";
 import { classNameOf } from "../../internal/life/incarnation.ts";
+import { Unmade } from "../../internal/life/lifecycle.ts";
 import { cellOf } from "../../internal/sending/sending.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -39,13 +47,21 @@ export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOpti
   readonly idleTimeout?: number;
   /**
    * The keys of cluster singletons, such as a scheduler or a poller. Each always runs on one of the nodes that host the
-   * kind. If that node stops, another one starts the actor. Only a store keeps the old and the new instance from
-   * overlapping when a node joins or leaves. Pass the same keys on every host: a singleton runs only if the node that
-   * owns its key lists it.
+   * kind. If that node stops, another one starts the actor. Only a store or `exclusive` keeps the old and the new
+   * instance from overlapping when a node joins or leaves. Pass the same keys on every host: a singleton runs only if
+   * the node that owns its key lists it.
    *
    * @default {[]}
    */
   readonly always?: readonly string[];
+  /**
+   * Whether a key's next actor is created only once the previous one has ended, unless the node of either has been
+   * declared down. Messages wait in the next actor's mailbox, as during a slow `started`, so its own stop or failure
+   * drops those that are left. Set the option on all nodes that host the kind.
+   *
+   * @default {false}
+   */
+  readonly exclusive?: boolean;
 }
 
 /** Any actor, whatever messages it takes. */
@@ -56,6 +72,7 @@ export class InMemoryKind {
   readonly name: string;
   /** The keys whose actors always run. */
   readonly always: readonly string[];
+  readonly isExclusive: boolean;
   /** How many of its actors run here. */
   loaded = 0;
   readonly #make: (key: string) => AnyActor;
@@ -65,10 +82,11 @@ export class InMemoryKind {
   constructor(
     name: string,
     make: (key: string) => AnyActor,
-    { always = [], idleTimeout = IDLE_TIMEOUT_MS, ...options }: InMemoryOptions<AnyMessage>,
+    { always = [], exclusive = false, idleTimeout = IDLE_TIMEOUT_MS, ...options }: InMemoryOptions<AnyMessage>,
   ) {
     this.name = name;
     this.always = always.map(checkKey);
+    this.isExclusive = exclusive;
     this.#make = make;
     this.#options = { ...options, idleTimeout: checkIdleTimeout(name, idleTimeout) };
   }
@@ -76,6 +94,10 @@ export class InMemoryKind {
   /** The class name of its actors, known once the first one is created. */
   get className(): string {
     return this.#className;
+  }
+
+  get hasStopTimeout(): boolean {
+    return this.#options.stopTimeout !== undefined;
   }
 
   /**
@@ -87,6 +109,7 @@ export class InMemoryKind {
     entityId: string,
     changed: (entityId: string) => void,
     previous?: Addr<AnyMessage>,
+    hooks?: DurableHooks,
   ): Addr<AnyMessage> {
     const key = keyOf(entityId);
     const options: SpawnOptions<AnyMessage> & DurableHooks = {
@@ -96,9 +119,14 @@ export class InMemoryKind {
       ...this.#options,
       ...this.always.includes(key) ? { idleTimeout: Infinity } : {},
       ...previous && startAfter(previous, clock),
+      ...hooks && { ...hooks, [CLASS_NAME]: this.name },
     };
+    const create = this.#create.bind(this, key);
     // The signature of `hostInMemory` has checked the handlers.
-    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(this.#create.bind(this, key) as never, options);
+    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(
+      (this.isExclusive ? afterUnmade(create) : create) as never,
+      options,
+    );
     this.loaded++;
     return addr;
   }
@@ -120,4 +148,10 @@ function startAfter(previous: Addr<AnyMessage>, clock: Clock): DurableHooks {
     wait = undefined;
   });
   return { [STARTS_AFTER]: () => wait };
+}
+
+/** Delays a factory by one call. A constructor may load or acquire something, so it waits for the predecessor too. */
+function afterUnmade(create: () => AnyActor): () => AnyActor {
+  let calls = 0;
+  return () => calls++ === 0 ? new Unmade() : create();
 }
