@@ -4,21 +4,26 @@
  */
 
 import type { Addr } from "../../addr.ts";
-import { STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
+import { type DurableHooks, ON_DRAINED, ON_STARTED, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
 import type { AnyMessage } from "../../message.ts";
+import { CarriedStates } from "./carried_states.ts";
 import type { HomeContext } from "./entities_home.ts";
-import type { InMemoryKind } from "./in_memory_kind.ts";
+import type { AnyActor, InMemoryKind } from "./in_memory_kind.ts";
 import { InMemoryActors } from "./living_actors.ts";
 
 /** The actors of an exclusive kind. One that has to wait already has its mailbox, so a tell never waits for a move. */
 export class ExclusiveActors extends InMemoryActors {
   /** For each entity id, the end of all its actors so far, here or on earlier owners of the shard. */
   readonly ends: Map<string, Promise<void>> = new Map();
+  readonly states: CarriedStates;
   /** How many actors wait for their predecessors. */
   waiting = 0;
+  /** The actors that were running when their shard began to move. */
+  #moving: ReadonlySet<unknown> | undefined;
 
   constructor(kind: InMemoryKind, context: HomeContext) {
     super(kind, context, (entityId, changed) => this.#start(kind, context, entityId, changed));
+    this.states = new CarriedStates(kind, context);
   }
 
   /** Makes the later actors of an entity id wait for `ended`. */
@@ -28,6 +33,20 @@ export class ExclusiveActors extends InMemoryActors {
       this.ends.delete(entityId);
     });
     this.ends.set(entityId, end);
+  }
+
+  /** Starts the actor of a state that has arrived, so that its timers run without a message. */
+  resume(entityId: string): void {
+    try {
+      this.find(entityId);
+    } catch {
+      // The shard or the system has closed, so the state moves on as it is.
+    }
+  }
+
+  /** Makes the actors that run now leave their states when they have drained. */
+  keepStates(): void {
+    this.#moving ??= new Set(this.ids().map((entityId) => this.running(entityId)));
   }
 
   #start(
@@ -41,8 +60,19 @@ export class ExclusiveActors extends InMemoryActors {
       this.waiting--;
     });
     if (wait !== undefined) this.waiting++;
-    const addr = kind.start(context, entityId, changed, undefined, { [STARTS_AFTER]: () => wait });
-    this.startAfter(entityId, addr.closed);
+    let drained: AnyActor | undefined;
+    const hooks: DurableHooks = {
+      [STARTS_AFTER]: () => wait,
+      [ON_STARTED]: () => this.states.delete(entityId),
+      [ON_DRAINED]: (actor) => drained = actor as AnyActor,
+    };
+    const addr = kind.start(context, entityId, changed, undefined, hooks, () => this.states.read(entityId));
+    const ended = addr.closed.then((end) => {
+      if (this.#moving?.has(addr) || end.reason === "shutdown") this.states.save(entityId, drained, end);
+      // The state may be why it cannot start, and would then block its key for ever.
+      else if (this.states.delete(entityId)) kind.logLoss(context, entityId, "its next actor did not start", end.error);
+    });
+    this.startAfter(entityId, ended);
     return addr;
   }
 }

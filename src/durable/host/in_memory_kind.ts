@@ -6,6 +6,8 @@
 import type { Actor } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
 import type { Clock } from "../../clock.ts";
+import { textOf } from "../../internal/data/error_text.ts";
+import { lineOf } from "../../internal/data/short_text.ts";
 import {
   AFTER_TURN,
   CLASS_NAME,
@@ -18,8 +20,11 @@ import { classNameOf } from "../../internal/life/incarnation.ts";
 import { Unmade } from "../../internal/life/lifecycle.ts";
 import { cellOf } from "../../internal/sending/sending.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
+import { LOGGED_CHARS_MAX } from "../../limits.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
+import { runtimeOf } from "../../system.ts";
+import type { JsonCarries, JsonLoss } from "../../values/types.ts";
 import { checkIdleTimeout } from "../actor/hosted_kind.ts";
 import { checkKey } from "../common/kind.ts";
 import { IDLE_TIMEOUT_MS } from "../common/limits.ts";
@@ -36,8 +41,11 @@ const PREDECESSOR_WAIT_MS = 1_000;
  * Options for {@linkcode Entities.hostInMemory}.
  *
  * @typeParam M The messages.
+ * @typeParam A The actor.
+ * @typeParam S The state that moves with a key.
  */
-export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOptions<M>, "name"> {
+export interface InMemoryOptions<in M extends AnyMessage, in A = unknown, out S = never>
+  extends Omit<SpawnOptions<M>, "name"> {
   /**
    * The time without a message after which an actor stops and loses its state, in milliseconds. Must be > 0; `Infinity`
    * keeps actors running.
@@ -62,7 +70,21 @@ export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOpti
    * @default {false}
    */
   readonly exclusive?: boolean;
+  /**
+   * Returns the state of an actor that has stopped because its key moves. The factory on the next node gets a copy as
+   * its second argument, until an instance has started. It must be a value that a durable actor could store, or
+   * `undefined` to start afresh. The function must not be async. This option implies `exclusive`.
+   */
+  readonly handover?: (actor: A) => S | undefined;
 }
+
+/**
+ * A state, or a compile-time error message if it cannot move.
+ *
+ * @ignore
+ */
+// Unlike `JsonSafe`, this form accepts a type parameter.
+export type Movable<S> = [[JsonLoss<S>] extends [never] ? false : true] extends [true] ? JsonCarries<S> : S;
 
 /** Any actor, whatever messages it takes. */
 export type AnyActor = Actor<AnyMessage>;
@@ -73,20 +95,27 @@ export class InMemoryKind {
   /** The keys whose actors always run. */
   readonly always: readonly string[];
   readonly isExclusive: boolean;
+  readonly handover: ((actor: AnyActor) => unknown) | undefined;
   /** How many of its actors run here. */
   loaded = 0;
-  readonly #make: (key: string) => AnyActor;
+  readonly #make: (key: string, state?: unknown) => AnyActor;
   readonly #options: SpawnOptions<AnyMessage>;
   #className = "Actor";
 
   constructor(
     name: string,
     make: (key: string) => AnyActor,
-    { always = [], exclusive = false, idleTimeout = IDLE_TIMEOUT_MS, ...options }: InMemoryOptions<AnyMessage>,
+    { always = [], exclusive = false, handover, idleTimeout = IDLE_TIMEOUT_MS, ...options }: InMemoryOptions<
+      AnyMessage
+    >,
   ) {
+    if (handover !== undefined && (typeof handover !== "function" || handover.constructor.name === "AsyncFunction")) {
+      throw new TypeError(`Cannot host "${name}": handover must be a function that returns the state, and not async`);
+    }
     this.name = name;
     this.always = always.map(checkKey);
-    this.isExclusive = exclusive;
+    this.isExclusive = exclusive || handover !== undefined;
+    this.handover = handover;
     this.#make = make;
     this.#options = { ...options, idleTimeout: checkIdleTimeout(name, idleTimeout) };
   }
@@ -100,6 +129,13 @@ export class InMemoryKind {
     return this.#options.stopTimeout !== undefined;
   }
 
+  /** Logs that a state has not reached the next actor of its key. The console shows only the message, not the error. */
+  logLoss({ system }: HomeContext, entityId: string, why: string, error?: unknown): void {
+    const cause = error === undefined ? "" : `: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`;
+    const message = `State of /${lineOf(entityId, LOGGED_CHARS_MAX)} was lost, because ${why}${cause}`;
+    runtimeOf(system).reports.warn({ code: "state-lost", subject: this.name, message, error }, why);
+  }
+
   /**
    * Starts the actor of an entity id. `previous` is the last actor with that id, if that is still stopping. All actors
    * share `changed`, and the caller counts their ends: closures and a promise would add a third to an actor's memory.
@@ -110,6 +146,7 @@ export class InMemoryKind {
     changed: (entityId: string) => void,
     previous?: Addr<AnyMessage>,
     hooks?: DurableHooks,
+    readState?: () => unknown,
   ): Addr<AnyMessage> {
     const key = keyOf(entityId);
     const options: SpawnOptions<AnyMessage> & DurableHooks = {
@@ -121,7 +158,7 @@ export class InMemoryKind {
       ...previous && startAfter(previous, clock),
       ...hooks && { ...hooks, [CLASS_NAME]: this.name },
     };
-    const create = this.#create.bind(this, key);
+    const create = this.#create.bind(this, key, readState);
     // The signature of `hostInMemory` has checked the handlers.
     const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(
       (this.isExclusive ? afterUnmade(create) : create) as never,
@@ -131,8 +168,8 @@ export class InMemoryKind {
     return addr;
   }
 
-  #create(key: string): AnyActor {
-    const actor = this.#make(key);
+  #create(key: string, readState: (() => unknown) | undefined): AnyActor {
+    const actor = this.handover === undefined ? this.#make(key) : this.#make(key, readState!());
     this.#className = classNameOf(actor.constructor);
     return actor;
   }

@@ -26,23 +26,36 @@ interface Term {
   readonly id: string;
   readonly index: number;
   readonly actors: ExclusiveActors;
+  readonly epoch: number | undefined;
+  /** The ids of the terms that were left when this one began, without those that it has lost touch with. */
+  readonly earlier: Set<string>;
+  /** Resolves when the heir has all states, or no host is left that could become the heir. */
+  readonly collected: PromiseWithResolvers<void>;
+  /** The first later term that has asked. No other gets the states, because they may be outdated by then. */
+  heir?: Heir;
+  /** Set if no term may have the states. */
+  isOutdated?: true;
 }
 
 interface TermRef {
   readonly node: string;
   readonly id: string;
   readonly index: number;
+  readonly epoch?: number | undefined;
 }
 
 /** What a node has of a kind: the shards that it claims, and its terms that have closed. */
 interface Holdings {
   readonly claimed: readonly number[];
   readonly closed: readonly TermRef[];
+  /** Whether the kind is still offered. A host that is closing answers too. */
+  readonly isOffered: boolean;
 }
 
 /** A key of which a term has no actor any more. */
 interface Ended {
   readonly entityId: string;
+  readonly state?: string | undefined;
 }
 
 /** The holdings of all nodes, and the other nodes that host the kind as an exclusive one. */
@@ -50,12 +63,16 @@ interface Survey extends Holdings {
   readonly hosts: readonly string[];
 }
 
+type Heir = TermRef | undefined;
+
 type Question =
   | { readonly about: "holdings" }
-  /** Which entity ids does a closed term have? */
-  | { readonly about: "keys"; readonly id: string }
+  /** Does the receiver collect the states of a closed term, or will it? */
+  | { readonly about: "states"; readonly term: TermRef; readonly hasHeir: boolean }
+  /** Which entity ids does a closed term have? `from` is set if the asker takes states. */
+  | { readonly about: "keys"; readonly id: string; readonly from: Heir }
   /** Which of these have ended? The answer waits a moment for the first. */
-  | { readonly about: "ends"; readonly id: string; readonly entityIds: readonly string[] };
+  | { readonly about: "ends"; readonly id: string; readonly from: Heir; readonly entityIds: readonly string[] };
 
 /** Opens this node's shards of one exclusive kind, and answers the other nodes' questions about them. */
 export class ExclusiveShards {
@@ -122,16 +139,21 @@ export class ExclusiveShards {
     if (missing !== undefined) return missing;
     const hosts = nodes.filter((_, at) => replies[at]!.answer !== undefined);
     const others = replies.flatMap((reply) => reply!.answer ?? []);
-    const closed = [this.#holdings(), ...others].flatMap(({ closed }) => closed);
-    return { claimed: others.flatMap(({ claimed }) => claimed), closed, hosts };
+    const all = [this.#holdings(), ...others];
+    const closed = all.flatMap(({ closed }) => closed);
+    const isOffered = all.some(({ isOffered }) => isOffered);
+    return { claimed: others.flatMap(({ claimed }) => claimed), closed, isOffered, hosts };
   }
 
   async #open(index: number, tenure: Tenure, earlier: readonly TermRef[]): Promise<LocalShard> {
     const { context, shards } = this.#options;
     const actors = new ExclusiveActors(this.#hosting, context);
-    const term: Term = { id: newClaimId(), index, actors };
+    const collected = Promise.withResolvers<void>();
+    const ids = new Set(earlier.map(({ id }) => id));
+    const term: Term = { id: newClaimId(), index, actors, epoch: tenure.epoch, earlier: ids, collected };
     this.#terms.set(term.id, term);
-    const lists = earlier.map(({ node, id }) => this.#insist<string[]>(node, { about: "keys", id }));
+    const from = this.#hosting.handover && this.#refOf(term);
+    const lists = earlier.map(({ node, id }) => this.#insist<string[]>(node, { about: "keys", id, from }));
     (await Promise.all(lists)).forEach((entityIds, at) => this.#follow(term, earlier[at]!, entityIds ?? []));
     // The balancer moves only open shards, so it has missed a change of the placement during this claim.
     this.#kind.own.take(index).then(() => this.#isMisplaced(index) && this.#giveUp(index));
@@ -142,18 +164,22 @@ export class ExclusiveShards {
   /** Holds the keys of an earlier term back, each until its actor there has ended. */
   async #follow(term: Term, { node, id }: TermRef, entityIds: readonly string[]): Promise<void> {
     const { actors } = term;
-    const question = { about: "ends", id } as const;
+    const question = { about: "ends", id, from: this.#hosting.handover && this.#refOf(term) } as const;
     const waits = new Map(entityIds.map((entityId) => [entityId, Promise.withResolvers<void>()]));
     for (const [entityId, { promise }] of waits) actors.startAfter(entityId, promise);
     while (waits.size > 0) {
       const ended = await this.#insist<Ended[]>(node, { ...question, entityIds: [...waits.keys()] });
       if (ended === undefined) break;
-      for (const { entityId } of ended) {
+      for (const { entityId, state } of ended) {
+        if (state !== undefined) actors.states.add(entityId, state);
+        if (state !== undefined) actors.resume(entityId);
         waits.get(entityId)!.resolve();
         waits.delete(entityId);
       }
     }
     for (const { resolve } of waits.values()) resolve();
+    // An empty list is the receipt.
+    if (!await this.#insist(node, { ...question, entityIds: [] })) term.earlier.delete(id);
   }
 
   /**
@@ -176,31 +202,83 @@ export class ExclusiveShards {
     const { context, stored } = this.#options;
     const hurries = this.#hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
     const graceMs = hurries ? 0 : Math.min(HANDOVER.graceMs, context.deadline.leftMs ?? Infinity);
+    term.actors.keepStates();
     await Promise.all([term.actors.close(context, graceMs), ...term.actors.ends.values()]);
+    if (term.actors.states.ids.length > 0) await this.#offerStates(term);
     this.#terms.delete(term.id);
+  }
+
+  /** Waits until a term's states are collected, or no node wants them. */
+  async #offerStates(term: Term): Promise<void> {
+    const { context, peers: { line } } = this.#options;
+    let isCollected = false;
+    const collected = term.collected.promise.then(() => isCollected = true);
+    for (let refusals = 0; refusals < HANDOVER.refusalsMax && !term.isOutdated && !this.#closed.signal.aborted;) {
+      const node = term.heir?.node ?? this.#kind.places[term.index];
+      if (node === undefined && !line?.living().length) return;
+      // This is not awaited, so that a silent member does not prolong the offer.
+      if (node === undefined) this.#endOfferIfLast(term);
+      const question = { about: "states", term: this.#refOf(term), hasHeir: term.heir !== undefined } as const;
+      const isWanted = node !== undefined && await Promise.race([collected, this.#insist(node, question)]);
+      refusals = isWanted ? 0 : refusals + 1;
+      await waitAtMost(context.clock, HANDOVER.holdMs, collected);
+      if (isCollected) return;
+    }
+    const why = "no node with the option handover has taken it, or its shard has run without it";
+    for (const entityId of term.actors.states.ids) this.#hosting.logLoss(context, entityId, why);
+  }
+
+  /** Asks the members whether all hosts are closing, because gossip may not have brought news of a new one yet. */
+  async #endOfferIfLast(term: Term): Promise<void> {
+    const all = await this.#nextSurvey();
+    if (typeof all === "object" && !all.isOffered && term.heir === undefined) term.collected.resolve();
   }
 
   #answer(question: Question): unknown {
     if (question.about === "holdings") return this.#holdings();
+    if (question.about === "states") return this.#wants(question.term, question.hasHeir);
     const term = this.#terms.get(question.id);
     if (term === undefined) return undefined;
-    return question.about === "keys" ? [...term.actors.ends.keys()] : this.#ended(term, question.entityIds);
+    const { from } = question;
+    // The key may have run under a claim in between, or in a term that takes no states.
+    if (term.heir === undefined && (from === undefined || (from.epoch ?? 1) !== (term.epoch ?? 0) + 1)) {
+      term.isOutdated = true;
+    }
+    const isHeir = !term.isOutdated && (term.heir ??= from)!.id === from?.id;
+    if (question.about === "keys") return [...term.actors.ends.keys(), ...isHeir ? term.actors.states.ids : []];
+    if (question.entityIds.length > 0) return this.#ended(term, question.entityIds, isHeir);
+    if (isHeir) term.collected.resolve();
+    return true;
   }
 
   #holdings(): Holdings {
     const terms = [...this.#terms.values()];
-    const { peers: { self }, stored } = this.#options;
+    const { peers, peers: { self }, stored } = this.#options;
     const assigned = this.#kind.places.flatMap((node, index) => node === self && stored === undefined ? index : []);
     return {
       claimed: [...assigned, ...terms.filter(({ actors }) => !actors.isClosed).map(({ index }) => index)],
       closed: terms.filter(({ actors }) => actors.isClosed).map((term) => this.#refOf(term)),
+      isOffered: peers.hosts(this.#hosting.name).has(self),
     };
   }
 
-  async #ended({ actors }: Term, entityIds: readonly string[]): Promise<Ended[]> {
+  #wants({ id, index }: TermRef, hasHeir: boolean): boolean {
+    if (this.#terms.values().some(({ earlier }) => earlier.has(id))) return true;
+    // A shard that is open here has run beside that term, as in a partition. Its actors stay as they are.
+    return !hasHeir && this.#kind.own.get(index) === undefined;
+  }
+
+  async #ended({ actors }: Term, entityIds: readonly string[], isHeir: boolean): Promise<Ended[]> {
     const first = Promise.race(entityIds.map((entityId) => actors.ends.get(entityId)));
     await waitAtMost(this.#options.context.clock, HANDOVER.holdMs, first);
-    return entityIds.filter((entityId) => !actors.ends.has(entityId)).map((entityId) => ({ entityId }));
+    const page: Ended[] = [];
+    let length = 0;
+    for (const entityId of entityIds.filter((entityId) => !actors.ends.has(entityId))) {
+      if ((length += actors.states.lengthOf(entityId)) > HANDOVER.pageLength && page.length > 0) break;
+      page.push({ entityId, state: isHeir ? actors.states.send(entityId) : undefined });
+    }
+    if (page.length > 0) this.#options.context.deadline.progressed();
+    return page;
   }
 
   /** Asks until a node answers. Returns undefined if it knows nothing of the matter, has left, or is declared down. */
@@ -210,7 +288,8 @@ export class ExclusiveShards {
     for (const since = clock.now(); line!.living().includes(node) && !this.#closed.signal.aborted;) {
       const reply = await this.#ask<T>(node, question);
       if (reply !== undefined) {
-        deadline.progressed();
+        // A node that wants the states may never be able to open their shard.
+        if (question.about !== "states") deadline.progressed();
         return reply.answer;
       }
       await this.#beforeRetry(since, node);
@@ -239,7 +318,7 @@ export class ExclusiveShards {
     return this.#options.stored === undefined && this.#kind.places[index] !== this.#options.peers.self;
   }
 
-  #refOf({ id, index }: Term): TermRef {
-    return { node: this.#options.peers.self, id, index };
+  #refOf({ id, index, epoch }: Term): TermRef {
+    return { node: this.#options.peers.self, id, index, epoch };
   }
 }

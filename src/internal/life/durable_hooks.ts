@@ -24,6 +24,12 @@ export const IS_RESENT_TO: unique symbol = Symbol("is resent to");
 /** Asked before an actor starts. While it returns a promise, `started` and the first message wait for that. */
 export const STARTS_AFTER: unique symbol = Symbol("starts after");
 
+/** Called each time that an instance has started. */
+export const ON_STARTED: unique symbol = Symbol("on started");
+
+/** Called with the instance when a drain has handled its whole mailbox. */
+export const ON_DRAINED: unique symbol = Symbol("on drained");
+
 /** Set if the actor itself reports the errors of late replies for which no caller waits. */
 export const REPORTS_LATE_ERRORS: unique symbol = Symbol("reports late errors");
 
@@ -41,5 +47,7 @@ export interface DurableHooks {
   readonly [IS_NEEDED]?: (cell: Cell) => boolean;
   readonly [IS_RESENT_TO]?: true;
   readonly [STARTS_AFTER]?: () => Promise<void> | undefined;
+  readonly [ON_STARTED]?: () => void;
+  readonly [ON_DRAINED]?: (actor: unknown) => void;
   readonly [REPORTS_LATE_ERRORS]?: true;
 }
