@@ -61,6 +61,10 @@ export class ActorContext implements Context<AnyMessage> {
     return this.#cell.loop.restarts;
   }
 
+  get stopReason(): Context<never>["stopReason"] {
+    return this.#incarnation.endReason;
+  }
+
   stop(): void {
     if (!this.#incarnation.isClosed) this.#cell.requestStop("stopped");
   }
