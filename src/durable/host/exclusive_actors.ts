@@ -5,6 +5,7 @@
 
 import type { Addr } from "../../addr.ts";
 import { type DurableHooks, ON_DRAINED, ON_STARTED, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
+import { cellOf } from "../../internal/sending/sending.ts";
 import type { AnyMessage } from "../../message.ts";
 import { CarriedStates } from "./carried_states.ts";
 import type { HomeContext } from "./entities_home.ts";
@@ -68,6 +69,9 @@ export class ExclusiveActors extends InMemoryActors {
     };
     const addr = kind.start(context, entityId, changed, undefined, hooks, () => this.states.read(entityId));
     const ended = addr.closed.then((end) => {
+      // A shutdown that overrules the drain leaves the reason at "stopped", which would hide the loss.
+      const { drain, hostReason } = cellOf(addr)!.loop.stop!;
+      if (end.reason === "stopped" && !drain && hostReason === "shutdown") end = { ...end, reason: hostReason };
       if (this.#moving?.has(addr) || end.reason === "shutdown") this.states.save(entityId, drained, end);
       // The state may be why it cannot start, and would then block its key for ever.
       else if (this.states.delete(entityId)) kind.logLoss(context, entityId, "its next actor did not start", end.error);

@@ -114,11 +114,20 @@ export class ExclusiveShards {
     return { owner: this.#kind.places[index] };
   }
 
-  /** Ends all questions and answers. Actors are left only if `close()` has given up. */
+  /** Ends all questions and answers. Actors are left only if `close()` or `leave()` has given up. */
   close(): void {
     for (const { actors } of this.#terms.values()) actors.abandon();
     this.#closed.abort();
     this.#options.peers.line?.topics.delete(this.#topic);
+  }
+
+  /** Ends the actors that still drain, because no successor waits for a node that has left. */
+  leaveTimedOut(): void {
+    const why = "node.leave() has timed out. Await entities.close() before it";
+    for (const { actors } of this.#hosting.handover ? this.#terms.values() : []) {
+      for (const entityId of actors.ends.keys()) this.#hosting.logLoss(this.#options.context, entityId, why);
+    }
+    this.close();
   }
 
   #nextSurvey(): Promise<Survey | string> {
@@ -248,7 +257,8 @@ export class ExclusiveShards {
     if (question.about === "keys") return [...term.actors.ends.keys(), ...isHeir ? term.actors.states.ids : []];
     if (question.entityIds.length > 0) return this.#ended(term, question.entityIds, isHeir);
     if (isHeir) term.collected.resolve();
-    return true;
+    // Any other term must not wait for the states. Its node may have the id of the heir's, after a restart.
+    return isHeir;
   }
 
   #holdings(): Holdings {
