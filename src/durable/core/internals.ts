@@ -9,7 +9,7 @@ import type { LogRecord } from "../../log_record.ts";
 import { runtimeOf } from "../../system.ts";
 import type { DurableEvent } from "../common/events.ts";
 import type { OperationRoutes } from "../host/routes.ts";
-import type { Relay } from "../sharding/relay.ts";
+import type { Relay } from "../sharding/routing/relay.ts";
 import { type Backend, backendOf } from "../store/store.ts";
 import type { CoreRoutes } from "./routes.ts";
 

@@ -1,0 +1,39 @@
+/**
+ * Warns if the hosts of a kind differ in its option `always`. Only the owner of a key starts its singleton, so one that
+ * is missing from the owner's list runs nowhere.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../../clock.ts";
+import { hash } from "../../../internal/data/rendezvous.ts";
+import { scheduleInBackground } from "../../../internal/waiting/background_timer.ts";
+import { warn } from "../../../log.ts";
+import type { InMemoryKind } from "../../host/in_memory_kind.ts";
+import type { Peers } from "../protocol/peers.ts";
+import type { ShardedKind } from "../routing/sharded_kind.ts";
+
+/** How long the hosts must be unchanged before a warning, because their lists may differ during a deployment. */
+const SETTLED_MS = 60_000;
+
+/** Announces a digest of this node's list, and compares it with those of the other hosts until it has warned. */
+export function watchSingletonLists(
+  { name, always }: InMemoryKind,
+  { kind, peers, clock }: { readonly kind: ShardedKind; readonly peers: Peers; readonly clock: Clock },
+): ClockTimer {
+  // The name of a kind has no slash.
+  const offer = `${name}/always`;
+  const digest = 1 + hash([...new Set(always)].sort().join("\0"));
+  if (always.length > 0) peers.offer(offer, digest);
+  const check = (): void => {
+    const digests = peers.hosts(offer);
+    // A host without a digest may run an earlier release. If it has no list instead, it is the one that warns.
+    const differs = (node: string) => (digests.get(node) ?? digest) !== digest;
+    const other = kind.stableMs < SETTLED_MS ? undefined : kind.places.find(differs);
+    if (other === undefined) return void (timer = scheduleInBackground(clock, SETTLED_MS, check));
+    const text = `The node ${other} hosts "${name}" with other keys in always. ` +
+      "A singleton runs only if the node that owns its key lists it, so pass the same keys on every host";
+    warn("singletons-differ", name, text);
+  };
+  let timer = scheduleInBackground(clock, SETTLED_MS, check);
+  return { cancel: () => timer.cancel() };
+}

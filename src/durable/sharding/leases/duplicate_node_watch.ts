@@ -1,0 +1,85 @@
+/**
+ * Notices another process that has this node's id. The store cannot tell the two apart, so they take each other's
+ * shards. No data is lost by that, but every step that is running starts again.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import type { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import type { DurableEvent } from "../../common/events.ts";
+import { LEASE_MS } from "../../common/limits.ts";
+import type { Lease } from "../../store/shared_store.ts";
+import { DUPLICATE_BEATS_MIN } from "../limits.ts";
+
+/** A period during which another process sends heartbeats under this node's id. */
+interface Overlap {
+  beats: number;
+  lastBeatAt: number;
+  readonly over: PromiseWithResolvers<void>;
+}
+
+/**
+ * Detects another process with this node's id. The reply to each heartbeat identifies the previous heartbeat under the
+ * same id. If this process did not send that one, another process did. This method adds no delay to a restart, and
+ * works whichever release the other process runs.
+ */
+export class DuplicateNodeWatch {
+  readonly #node: string;
+  readonly #clock: Clock;
+  readonly #emit: (event: DurableEvent) => void;
+  #previous: Lease | undefined;
+  #overlap: Overlap | undefined;
+  #quarantine: Semaphore | undefined;
+  #ended = 0;
+
+  constructor(node: string, clock: Clock, emit: (event: DurableEvent) => void) {
+    this.#node = node;
+    this.#clock = clock;
+    this.#emit = emit;
+  }
+
+  /** How many times a duplicate process has stopped. Each may have left shards that this one mistakes for its own. */
+  get ended(): number {
+    return this.#ended;
+  }
+
+  /**
+   * Holds the semaphore for steps that are suspected of causing crashes, for as long as a duplicate process exists. A
+   * step that the duplicate keeps interrupting then waits, instead of being rerun and blamed for crashes.
+   */
+  guard(quarantine: Semaphore): void {
+    if (this.#quarantine !== undefined) return;
+    this.#quarantine = quarantine;
+    this.#occupyQuarantine();
+  }
+
+  /** Processes a heartbeat's reply. Pass undefined if there was none, since the heartbeat may still be stored. */
+  heard(lease: Lease | undefined): void {
+    const previous = this.#previous;
+    this.#previous = lease;
+    if (lease === undefined || previous?.timeline !== lease.timeline) return;
+    if (lease.beatBefore !== undefined && lease.beatBefore !== previous.beat) this.#sawForeignBeat();
+    else if (this.#clock.now() - (this.#overlap?.lastBeatAt ?? Infinity) >= LEASE_MS) this.#endOverlap();
+  }
+
+  #sawForeignBeat(): void {
+    if (this.#overlap === undefined) {
+      this.#overlap = { beats: 0, lastBeatAt: 0, over: Promise.withResolvers() };
+      this.#occupyQuarantine();
+    }
+    this.#overlap.lastBeatAt = this.#clock.now();
+    if (++this.#overlap.beats !== DUPLICATE_BEATS_MIN) return;
+    this.#emit({ kind: "strangers", nodes: [this.#node], hasSameId: true });
+  }
+
+  #occupyQuarantine(): void {
+    const overlap = this.#overlap;
+    if (overlap !== undefined) this.#quarantine?.run(() => overlap.over.promise);
+  }
+
+  #endOverlap(): void {
+    this.#overlap?.over.resolve();
+    this.#overlap = undefined;
+    this.#ended++;
+  }
+}

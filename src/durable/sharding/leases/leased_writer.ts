@@ -1,0 +1,87 @@
+/**
+ * Makes a shard depend on its node's lease. Without a lease, nothing is committed or replied to, and no step starts.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import { Delay } from "../../../internal/waiting/delay.ts";
+import { type CommitWriter, ShardLostError } from "../../actor/gate.ts";
+import { BEAT_MS } from "../../common/limits.ts";
+import type { Shard } from "../../host/shard.ts";
+import type { Batch } from "../../store/batch.ts";
+import type { SharedShard } from "../../store/shared_store.ts";
+import type { Claim, Commit } from "../../store/store.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import type { OutageGrace } from "./outage_grace.ts";
+
+export interface LeasedWriterOptions {
+  readonly store: SharedShard;
+  readonly heartbeat: Heartbeat;
+  readonly grace: OutageGrace;
+  readonly clock: Clock;
+  /** Whether the lease has been held continuously since the shard was claimed. By default, since construction. */
+  readonly hasLeaseHeld?: () => boolean;
+  /** Returns the shard whose commits this writer performs. */
+  readonly shard: () => Shard;
+}
+
+/** Writes one shard for as long as this node has its lease. */
+export class LeasedWriter implements CommitWriter {
+  readonly #options: LeasedWriterOptions;
+  /** Whether the lease has been held continuously since the store last confirmed the shard's claim. */
+  #hasLeaseHeld: () => boolean;
+  #confirming: Promise<void> | undefined;
+
+  constructor(options: LeasedWriterOptions) {
+    this.#options = options;
+    this.#hasLeaseHeld = options.hasLeaseHeld ?? options.heartbeat.watchLease();
+  }
+
+  commit(claim: Claim, batch: Batch): Promise<Commit> {
+    const { store, heartbeat } = this.#options;
+    return heartbeat.isLeaseExpired ? this.#renewAndCommit(claim, batch) : store.commit(claim, batch);
+  }
+
+  /** Resolves an in-doubt commit. A failure closes the shard, so retry through an outage if that would abort work. */
+  async settle(claim: Claim): ReturnType<CommitWriter["settle"]> {
+    const { store, heartbeat, grace, clock, shard } = this.#options;
+    while (true) {
+      try {
+        return await store.settle(claim);
+      } catch (error) {
+        const { isOpen, workflows, asyncTurns } = shard();
+        const hasWork = isOpen && (workflows.size > 0 || asyncTurns.size > 0);
+        if (!hasWork || !heartbeat.isFailing || grace.isExposed) throw error;
+        await new Delay(clock, BEAT_MS).over;
+      }
+    }
+  }
+
+  /** Pending until the claim is verified after a lapse of the lease, when another node may have taken the shard. */
+  unconfirmed(): Promise<void> | undefined {
+    if (this.#hasLeaseHeld() || !this.#options.shard().isOpen) return undefined;
+    return this.#confirming ??= this.#confirm().finally(() => this.#confirming = undefined);
+  }
+
+  async #confirm(): Promise<void> {
+    const { heartbeat, clock, shard } = this.#options;
+    while (shard().isOpen) {
+      const hasLease = await heartbeat.checkLease().then(() => true, () => false);
+      const hasLeaseHeld = heartbeat.watchLease();
+      if (hasLease && await shard().gate.confirmClaim()) return void (this.#hasLeaseHeld = hasLeaseHeld);
+      if (shard().isOpen) await new Delay(clock, BEAT_MS).over;
+    }
+  }
+
+  async #renewAndCommit(claim: Claim, batch: Batch): Promise<Commit> {
+    const { store, heartbeat, grace, shard } = this.#options;
+    try {
+      await heartbeat.checkLease();
+    } catch (cause) {
+      // Other nodes may now claim the shard, so close it and let its messages go to the next owner.
+      if (grace.isExposed) shard().gate.lose(new ShardLostError("The lease of this node has run out", { cause }));
+      return { kind: "failed", error: cause };
+    }
+    return await store.commit(claim, batch);
+  }
+}

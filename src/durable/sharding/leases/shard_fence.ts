@@ -1,0 +1,60 @@
+/**
+ * Fencing: ends the work of shards that other nodes may have taken.
+ * @module
+ */
+
+import { ShardLostError, WENT_BACK } from "../../actor/gate.ts";
+import type { Claim } from "../../store/store.ts";
+import { LEASE_RENEWAL_MS } from "../limits.ts";
+import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
+import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import { claimHolder, runningShard } from "../ownership/local_shards.ts";
+
+/** Stops this node's shards when its lease expires, or when the store may have lost commits in a failover. */
+export class ShardFence {
+  readonly #options: BalancerOptions;
+  /** When this node was first found to have neither a lease nor an outage grace period. */
+  #exposedSince: number | undefined;
+
+  constructor(options: BalancerOptions) {
+    this.#options = options;
+  }
+
+  /** Stops in-memory actors before the lease expires, because other nodes may start them from then on. */
+  stopInMemory(): void {
+    const { isLeaseExpiring } = this.#options.stored!.heartbeat;
+    for (const { own } of this.#options.kinds.values()) {
+      own.dropClosed();
+      for (const index of isLeaseExpiring ? own.open : []) {
+        const shard = own.get(index);
+        if (shard instanceof InMemoryShard) own.lost(index, shard);
+      }
+    }
+  }
+
+  /**
+   * Drops shards after the store may have lost commits. Even a shard whose own commits survived may depend on lost
+   * ones, such as the one that handled its tell. Once claimed again, a shard reloads everything from the store.
+   */
+  loseAll(isAffected: (claim: Claim) => boolean): void {
+    let error: ShardLostError | undefined;
+    for (const { own } of this.#options.kinds.values()) {
+      for (const index of own.open) {
+        const held = claimHolder(own.get(index));
+        if (held !== undefined && isAffected(held.claim)) held.lose(error ??= new ShardLostError(WENT_BACK));
+      }
+    }
+  }
+
+  /** Aborts async handlers once other nodes may claim their shards. They would otherwise run until their commit. */
+  abortHandlers(): void {
+    const { context: { clock }, kinds, stored } = this.#options;
+    if (!stored!.grace.isExposed) return this.#exposedSince = undefined;
+    if (clock.now() - (this.#exposedSince ??= clock.now()) < LEASE_RENEWAL_MS) return;
+    for (const { own } of kinds.values()) {
+      for (const shard of own.open.map((index) => runningShard(own.get(index)))) {
+        if (shard?.isBusy) shard.gate.lose(new ShardLostError("The lease of this node has run out"));
+      }
+    }
+  }
+}

@@ -1,0 +1,250 @@
+/**
+ * Rebalances shards as nodes join and leave. One round runs after each heartbeat.
+ *
+ * In each round, `shard_fence.ts` stops shards that other nodes may have claimed, `non_member_detector.ts` reports
+ * nodes outside the cluster, `shard_moves.ts` hands shards over, and `shard_reconciler.ts` claims shards.
+ * @module
+ */
+
+import type { ClockTimer } from "../../../clock.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import type { ShardLostError } from "../../actor/gate.ts";
+import { BEAT_MS } from "../../common/limits.ts";
+import { type HostedWorkflow, isHostedWorkflow } from "../../host/features.ts";
+import { InMemoryKind } from "../../host/in_memory_kind.ts";
+import { shardOf } from "../../store/shard_of.ts";
+import type { Claim } from "../../store/store.ts";
+import { versionOf } from "./claims.ts";
+import { ExclusiveShards } from "../in_memory/exclusive_shards.ts";
+import type { PostponedMoves } from "./postponed_moves.ts";
+import type { ShardLoans } from "../work_stealing/shard_loans.ts";
+import type { BalancerOptions } from "./balancer_options.ts";
+import { ShardFence } from "../leases/shard_fence.ts";
+import { ShardMoves } from "./shard_moves.ts";
+import { ShardReconciler } from "./shard_reconciler.ts";
+import { loansOf } from "../work_stealing/shard_lending.ts";
+import { NonMemberDetector } from "../leases/non_member_detector.ts";
+
+/** Claims and releases shards, so that this node owns those that the placement assigns to it. */
+export class Balancer {
+  /** The work-stealing state of each workflow kind, by name. */
+  readonly loans: Map<string, ShardLoans> = new Map();
+  /** The kinds that this node no longer advertises to the cluster, because it is about to close. */
+  readonly retired: Set<string> = new Set();
+  /** The shards of each exclusive kind, by name. */
+  readonly exclusive: Map<string, ExclusiveShards> = new Map();
+  readonly #options: BalancerOptions;
+  readonly #moves: ShardMoves;
+  readonly #reconciler: ShardReconciler;
+  readonly #fence: ShardFence;
+  readonly #nonMembers: NonMemberDetector;
+  #timer: ClockTimer | undefined;
+  /** Set once the last replica drains its in-memory actors. Resolves when another node hosts one of its kinds. */
+  #replaced: PromiseWithResolvers<void> | undefined;
+  #isLeaving = false;
+
+  constructor(options: BalancerOptions) {
+    this.#options = options;
+    this.#reconciler = new ShardReconciler(options, () => this.#isLeaving);
+    this.#moves = new ShardMoves(options, {
+      hostsOf: (kind) => this.hostsOf(kind),
+      // Without a store, there are no rounds that would claim the shard.
+      released: (kind) => options.stored === undefined ? this.#startAlways(kind) : this.#reconciler.request(),
+    });
+    this.#fence = new ShardFence(options);
+    this.#nonMembers = new NonMemberDetector(options);
+  }
+
+  /** The shard moves that are waiting for running steps to finish. */
+  get departures(): PostponedMoves {
+    return this.#moves.departures;
+  }
+
+  /** Hands an open shard to its assigned node. */
+  giveUp(name: string, index: number): void {
+    this.#moves.giveUp(name, index).catch(ignore("The next change of the hosts retries"));
+  }
+
+  /** Sends a heartbeat and rebalances once a second from now on. */
+  begin(): void {
+    const { context: { clock }, stored } = this.#options;
+    if (stored === undefined) return;
+    this.#timer = clock.schedule(BEAT_MS, () => {
+      this.begin();
+      // Other nodes may have taken shards while this node's heartbeats were failing.
+      if (stored.heartbeat.isLeaseExpiring) this.#reconciler.request();
+      stored.grace.renew();
+      this.#tickLazyShards(stored.heartbeat.now());
+      stored.heartbeat.beat().then(() => this.#balance());
+    });
+  }
+
+  /** The nodes that can own a kind's shards. Each needs a lease, except this node during an outage grace period. */
+  hostsOf(kind: string): ReadonlyMap<string, number> {
+    const { peers, stored } = this.#options;
+    return new Map([...peers.hosts(kind)].filter(([node]) => {
+      if (node === peers.self) return !this.#isLeaving && !stored?.grace.isExposed && !this.retired.has(kind);
+      return stored === undefined || stored.heartbeat.mayHaveLease(node);
+    }));
+  }
+
+  /** Whether another node can take the shards of a kind. */
+  hasSuccessor(kind: string): boolean {
+    return this.hostsOf(kind).keys().some((node) => node !== this.#options.peers.self);
+  }
+
+  /** Enables work stealing between nodes for a workflow kind; see `shard_loans.ts`. */
+  shareWork(hosted: HostedWorkflow): void {
+    this.loans.set(hosted.name, loansOf(hosted, this.#options, this.#moves));
+  }
+
+  keepExclusive(kind: InMemoryKind): void {
+    const giveUp = (index: number) => this.#moves.giveUp(kind.name, index).catch(ignore("`leave` retries"));
+    this.exclusive.set(kind.name, new ExclusiveShards(this.#options, kind, giveUp));
+  }
+
+  takeUnasked(name: string, index: number): void {
+    this.#reconciler.takeUnasked(name, index);
+  }
+
+  /** Handles the loss of a shard. If the store was rolled back, drops all shards claimed on the same timeline. */
+  lost(claim: Claim, { isWentBack }: ShardLostError): void {
+    this.#reconciler.request();
+    if (isWentBack) this.#fence.loseAll(({ timeline }) => timeline === claim.timeline);
+    // A process with the same node id may have taken the shard. Send a heartbeat now to detect that early.
+    else if (!this.#isLeaving) this.#options.stored?.heartbeat.beat();
+  }
+
+  /** Updates the placement after a node has joined or left, or has started or stopped hosting the kind `only`. */
+  nodesChanged(only?: string): void {
+    const { peers, stored, hosted } = this.#options;
+    this.updatePlaces(only);
+    if (stored === undefined || this.#isLeaving) return;
+    const { heartbeat, heartbeat: { living } } = stored;
+    const names = only === undefined ? [...hosted.keys()] : hosted.has(only) ? [only] : [];
+    const isNew = names.some((kind) => peers.hosts(kind).keys().some((node) => !living.has(node)));
+    // A new node counts as a host only once the store lists it, so ask the store now. The node offers each of its kinds
+    // in turn, and only the first of those calls sends a heartbeat.
+    if (isNew) heartbeat.beat().then(() => heartbeat.living !== living && this.updatePlaces());
+  }
+
+  /** Recomputes which node should own each shard, of all kinds or `only` of one. */
+  updatePlaces(only?: string): void {
+    const { kinds, stored } = this.#options;
+    const names = only === undefined ? [...kinds.keys()] : kinds.has(only) ? [only] : [];
+    for (const name of names) {
+      const kind = kinds.get(name)!;
+      const { places } = kind;
+      kind.setHosts(this.hostsOf(name));
+      if (kind.places !== places) this.#reconciler.request();
+      this.loans.get(name)?.refresh();
+    }
+    if (this.#isLeaving) return;
+    if (this.#replaced !== undefined && this.#sharesAnyKind) this.#replaced.resolve();
+    if (stored === undefined) names.forEach((name) => this.#moves.followAssignment(name));
+    names.forEach((name) => this.#startAlways(name));
+  }
+
+  /** Hands each workflow shard over once its steps have ended. Actor shards stay, because steps may call them. */
+  retire(): void {
+    const { kinds, hosted } = this.#options;
+    for (const [name, hosting] of hosted) {
+      if (!isHostedWorkflow(hosting) || !this.hasSuccessor(name)) continue;
+      this.#withdraw(name);
+      for (const index of kinds.get(name)!.own.open) {
+        this.#moves.move(name, index).catch(ignore("A later round retries"));
+      }
+    }
+  }
+
+  /**
+   * Drains the in-memory actors of the last replica, whose saves no other node could take once its durable shards have
+   * closed. Returns undefined if there is nothing to wait for.
+   *
+   * A node that shares any kind with another does not wait. If it paused that kind's timers and tells meanwhile, the
+   * other node's would overtake them. If it ran them, they could not reach its in-memory actors. So the wait also ends
+   * when another node starts to host one of the kinds.
+   */
+  retireInMemory(): Promise<unknown> | undefined {
+    const { kinds, hosted } = this.#options;
+    const names = [...hosted.keys()].filter((name) => hosted.get(name) instanceof InMemoryKind);
+    const hasDurableKind = names.length < hosted.size;
+    if (!hasDurableKind || this.#sharesAnyKind) return undefined;
+    const busy = names.flatMap((name) => kinds.get(name)!.own.all).filter(({ isBusy }) => isBusy);
+    if (busy.length === 0) return undefined;
+    for (const name of names) {
+      this.#withdraw(name);
+      for (const index of kinds.get(name)!.own.open) this.#moves.giveUp(name, index).catch(ignore("`leave` retries"));
+    }
+    this.#replaced = Promise.withResolvers();
+    return Promise.race([this.#replaced.promise, Promise.all(busy.map(({ actors }) => actors.drained))]);
+  }
+
+  /** Hands all shards over. Heartbeats continue meanwhile, or other nodes would start actors that still run here. */
+  async leave(): Promise<void> {
+    this.#isLeaving = true;
+    this.updatePlaces();
+    await this.#moves.giveUpAll();
+  }
+
+  /** Sends no more heartbeats. */
+  end(): void {
+    this.#timer?.cancel();
+    for (const shards of this.exclusive.values()) shards.close();
+  }
+
+  get #sharesAnyKind(): boolean {
+    return this.#options.hosted.keys().some((name) => this.hasSuccessor(name));
+  }
+
+  #balance(): void {
+    const { heartbeat, grace } = this.#options.stored!;
+    this.updatePlaces();
+    this.#fence.stopInMemory();
+    this.#fence.loseAll((claim) => heartbeat.isOutdated(claim));
+    this.#fence.abortHandlers();
+    if (this.#isLeaving) return;
+    this.#offerAgain();
+    this.#nonMembers.look();
+    // Move nothing during an outage grace period: the store is down, so no node could claim the shard.
+    if (grace.standing !== "spared") this.#moves.moveMisplaced();
+    this.#reconciler.round();
+  }
+
+  #tickLazyShards(now: number): void {
+    for (const { own } of this.#options.kinds.values()) {
+      for (const index of own.held) own.get(index)?.tick?.(now);
+    }
+  }
+
+  /** Stops advertising a kind, and claiming its shards. */
+  #withdraw(name: string): void {
+    this.retired.add(name);
+    this.#options.peers.withdraw(name);
+    this.updatePlaces(name);
+  }
+
+  /** Advertises retired kinds again if no other host remains, so that final steps can still start their workflows. */
+  #offerAgain(): void {
+    const { peers, hosted } = this.#options;
+    for (const name of this.retired) {
+      if (this.hasSuccessor(name) || hosted.get(name) instanceof InMemoryKind) continue;
+      this.retired.delete(name);
+      peers.offer(name, versionOf(hosted.get(name)!));
+      this.updatePlaces(name);
+    }
+  }
+
+  /** Claims this node's shards that contain `always` actors, which must run even without a message. */
+  #startAlways(name: string): void {
+    const { peers: { self }, kinds, hosted, shards, stored } = this.#options;
+    const hosting = hosted.get(name);
+    if (!(hosting instanceof InMemoryKind)) return;
+    const { own, places } = kinds.get(name)!;
+    // An exclusive kind claims all its shards together, so that a first message need not wait for every member.
+    const takesAll = hosting.isExclusive && stored === undefined;
+    for (const index of takesAll ? places.keys() : hosting.always.map((key) => shardOf(key, shards))) {
+      if (places[index] === self && !own.has(index)) own.take(index).catch(ignore("A later round retries"));
+    }
+  }
+}

@@ -1,0 +1,24 @@
+/**
+ * The dependencies that the balancer shares with its components.
+ * @module
+ */
+
+import type { Hosting } from "../../host/features.ts";
+import type { HomeContext } from "../../host/entities_home.ts";
+import type { InMemoryKind } from "../../host/in_memory_kind.ts";
+import type { Stored } from "./claims.ts";
+import type { Peers } from "../protocol/peers.ts";
+import type { ShardedKind } from "../routing/sharded_kind.ts";
+
+export interface BalancerOptions {
+  readonly context: HomeContext;
+  readonly peers: Peers;
+  /** Undefined without a store, in which case shards move to their assigned nodes immediately. */
+  readonly stored: Stored | undefined;
+  /** The number of shards per kind. */
+  readonly shards: number;
+  /** All kinds that are known here, by name. */
+  readonly kinds: ReadonlyMap<string, ShardedKind>;
+  /** The kinds that this node hosts, by name. */
+  readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
+}

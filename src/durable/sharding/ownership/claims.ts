@@ -1,0 +1,304 @@
+/**
+ * Takes shards for this node, and runs their actors.
+ * @module
+ */
+
+import { Delay } from "../../../internal/waiting/delay.ts";
+import { ShardLostError, ShardMovedError } from "../../actor/gate.ts";
+import { StoreError } from "../../common/errors.ts";
+import { BLOCKED } from "../../common/limits.ts";
+import { EarlierTells } from "../../host/earlier_tells.ts";
+import { type Hosting, isHostedWorkflow } from "../../host/features.ts";
+import type { HomeContext } from "../../host/entities_home.ts";
+import { InMemoryKind } from "../../host/in_memory_kind.ts";
+import type { HistoryStore } from "../../host/projection.ts";
+import type { OperationRoutes } from "../../host/routes.ts";
+import { Shard } from "../../host/shard.ts";
+import { UndeletedTells } from "../../host/tell_deleter.ts";
+import { TimerPermits } from "../../host/timer_permits.ts";
+import { shardOf } from "../../store/shard_of.ts";
+import type { SharedShard, SharedStore } from "../../store/shared_store.ts";
+import type { Claim } from "../../store/store.ts";
+import { keyOf, kindOf } from "../../store/turn.ts";
+import type { ExclusiveShards } from "../in_memory/exclusive_shards.ts";
+import type { Heartbeat } from "../leases/heartbeat.ts";
+import { InMemoryShard, type Tenure } from "../in_memory/in_memory_shard.ts";
+import { LazyShard } from "./lazy_shard.ts";
+import { LeasedWriter } from "../leases/leased_writer.ts";
+import { RETAKE_MS } from "../limits.ts";
+import type { Elsewhere, LocalShard, TakeOptions } from "./own_shards.ts";
+import type { Peers } from "../protocol/peers.ts";
+import type { ShardedKind } from "../routing/sharded_kind.ts";
+import type { ShardedProjection } from "../projections/sharded_projection.ts";
+import type { OutageGrace } from "../leases/outage_grace.ts";
+import { UnhandledTells } from "./unhandled_tells.ts";
+
+/** The shared store, with the heartbeat and the outage grace period that protect this node's shard ownership. */
+export interface Stored {
+  readonly store: SharedStore;
+  readonly heartbeat: Heartbeat;
+  readonly grace: OutageGrace;
+}
+
+/** A claimed shard, with its handle in the store. */
+interface Claimed {
+  readonly index: number;
+  readonly shard: SharedShard;
+  readonly claim: Claim;
+  /** See `SharedShardHost.followsRestart`. */
+  readonly followsRestart: boolean;
+  /** Whether this node's lease has stayed valid since the shard was claimed. */
+  readonly hasLeaseHeld: () => boolean;
+}
+
+/** A shard that this node has lost. `lastClaim` differs from `claim` if resolving an in-doubt commit renewed it. */
+interface Lost extends Claimed {
+  readonly local: LocalShard;
+  readonly lastClaim: Claim;
+}
+
+export interface ClaimsOptions {
+  readonly context: HomeContext;
+  readonly peers: Peers;
+  readonly stored: Stored | undefined;
+  /** The number of shards per kind. */
+  readonly shards: number;
+  /** Routes messages to any actor, on any node. */
+  readonly routes: OperationRoutes;
+  /** Whether any node hosts a kind. */
+  readonly isHosted: (kind: string) => boolean;
+  /** Whether this node is closing its entities, or leaving the cluster. */
+  readonly isNodeLeaving: () => boolean;
+  readonly exclusiveOf: (kind: string) => ExclusiveShards | undefined;
+  readonly projections: Iterable<ShardedProjection>;
+  /** Called when this node can no longer write a shard that it had under `claim`. */
+  readonly lost: (claim: Claim, error: ShardLostError) => void;
+  /** Called when a process without a cluster finds that a later one has taken the store. */
+  readonly replaced: (error: StoreError) => void;
+}
+
+/**
+ * Returns this node's code version for a kind. Versions start at 1, so older nodes that advertise none, and cannot read
+ * everything that this node writes, rank lowest.
+ */
+export function versionOf(hosting: Hosting | InMemoryKind): number {
+  if (hosting instanceof InMemoryKind) return 1;
+  return isHostedWorkflow(hosting) ? hosting.versionRank : hosting.version + 1;
+}
+
+/** Without a store there are no claims, and the computed placement alone determines a shard's owner. */
+const WITHOUT_STORE: Tenure = { holds: () => true, release: () => Promise.resolve() };
+
+/** Claims shards in the store, and opens them. */
+export class Claims {
+  /** Orders timers after earlier tells. Set only without a cluster, where this process has all outboxes. */
+  readonly earlierTells: EarlierTells | undefined;
+  readonly #options: ClaimsOptions;
+  /** The timer limit of each kind. Its shards share the limit, because all their timers may be due together. */
+  readonly #dueTimers: Map<string, TimerPermits> = new Map();
+  /** The shards that were lost while open, as `kind/index`. `earlierTells` knows the receivers of their tells. */
+  readonly #lostWhileOpen: Set<string> = new Set();
+  readonly #undeletedTells: UndeletedTells = new UndeletedTells();
+  /** Whether a shard that opens now delivers its timers and tells. */
+  #mayDeliver = true;
+
+  constructor(options: ClaimsOptions) {
+    this.#options = options;
+    this.earlierTells = options.peers.isAlone ? new EarlierTells() : undefined;
+  }
+
+  /** Makes timers wait for the tells that the shards of a newly hosted kind may have stored. */
+  expectTells(name: string, { own }: ShardedKind): void {
+    this.earlierTells?.expect(name, () => {
+      const indexes = Array.from({ length: this.#options.shards }, (_, index) => index);
+      const unread = indexes.filter((index) => !this.#lostWhileOpen.has(`${name}/${index}`));
+      return Promise.allSettled(unread.map((index) => own.takeAndCheck(index)));
+    });
+  }
+
+  /** Makes the shards that open from now on leave their timers and tells in the store. */
+  stopDeliveries(): void {
+    this.#mayDeliver = false;
+  }
+
+  /** Claims a shard, unless another node owns it. */
+  async take(
+    kind: ShardedKind,
+    hosting: Hosting | InMemoryKind,
+    { index, over, isUnasked }: TakeOptions & { readonly index: number },
+  ): Promise<LocalShard | Elsewhere> {
+    const { context: { emit, eventLoop }, peers, stored, replaced } = this.#options;
+    const { name } = hosting;
+    if (stored === undefined) return this.#openInMemory(hosting as InMemoryKind, index, WITHOUT_STORE);
+    const { store, heartbeat, grace } = stored;
+    if (heartbeat.isLeaseExpired) await heartbeat.checkLease();
+    const blockedMs = peers.isAlone ? 0 : eventLoop.blockedMs(name);
+    const maySpare = blockedMs > 0 || grace.spared.size > 0;
+    const spared = maySpare ? await this.#sparedOwner(name, index, blockedMs) : undefined;
+    if (spared !== undefined) return { owner: spared };
+    const holds = heartbeat.watchLease();
+    const shard = store.shard(name, index);
+    // In-memory actors leave no data behind, so any host can have them.
+    const terms = hosting instanceof InMemoryKind
+      ? { isNewest: true, isInMemory: true }
+      : { version: versionOf(hosting), isNewest: kind.isNewest(versionOf(hosting)) };
+    let taken = await shard.take(peers.self, { ...terms, over });
+    if (taken.owner !== undefined && peers.hasEnded(taken.owner)) {
+      taken = await shard.take(peers.self, { ...terms, over: taken.epoch });
+    }
+    kind.setVersions([{ index, version: taken.version }]);
+    const { claim, owner } = taken;
+    if (peers.isAlone && owner !== undefined && !peers.hasEnded(owner)) {
+      replaced(new StoreError("locked", `Another process has taken over ${store.name}: ${owner}`));
+    }
+    if (claim === undefined) return { owner };
+    emit({ kind: "shard-taken", entity: name, shard: index });
+    if (hosting instanceof InMemoryKind) {
+      const release = () => heartbeat.release(shard, claim);
+      return this.#openInMemory(hosting, index, { holds, release, epoch: claim.epoch });
+    }
+    const followsRestart = heartbeat.followsRestart(claim);
+    const claimed = { index, shard, claim, followsRestart, hasLeaseHeld: heartbeat.watchLease() };
+    const isOfWorkflows = isHostedWorkflow(hosting);
+    // Open these eagerly: each owner must build or confirm the indexes, and built-in kinds keep state in memory.
+    if (!isOfWorkflows && (hosting.isBuiltIn || hosting.indexes.length > 0)) {
+      return this.#openDurable(kind, hosting, claimed);
+    }
+    const isProjected = [...this.#options.projections].some((projection) => projection.kind === name);
+    return new LazyShard({
+      store: shard,
+      claim,
+      isOfWorkflows,
+      // A borrowed shard opens immediately, because the work-stealing policy needs to know its load.
+      isAwake: !isUnasked || isProjected || kind.borrowed.has(index),
+      now: () => heartbeat.now(),
+      open: (last, lazy) => this.#openDurable(kind, hosting, { ...claimed, claim: last }, lazy),
+      release: (last) => heartbeat.release(shard, last),
+      lost: (error, lazy) => this.#lost(kind, hosting, { ...claimed, local: lazy, lastClaim: lazy.claim }, error),
+    });
+  }
+
+  /**
+   * Returns a shard's owner if it should keep the shard: it is in an outage grace period, or a step may be blocking its
+   * event loop, as one has blocked this node's. The store accepts the owner's late result until the shard is claimed,
+   * whereas the step would block each node that claims it.
+   */
+  async #sparedOwner(name: string, index: number, blockedMs: number): Promise<string | undefined> {
+    const { peers, stored } = this.#options;
+    const owner = (await stored!.store.owned([name])).find((row) => row.index === index)?.owner;
+    if (owner === undefined || owner === peers.self || peers.hasEnded(owner)) return undefined;
+    if (stored!.grace.spared.has(owner)) return owner;
+    return stored!.heartbeat.silentMs(owner) < Math.min(2 * blockedMs, BLOCKED.graceMaxMs) ? owner : undefined;
+  }
+
+  #openInMemory(kind: InMemoryKind, index: number, claim: Tenure): LocalShard | Promise<LocalShard | Elsewhere> {
+    const { context, peers, shards, exclusiveOf } = this.#options;
+    const tenure = { ...claim, hasHost: () => peers.hosts(kind.name).size > 0 };
+    if (kind.isExclusive) return exclusiveOf(kind.name)!.take(index, tenure);
+    return new InMemoryShard(context, kind, (key) => shardOf(key, shards) === index, tenure);
+  }
+
+  /** Opens a claimed shard. `lazy` is its wrapper, if the shard opens on demand. */
+  #openDurable(kind: ShardedKind, hosting: Hosting, claimed: Claimed, lazy?: LazyShard): Shard {
+    const { index, shard, claim, followsRestart, hasLeaseHeld } = claimed;
+    const { context, stored, shards, routes, projections } = this.#options;
+    const { store, heartbeat, grace } = stored!;
+    const owns = (key: string): boolean => shardOf(key, shards) === index;
+    const dueTimers = this.#dueTimers.get(hosting.name) ?? new TimerPermits(context.clock);
+    this.#dueTimers.set(hosting.name, dueTimers);
+    const writer = new LeasedWriter({
+      store: shard,
+      heartbeat,
+      grace,
+      clock: context.clock,
+      hasLeaseHeld,
+      shard: () => opened,
+    });
+    const opened: Shard = new Shard({
+      ...context,
+      store: shard,
+      claim,
+      keys: (name, range) => store.keys(name, range),
+      now: () => heartbeat.now(),
+      shared: {
+        id: shard.id,
+        followsRestart,
+        owns,
+        routes,
+        isHosted: this.#options.isHosted,
+        isNodeLeaving: this.#options.isNodeLeaving,
+        dueTimers,
+        earlierTells: this.earlierTells,
+        history: historyOf(shard, index, shards, () => opened.gate.claim),
+        writer,
+        unconfirmed: () => writer.unconfirmed(),
+        afterOutage: (listener) => heartbeat.afterOutage(listener),
+        forward: (entityId, received, signal) => kind.forward(entityId, received, signal),
+        forwarded: (entityId) => kind.forwarded(entityId),
+        announce: (node, backlog) => kind.announceBacklog(index, node, backlog),
+        tellLookup: new UnhandledTells(store, (entityId) => kindOf(entityId) === hosting.name && owns(keyOf(entityId))),
+        undeletedTells: this.#undeletedTells,
+        release: (last) => heartbeat.release(shard, last),
+      },
+      closed: (cause, receivers) => {
+        if (!(cause instanceof ShardLostError) || cause instanceof ShardMovedError) return;
+        this.#lostWhileOpen.add(`${hosting.name}/${index}`);
+        if (receivers?.size !== 0) this.earlierTells?.expect(shard.id, () => this.#retake(kind, index), receivers);
+        this.#lost(kind, hosting, { ...claimed, local: lazy ?? opened, lastClaim: opened.gate.claim }, cause);
+      },
+    });
+    opened.host(hosting);
+    if (!this.#mayDeliver) opened.stopDeliveries();
+    for (const projection of projections) if (projection.kind === hosting.name) projection.add(index, opened);
+    return opened;
+  }
+
+  /** Reclaims a lost shard to deliver its tells. Retries until that succeeds, or this process stops taking shards. */
+  async #retake({ own }: ShardedKind, index: number): Promise<void> {
+    while (true) {
+      try {
+        return await own.takeAndCheck(index);
+      } catch {
+        await new Delay(this.#options.context.clock, RETAKE_MS).over;
+      }
+    }
+  }
+
+  #lost(
+    kind: ShardedKind,
+    hosting: Hosting,
+    { index, shard, claim, local, lastClaim }: Lost,
+    error: ShardLostError,
+  ): void {
+    const { context: { emit }, stored, lost } = this.#options;
+    emit({ kind: "shard-lost", entity: hosting.name, shard: index, error });
+    // Release the claim: the store may still list this node, and the actors cannot stop until a new owner has their
+    // messages. A borrowed shard is reclaimed instead, as after a database restart, since its jobs started here.
+    const isKept = isHostedWorkflow(hosting) && kind.borrowed.has(index);
+    if (!isKept) stored!.heartbeat.release(shard, lastClaim);
+    kind.own.lost(index, local);
+    lost(claim, error);
+  }
+}
+
+/**
+ * One shard's events, for projections. A projection covers all shards, so ids are mapped to be unique across shards
+ * while keeping their order within each.
+ */
+function historyOf(store: SharedShard, index: number, shards: number, claim: () => Claim): HistoryStore {
+  const outside = (id: number) => id * shards + index;
+  const inside = (id: number) => Math.floor(id / shards);
+  return {
+    history: async (kind, afterId) => {
+      const { events, lastId, isLast } = await store.history(kind, inside(afterId));
+      return { events: events.map((event) => ({ ...event, id: outside(event.id) })), lastId: outside(lastId), isLast };
+    },
+    cursor: async (projection) => outside(await store.cursor(projection)),
+    moveCursor: async (projection, id) => {
+      // Retry if resolving an in-doubt commit has replaced the claim: the store ignores a write with a stale one.
+      for (let used: Claim | undefined; used?.id !== claim().id;) {
+        await store.moveCursor(projection, inside(id), used = claim());
+      }
+    },
+  };
+}

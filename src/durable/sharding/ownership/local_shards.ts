@@ -1,0 +1,30 @@
+/**
+ * Accessors that work on any local shard, whether it is running, dormant or in-memory.
+ * @module
+ */
+
+import type { Gate } from "../../actor/gate.ts";
+import type { ShardWorkflows } from "../../host/features.ts";
+import { Shard } from "../../host/shard.ts";
+import { LazyShard } from "./lazy_shard.ts";
+import type { LocalShard } from "./own_shards.ts";
+
+/** The shard that runs the durable actors or workflows of `shard`, unless that is dormant or has ordinary actors. */
+export function runningShard(shard: LocalShard | undefined): Shard | undefined {
+  return shard instanceof Shard ? shard : shard instanceof LazyShard ? shard.awake : undefined;
+}
+
+/** Returns a shard's workflows of one kind, or undefined if the shard is not running. */
+export function workflowsOf(shard: LocalShard | undefined, kind: string): ShardWorkflows | undefined {
+  return runningShard(shard)?.workflows.get(kind);
+}
+
+/** Whether a shard is claimed, but has not been opened. */
+export function isDormant(shard: LocalShard | undefined): boolean {
+  return shard instanceof LazyShard && shard.awake === undefined;
+}
+
+/** Returns the object that holds a durable shard's claim, and that closes the shard if the claim is lost. */
+export function claimHolder(shard: LocalShard | undefined): Pick<Gate, "claim" | "lose"> | undefined {
+  return shard instanceof Shard ? shard.gate : shard instanceof LazyShard ? shard : undefined;
+}

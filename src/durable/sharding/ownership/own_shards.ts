@@ -1,0 +1,246 @@
+/**
+ * Tracks the shards of one kind that this node owns, is claiming or is handing over.
+ * @module
+ */
+
+import type { SendOptions } from "../../../addr.ts";
+import type { Delay } from "../../../internal/waiting/delay.ts";
+import type { LivingActors } from "../../host/living_actors.ts";
+import type { Operation } from "../../host/routes.ts";
+
+/** A shard whose actors run in this process. */
+export interface LocalShard {
+  /** The actors of the shard. Reading this property wakes a dormant shard. */
+  readonly actors: LivingActors;
+  /** Runs an internal operation, such as a workflow call or a feed request, on this shard. */
+  operate(entityId: string, operation: Operation, options?: SendOptions): Promise<unknown>;
+  /** Whether the actors of a lost shard forward their queued messages to the next owner, instead of handling them. */
+  readonly forwards: boolean;
+  /** Whether the shard accepts messages. */
+  readonly isOpen: boolean;
+  /** Set if `close` has left messages to forward to the next owner. Resolves when all have been replied to. */
+  readonly passingOn?: Promise<unknown> | undefined;
+  /** The node to which the remaining messages are forwarded after `close`. */
+  readonly passingTo?: string | undefined;
+  /** Stops accepting messages, drains the actors, and releases the shard for other nodes, such as `next`. */
+  close(next?: string): Promise<void>;
+  /** Whether `close` may have to wait for user code. */
+  readonly isBusy: boolean;
+  /** Set if the shard started dormant. Resolves when the store has shown whether it has work, and never rejects. */
+  readonly checked?: Promise<void> | undefined;
+  /** Opens the shard if it is dormant. */
+  wake?(): void;
+  /** Lets a shard that can be dormant wake for a timer, or become dormant. Call it with each heartbeat. */
+  tick?(now: number): void;
+}
+
+/** The result of an unsuccessful attempt to claim a shard. */
+export interface Elsewhere {
+  readonly isOpen?: undefined;
+  /** The node that owns the shard, if known. */
+  readonly owner: string | undefined;
+}
+
+/** Whether a claim was unsuccessful. False for a shard that was claimed, even if it has closed since. */
+export function isElsewhere(taken: LocalShard | Elsewhere): taken is Elsewhere {
+  return taken.isOpen === undefined;
+}
+
+type Held =
+  | { readonly kind: "open"; readonly shard: LocalShard }
+  | {
+    readonly kind: "taking" | "leaving";
+    readonly shard?: LocalShard;
+    readonly done: Promise<LocalShard | Elsewhere>;
+  };
+
+export interface TakeOptions {
+  /** The epoch of a previous owner that is known to have ended, and whose claim may be overridden. */
+  readonly over?: number | undefined;
+  /** Whether no message waits for the shard, so that it may stay dormant. */
+  readonly isUnasked?: boolean;
+}
+
+export interface OwnShardsOptions {
+  /** Claims a shard, unless another node owns it. */
+  readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | Elsewhere>;
+  /** Called when a shard was claimed, handed over or lost, or a claim failed. `elsewhere` names any other owner. */
+  readonly settled: (index: number, elsewhere: Elsewhere | undefined) => void;
+  /** Called when new messages to a shard no longer have to wait for those that its previous owner forwards. */
+  readonly unblocked: (index: number) => void;
+}
+
+/** Tracks the state of this node's shards of one kind. */
+export class OwnShards {
+  readonly #options: OwnShardsOptions;
+  readonly #held: Map<number, Held> = new Map();
+  /** The pending closes of lost or released shards whose actors have not stopped yet. */
+  readonly #ending: Map<Promise<unknown>, LocalShard> = new Map();
+  /** For each lost or released shard, a promise that resolves when it has forwarded all of its messages. */
+  readonly #forwarding: Map<number, Promise<unknown>> = new Map();
+  /** The shards whose previous owner is still forwarding messages to this node. */
+  readonly #expected: Map<number, Delay> = new Map();
+
+  constructor(options: OwnShardsOptions) {
+    this.#options = options;
+  }
+
+  /** The indexes of the open shards. */
+  get open(): readonly number[] {
+    return this.held.filter((index) => this.#held.get(index)!.kind === "open");
+  }
+
+  /** The indexes of the shards that are open, being claimed or being handed over. */
+  get held(): readonly number[] {
+    return [...this.#held.keys()];
+  }
+
+  /** All shards that may still have actors on this node, including those that are being handed over or were lost. */
+  get all(): readonly LocalShard[] {
+    return [...this.#held.values().flatMap(({ shard }) => shard ? [shard] : []), ...this.#ending.values()];
+  }
+
+  /** The number of shards that are being handed over. */
+  get leaving(): number {
+    return this.#held.values().filter(({ kind }) => kind === "leaving").toArray().length;
+  }
+
+  /** The shard, if it is open. */
+  get(index: number): LocalShard | undefined {
+    const held = this.#held.get(index);
+    return held?.kind === "open" && held.shard.isOpen ? held.shard : undefined;
+  }
+
+  /** The shard, if it is open or is being handed over. */
+  getHeld(index: number): LocalShard | undefined {
+    return this.#held.get(index)?.shard;
+  }
+
+  /** Whether a shard is open, being claimed or being handed over. */
+  has(index: number): boolean {
+    return this.#held.has(index);
+  }
+
+  /** Whether a claim of the shard is in progress. */
+  isClaiming(index: number): boolean {
+    return this.#held.get(index)?.kind === "taking";
+  }
+
+  /**
+   * Returns the shard, claiming it if it is free. Waits for a claim or handover in progress. Callers share one
+   * promise, so that their messages continue in the order of arrival.
+   */
+  take(index: number, options?: TakeOptions): Promise<LocalShard | Elsewhere> {
+    this.#dropIfClosed(index);
+    const held = this.#held.get(index);
+    if (held !== undefined) return held.kind === "open" ? Promise.resolve(held.shard) : held.done;
+    return this.#hold(index, this.#options.claim(index, options));
+  }
+
+  /** Takes a shard for which no message waits. Resolves when it is running, has no work, or has another owner. */
+  async takeAndCheck(index: number): Promise<void> {
+    const shard = await this.take(index, { isUnasked: true });
+    if (!shard.isOpen) return;
+    await shard.checked;
+    // A shard that is lost during its check does not wake, even if it has work.
+    if (!shard.isOpen) await this.takeAndCheck(index);
+  }
+
+  /**
+   * Hands an open shard over to `next`. Messages that arrive meanwhile wait, and are then sent to the node that
+   * `ownerNow` names after the drain.
+   */
+  async giveUp(index: number, next: string | undefined, ownerNow = (): string | undefined => next): Promise<void> {
+    const shard = this.get(index);
+    if (shard === undefined) return;
+    const released = shard.close(next).then(() => {
+      if (shard.passingOn !== undefined) this.#awaitEnd(index, shard, shard.passingOn);
+      return { owner: ownerNow() };
+    });
+    await this.#hold(index, released, shard);
+  }
+
+  /** Drops a shard that has another owner or cannot be written, also during its handover. Its actors then end. */
+  lost(index: number, shard: LocalShard): void {
+    const isHeld = this.#held.get(index)?.shard === shard;
+    if (isHeld) this.#held.delete(index);
+    this.#awaitEnd(index, shard, shard.close());
+    if (!shard.forwards && shard.passingOn !== undefined) this.#awaitEnd(index, shard, shard.passingOn);
+    if (isHeld) this.#options.settled(index, undefined);
+  }
+
+  /** Delays new messages until `wait` ends, so that they do not overtake those that the previous owner forwards. */
+  expectBacklog(index: number, wait: Delay): void {
+    const earlier = this.#expected.get(index);
+    this.#expected.set(index, wait);
+    earlier?.end();
+    wait.over.then(() => {
+      if (this.#expected.get(index) !== wait) return;
+      this.#expected.delete(index);
+      this.#options.unblocked(index);
+    });
+  }
+
+  /** Returns the pending wait for the messages that a shard's previous owner is forwarding, if any. */
+  expectedBacklog(index: number): Delay | undefined {
+    return this.#expected.get(index);
+  }
+
+  /** Pending while a lost or released shard forwards its messages. Later messages wait, to preserve their order. */
+  forwarding(index: number): Promise<unknown> | undefined {
+    return this.#forwarding.get(index);
+  }
+
+  /** Whether messages of a shard are being forwarded, by this node or to it. */
+  hasBacklog(index: number): boolean {
+    return this.#forwarding.has(index) || this.#expected.has(index);
+  }
+
+  /** Drops the in-memory shards whose lease has lapsed. */
+  dropClosed(): void {
+    for (const index of this.#held.keys()) this.#dropIfClosed(index);
+  }
+
+  /** Resolves when the actors of all lost or released shards have stopped. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#ending.keys());
+  }
+
+  #dropIfClosed(index: number): void {
+    const held = this.#held.get(index);
+    if (held?.kind === "open" && !held.shard.isOpen) this.lost(index, held.shard);
+  }
+
+  #awaitEnd(index: number, shard: LocalShard, ended: Promise<unknown>): void {
+    const ending: Promise<unknown> = ended.finally(() => this.#ending.delete(ending));
+    this.#ending.set(ending, shard);
+    if (!shard.forwards) return;
+    const all = Promise.allSettled([this.#forwarding.get(index), shard.actors.drained]).then(() => {
+      if (this.#forwarding.get(index) !== all) return;
+      this.#forwarding.delete(index);
+      this.#options.settled(index, undefined);
+    });
+    this.#forwarding.set(index, all);
+  }
+
+  /** Tracks a shard while it is being claimed or, if `leaving` is given, handed over. */
+  #hold(index: number, change: Promise<LocalShard | Elsewhere>, leaving?: LocalShard): Promise<LocalShard | Elsewhere> {
+    const settle = (result: LocalShard | Elsewhere): LocalShard | Elsewhere => {
+      // The shard was lost during its handover, and may have been claimed again since.
+      if (this.#held.get(index) !== held) return result;
+      // A claimed shard may already be closed, if it was lost while it was opening.
+      if (result.isOpen) this.#held.set(index, { kind: "open", shard: result });
+      else this.#held.delete(index);
+      if (result.isOpen === false) this.lost(index, result);
+      this.#options.settled(index, isElsewhere(result) ? result : undefined);
+      return result;
+    };
+    const done = change.then(settle, (error) => {
+      settle({ owner: undefined });
+      throw error;
+    });
+    const held: Held = leaving === undefined ? { kind: "taking", done } : { kind: "leaving", shard: leaving, done };
+    this.#held.set(index, held);
+    return done;
+  }
+}

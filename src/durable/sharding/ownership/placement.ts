@@ -1,0 +1,118 @@
+/**
+ * Assigns shards to nodes, and derives which shards a node should release and claim. Every node computes the same
+ * placement independently.
+ * @module
+ */
+
+import { hash } from "../../../internal/data/rendezvous.ts";
+import type { OwnedShard } from "../../store/shared_store.ts";
+import { MOVING_SHARE, STABLE_MS } from "../limits.ts";
+
+/** The factor by which a node may exceed an even share of shards, so that a membership change moves few of them. */
+const SLACK = 1.25;
+
+/**
+ * Which host should have each shard of a kind, so that no shard goes to code that is older than its data. Such a shard
+ * is placed among the hosts that are new enough or, if there is none, as after a rollback, among the newest ones.
+ *
+ * @param versions The version of each shard.
+ * @param hosts The version of each host's code.
+ */
+export function assignByVersion(
+  kind: string,
+  versions: readonly number[],
+  hosts: ReadonlyMap<string, number>,
+): readonly string[] {
+  const newest = Math.max(...hosts.values());
+  const among = new Map<number, readonly string[]>();
+  // Older nodes ignore versions and compute this basic assignment, so keep it wherever the host is new enough.
+  return assignShards(kind, versions.length, [...hosts.keys()]).map((assigned, index) => {
+    const needed = Math.min(versions[index]!, newest);
+    if (hosts.get(assigned)! >= needed) return assigned;
+    if (!among.has(needed)) {
+      among.set(
+        needed,
+        assignShards(kind, versions.length, [...hosts.keys()].filter((node) => hosts.get(node)! >= needed)),
+      );
+    }
+    return among.get(needed)![index]!;
+  });
+}
+
+/**
+ * Returns the node for each shard of a kind, or an empty array if there are no nodes.
+ *
+ * Rendezvous hashing (Thaler and Ravishankar, 1998) with bounded loads: each shard goes to the highest-scoring node
+ * that has capacity. So a node that joins or leaves moves little more than its own share.
+ */
+export function assignShards(kind: string, shards: number, nodes: readonly string[]): readonly string[] {
+  if (nodes.length === 0) return [];
+  const most = Math.ceil(SLACK * shards / nodes.length);
+  const loads = new Map(nodes.map((node) => [node, 0]));
+  return Array.from({ length: shards }, (_, index) => {
+    let best = "";
+    let bestScore = -1;
+    for (const [node, load] of loads) {
+      if (load === most) continue;
+      const score = hash(`${node}\0${kind}/${index}`);
+      if (score < bestScore || (score === bestScore && node < best)) continue;
+      best = node;
+      bestScore = score;
+    }
+    loads.set(best, loads.get(best)! + 1);
+    return best;
+  });
+}
+
+/** One node's view of the placement of a kind's shards. */
+export interface Situation {
+  /** The name of this node. */
+  readonly self: string;
+  /** The assigned node of each shard; empty while no node hosts the kind. */
+  readonly places: readonly string[];
+}
+
+/**
+ * Selects the misplaced shards to hand over now. Only a few move at a time, so that few actors pause, and only after
+ * membership has been stable for `STABLE_MS`.
+ */
+export function shardsToGiveUp(
+  { self, places }: Situation,
+  { open, leaving, stableMs }: {
+    readonly open: readonly number[];
+    readonly leaving: number;
+    readonly stableMs: number;
+  },
+): readonly number[] {
+  if (stableMs < STABLE_MS) return [];
+  const most = Math.max(1, Math.floor(places.length * MOVING_SHARE));
+  return open.filter((index) => places[index] !== self).slice(0, Math.max(0, most - leaving));
+}
+
+/** A shard to claim. `over` is the epoch of a previous owner that is known to have ended. */
+export interface Orphan {
+  readonly index: number;
+  readonly over?: number | undefined;
+}
+
+/**
+ * The ownerless shards that this node should take, so that their timers and workflows continue. An owner that is merely
+ * silent keeps its shards until its lease in the store expires.
+ */
+export function shardsToTake(
+  { self, places }: Situation,
+  owned: readonly OwnedShard[],
+  { living, hasEnded }: {
+    readonly living: ReadonlySet<string>;
+    readonly hasEnded: (node: string) => boolean;
+  },
+): readonly Orphan[] {
+  return owned.flatMap(({ index, epoch, owner }): Orphan[] => {
+    // The store still lists this node as the owner after a restart or a failed release. No other node can claim the
+    // shard while this one is alive, so claim it here and hand it over later.
+    if (owner === self) return [{ index }];
+    if (places[index] !== self) return [];
+    if (owner === undefined || !living.has(owner)) return [{ index }];
+    return hasEnded(owner) ? [{ index, over: epoch }] : [];
+  });
+}

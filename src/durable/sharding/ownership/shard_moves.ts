@@ -1,0 +1,163 @@
+/**
+ * Hands shards of this node over to other nodes.
+ * @module
+ */
+
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import { LAST_BATCH_MS, MOVING_SHARE, UNASKED_MOVES_MAX } from "../limits.ts";
+import { PostponedMoves } from "./postponed_moves.ts";
+import { isTiedToWorker, mayReturn } from "../work_stealing/loan_rule.ts";
+import type { LocalShard } from "./own_shards.ts";
+import { shardsToGiveUp } from "./placement.ts";
+import type { BalancerOptions } from "./balancer_options.ts";
+import { isDormant, runningShard, workflowsOf } from "./local_shards.ts";
+
+export interface MovesHost {
+  /** The nodes that can own shards of a kind. */
+  hostsOf(kind: string): ReadonlyMap<string, number>;
+  /** Called when a released shard has meanwhile been assigned to this node, and must be claimed again. */
+  released(kind: string): void;
+}
+
+/** Hands shards over to other nodes once their work has stopped, a few at a time. */
+export class ShardMoves {
+  readonly departures: PostponedMoves;
+  readonly host: MovesHost;
+  readonly #options: BalancerOptions;
+  /** Shards that wait for their projections or their async handlers before they move. */
+  readonly #moving: Set<LocalShard | undefined> = new Set();
+
+  constructor(options: BalancerOptions, host: MovesHost) {
+    this.#options = options;
+    this.host = host;
+    this.departures = new PostponedMoves(options.context.clock);
+  }
+
+  /** Starts to move the next batch of shards that are assigned to other nodes. */
+  moveMisplaced(): void {
+    const { peers, kinds } = this.#options;
+    for (const [name, { own, places, stableMs }] of kinds) {
+      if (own.held.every((index) => places[index] === peers.self)) continue;
+      const open = own.open.filter((index) => !this.#moving.has(own.get(index)));
+      const leaving = own.leaving + own.open.length - open.length;
+      // Steps can be slow, so shards that are waiting for theirs do not count toward the limit on concurrent moves.
+      const ready = open.filter((index) => !this.departures.has(workflowsOf(own.get(index), name)))
+        .filter((index) => places[index] !== peers.self && !this.#keepsBorrowed(name, index))
+        .filter((index) => !this.#keepsBegun(name, index));
+      for (const index of shardsToGiveUp({ self: peers.self, places }, { open: ready, leaving, stableMs })) {
+        this.move(name, index).catch(ignore("A later round retries"));
+      }
+    }
+  }
+
+  /** Without a store: immediately gives up the shards that are assigned to other nodes. */
+  followAssignment(name: string): void {
+    const { peers: { self }, kinds } = this.#options;
+    const { own, places } = kinds.get(name)!;
+    for (const index of own.open) {
+      if (places[index] !== self) this.giveUp(name, index).catch(ignore("A later round retries"));
+    }
+  }
+
+  /** Gives all shards to other nodes, and resolves when their actors have ended here. */
+  async giveUpAll(): Promise<void> {
+    const { context: { deadline }, kinds, shards } = this.#options;
+    const dormant = new Semaphore(UNASKED_MOVES_MAX);
+    const moves = [...kinds].flatMap(([name, { own }]) => {
+      const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
+      return own.held.map(async (index) => {
+        const permits = isDormant(own.get(index)) ? dormant : few;
+        // Wait for async handlers before taking a permit, so that all shards do that concurrently.
+        if (runningShard(own.get(index))?.isBusy) await this.#pause(name, index);
+        // After the deadline, release all shards concurrently, so that a distant store costs only one round trip.
+        await Promise.race([permits.acquire(), deadline.passed]);
+        try {
+          // Loop, because a claim or handover that was already in progress may be unfinished when `giveUp` returns.
+          while (own.has(index)) {
+            await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
+            await this.giveUp(name, index);
+          }
+        } finally {
+          permits.release();
+        }
+      });
+    });
+    await Promise.all(moves);
+    await Promise.all(kinds.values().map(({ own }) => own.ended()));
+  }
+
+  /** Gives a shard up once its steps and projections have stopped, so that the next owner repeats no work. */
+  async move(name: string, index: number): Promise<void> {
+    const { context: { clock }, peers: { self }, kinds, stored } = this.#options;
+    const { heartbeat } = stored!;
+    const kind = kinds.get(name)!;
+    const { own } = kind;
+    const shard = own.get(index);
+    const workflows = workflowsOf(shard, name);
+    // Do not wait for steps after the lease has expired, because other nodes may already be running them.
+    if (workflows !== undefined && !heartbeat.isLeaseExpired) {
+      const isWanted = () =>
+        shard!.isOpen && (kind.places[index] ?? self) !== self && !heartbeat.isLeaseExpired &&
+        !this.#keepsBegun(name, index);
+      if (!await this.departures.prepare(workflows, isWanted)) return;
+    }
+    const running = runningShard(shard);
+    if (running !== undefined && running.projections.size > 0) {
+      this.#moving.add(shard);
+      await waitAtMost(clock, LAST_BATCH_MS, running.stopProjections());
+      this.#moving.delete(shard);
+    }
+    if (own.get(index) === shard) await this.giveUp(name, index);
+  }
+
+  /** Hands a shard to the node that should have it, or to a `borrower`. */
+  async giveUp(name: string, index: number, borrower?: string): Promise<void> {
+    const { context: { emit }, peers, kinds, stored } = this.#options;
+    const kind = kinds.get(name)!;
+    const shard = kind.own.get(index);
+    if (shard === undefined) return;
+    const paused = this.#pause(name, index);
+    if (paused !== undefined) await paused;
+    if (kind.own.get(index) !== shard) return;
+    const to = borrower ?? kind.places[index];
+    // Store retry delays, so that a loan wastes no attempt. Other moves end a short backoff early, as restarts do.
+    if (borrower !== undefined || kind.borrowed.has(index)) workflowsOf(shard, name)?.storeBackoffs();
+    // The placement may change during the drain. Without a store, `to` would then open a shard that it has given up.
+    const ownerNow = (): string | undefined => stored === undefined ? kind.places[index] : to;
+    await kind.own.giveUp(index, to, ownerNow);
+    if (borrower !== undefined) kind.placed(index, borrower);
+    emit({ kind: "shard-given-up", entity: name, shard: index, to });
+    // Notify the next owner, so that timers and workflows continue without waiting for a message.
+    if (ownerNow() === peers.self) this.host.released(name);
+    else if (to !== undefined) {
+      const loan = borrower === undefined ? {} : { isLoan: true } as const;
+      peers.trySend(to, { type: "released", kind: name, index, version: kind.versionOf(index), ...loan });
+    }
+  }
+
+  /** Pending until no async handler of a shard is running. A shard that no node can take drains its actors instead. */
+  #pause(name: string, index: number): Promise<unknown> | undefined {
+    const { own, places } = this.#options.kinds.get(name)!;
+    const shard = own.get(index);
+    const paused = places[index] === undefined ? undefined : runningShard(shard)?.asyncTurns.pause();
+    if (paused !== undefined) this.#moving.add(shard);
+    return paused?.then(() => this.#moving.delete(shard));
+  }
+
+  #keepsBorrowed(name: string, index: number): boolean {
+    const { own, borrowed } = this.#options.kinds.get(name)!;
+    const workflows = borrowed.has(index) ? workflowsOf(own.get(index), name) : undefined;
+    return workflows !== undefined && !mayReturn(workflows.load) &&
+      this.host.hostsOf(name).has(this.#options.peers.self);
+  }
+
+  /** Whether started jobs keep a shard here. A host that joined earlier may run old code without their later steps. */
+  #keepsBegun(name: string, index: number): boolean {
+    const kind = this.#options.kinds.get(name)!;
+    const workflows = kind.isPlacedOnEarlierHost(index) ? workflowsOf(kind.own.get(index), name) : undefined;
+    return workflows !== undefined && isTiedToWorker(workflows.load) &&
+      this.host.hostsOf(name).has(this.#options.peers.self);
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Distinguishes the first delivery of a tell from a repeated one, before an async handler runs for it.
+ * @module
+ */
+
+import { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import type { TellLookup } from "../../actor/entity_host.ts";
+import type { SharedStore } from "../../store/shared_store.ts";
+import { idOf, keyOf, kindOf, type TellId } from "../../store/turn.ts";
+import { TELLS_REMEMBERED_MAX } from "../limits.ts";
+
+/**
+ * Checks whether a tell to this shard is still unhandled. A tell is redelivered after a timeout or a shard move. The
+ * commit would detect the duplicate, but only after the handler's side effects. So this class first reads the sender's
+ * outbox, where a tell stays until it is handled. Only this shard can handle its tells, so a page can be cached.
+ */
+export class UnhandledTells implements TellLookup {
+  readonly #store: SharedStore;
+  readonly #isOwn: (entityId: string) => boolean;
+  readonly #known: Set<string> = new Set();
+  readonly #reads: Semaphore = new Semaphore(1);
+  /** The tells that were handled during the current outbox read, whose result may still list them. */
+  #handledMeanwhile: Set<string> | undefined;
+
+  /** `isOwn` says whether an actor belongs to this shard. */
+  constructor(store: SharedStore, isOwn: (entityId: string) => boolean) {
+    this.#store = store;
+    this.#isOwn = isOwn;
+  }
+
+  async isUnhandled(tell: TellId): Promise<boolean> {
+    const id = idOf(tell);
+    return this.#known.has(id) || await this.#reads.run(async () => {
+      if (!this.#known.has(id)) await this.#readFrom(tell);
+      return this.#known.has(id);
+    });
+  }
+
+  handled(tell: TellId): void {
+    if (this.#known.size > 0) this.#known.delete(idOf(tell));
+    this.#handledMeanwhile?.add(idOf(tell));
+  }
+
+  async #readFrom({ shard, position, n }: TellId): Promise<void> {
+    const handled = this.#handledMeanwhile = new Set();
+    try {
+      // A shard id has the form `kind/index`, so the helpers for actor names can parse it.
+      const page = await this.#store.shard(kindOf(shard!), Number(keyOf(shard!))).tells({ position, n: n - 1 });
+      if (this.#known.size > TELLS_REMEMBERED_MAX) this.#known.clear();
+      for (const row of page) {
+        const id = idOf({ ...row, shard: shard! });
+        if (this.#isOwn(row.target) && !handled.has(id)) this.#known.add(id);
+      }
+    } finally {
+      this.#handledMeanwhile = undefined;
+    }
+  }
+}

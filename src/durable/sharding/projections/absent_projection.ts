@@ -1,0 +1,70 @@
+/**
+ * Finds out which nodes keep `caughtUp()` waiting, because they own shards and have not started the projection.
+ * @module
+ */
+
+import { CinemaError } from "../../../errors.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import type { SharedStore } from "../../store/shared_store.ts";
+import { PROJECTION_ABSENT_MS } from "../limits.ts";
+import { projectionRequest } from "../protocol/owns_requests.ts";
+import type { Peers } from "../protocol/peers.ts";
+
+export interface AbsentProjectionOptions {
+  /** The names of the projection, and of the kind that it follows. */
+  readonly name: string;
+  readonly kind: string;
+  readonly store: SharedStore;
+  readonly peers: Peers;
+  readonly report: (error: Error) => void;
+}
+
+/** Asks the owners of stalled shards whether they run a projection, and reports each one that does not, once. */
+export class AbsentProjection {
+  readonly #options: AbsentProjectionOptions;
+  readonly #stalled: Set<number> = new Set();
+  readonly #reported: Set<string> = new Set();
+  #inquiry: Promise<void> | undefined;
+
+  constructor(options: AbsentProjectionOptions) {
+    this.#options = options;
+  }
+
+  /** Checks the owner of a shard whose projection cursor has not moved for `PROJECTION_ABSENT_MS`. */
+  stalled(index: number): void {
+    this.#stalled.add(index);
+    this.#inquiry ??= this.#inquire()
+      .catch(ignore("The heartbeat reports that the store does not answer"))
+      .finally(() => this.#inquiry = undefined);
+  }
+
+  /** Resets the state once the projection has caught up, so that a later stall is reported again. */
+  caughtUp(): void {
+    this.#stalled.clear();
+    this.#reported.clear();
+  }
+
+  async #inquire(): Promise<void> {
+    const { kind, store, peers } = this.#options;
+    const shards = await store.owned([kind]);
+    const aShardOf = new Map<string, number>();
+    for (const { index, owner = peers.self } of shards) {
+      if (this.#stalled.delete(index) && owner !== peers.self && !this.#reported.has(owner)) aShardOf.set(owner, index);
+    }
+    const asked = [...aShardOf].map(([node, index]) => this.#ask(node, index));
+    await Promise.all(asked.map((answer) => answer.catch(ignore("It is asked again if the shard stays stalled"))));
+  }
+
+  async #ask(node: string, index: number): Promise<void> {
+    const { name, kind, peers, report } = this.#options;
+    const options = { timeout: PROJECTION_ABSENT_MS, about: { target: `/${kind}`, messageType: "owns" } };
+    const response = await peers.ask(node, projectionRequest(kind, index, name), options);
+    if (response.kind !== "reply" || response.value === true) return;
+    this.#reported.add(node);
+    const why = response.value === false
+      ? `has not started the projection "${name}"`
+      : `has made no progress with the projection "${name}", and its earlier release cannot say whether it runs there`;
+    const remedy = `Start the projection on every node that hosts "${kind}"`;
+    report(new CinemaError(`caughtUp() is waiting for the node "${node}", which ${why}. ${remedy}`));
+  }
+}

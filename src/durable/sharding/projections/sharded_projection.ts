@@ -1,0 +1,184 @@
+/**
+ * A projection over several shards. Each node delivers the events of the shards that it owns.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import { runOutside } from "../../../internal/platform/async_context.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
+import { type Backoff, backoffMs } from "../../../internal/waiting/backoff.ts";
+import { Delay, waitAtMost } from "../../../internal/waiting/delay.ts";
+import { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import { STOP_TIMEOUT_MS } from "../../../limits.ts";
+import type { DurableEvent } from "../../common/events.ts";
+import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../../host/projection.ts";
+import type { Shard } from "../../host/shard.ts";
+import { RETRY } from "../../common/limits.ts";
+import type { SharedStore } from "../../store/shared_store.ts";
+import { AbsentProjection } from "./absent_projection.ts";
+import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX } from "../limits.ts";
+import type { Peers } from "../protocol/peers.ts";
+
+/** The backoff for polling the projection cursor of a shard that is not on this node. */
+const POLL: Backoff = { minMs: 10, maxMs: 500 };
+
+export interface ShardedProjectionOptions {
+  readonly store: SharedStore;
+  readonly clock: Clock;
+  readonly emit: (event: DurableEvent) => void;
+  readonly peers: Peers;
+}
+
+/** Combines the projections of this node's shards. */
+export class ShardedProjection implements Projection {
+  readonly #plan: ProjectionPlan;
+  readonly #store: SharedStore;
+  readonly #clock: Clock;
+  /** The per-shard projections that are running or stopping, each with its shard index. */
+  readonly #parts: Map<RunningProjection, number> = new Map();
+  readonly #pauses: Set<Delay> = new Set();
+  readonly #batches: Semaphore;
+  readonly #absent: AbsentProjection;
+  readonly #registered: Promise<void>;
+  #isClosed = false;
+  /** Whether closing has finished. The projection may have been retired since, so no cursor may be stored. */
+  #hasEnded = false;
+
+  constructor(plan: ProjectionPlan, { store, clock, emit, peers }: ShardedProjectionOptions) {
+    const { name, kind } = plan;
+    const report = (error: Error): void => {
+      if (!this.#isClosed) emit({ kind: "projection-failed", name, id: this.status.toldId, error });
+    };
+    this.#absent = new AbsentProjection({ name, kind, store, peers, report });
+    // Without a cluster the consumer gets one batch at a time, as on the other stores.
+    this.#batches = new Semaphore(peers.isAlone ? 1 : PROJECTION_BATCHES_MAX);
+    this.#store = store;
+    this.#clock = clock;
+    this.#plan = plan;
+    this.#registered = this.#register(emit);
+  }
+
+  get name(): string {
+    return this.#plan.name;
+  }
+
+  /** The name of the kind whose events it delivers. */
+  get kind(): string {
+    return this.#plan.kind;
+  }
+
+  /** Whether the consumer is processing a batch. */
+  get isBusy(): boolean {
+    return this.#batches.size > 0;
+  }
+
+  /** The status of a failing shard, if any; otherwise the highest id delivered on this node. */
+  get status(): ProjectionStatus {
+    const all = [...this.#parts.keys()].map(({ status }) => status);
+    const failing = all.find((status) => status.failing !== undefined);
+    return failing ?? { toldId: Math.max(0, ...all.map(({ toldId }) => toldId)) };
+  }
+
+  /** Also delivers the events of `shard`, for as long as this node owns it. */
+  add(index: number, shard: Shard): void {
+    if (this.#isClosed) return;
+    // Leave the current async context, because the projection outlives the request that caused the claim.
+    runOutside(() => {
+      const part = shard.project({ ...this.#plan, into: this.#into, closed: () => this.#parts.delete(part) });
+      this.#parts.set(part, index);
+    });
+  }
+
+  /** Waits for all shards, also those that are on other nodes or have no owner yet. */
+  async caughtUp(): Promise<void> {
+    await Promise.all([this.#registered, ...this.#indexes.map((index) => this.#caughtUpIn(index))]);
+    this.#absent.caughtUp();
+  }
+
+  skip(id: number): boolean {
+    return [...this.#parts.keys()].some((part) => part.skip(id));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const wasClosed = this.#isClosed;
+    this.#isClosed = true;
+    for (const pause of this.#pauses) pause.end();
+    const stopped = [...this.#parts.keys()].map((part) => part[Symbol.asyncDispose]());
+    await Promise.all([...stopped, waitAtMost(this.#clock, STOP_TIMEOUT_MS, this.#registered)]);
+    this.#hasEnded = true;
+    // Unregister only once: by the time of a second call, the name may belong to another projection.
+    if (!wasClosed) this.#plan.closed();
+  }
+
+  /** Passes a batch to the consumer under the concurrency limit. An abandoned batch releases its permit. */
+  readonly #into: ProjectionPlan["into"] = (events, context) =>
+    this.#batches.run(async () => {
+      const { signal } = context;
+      signal.throwIfAborted();
+      const stopped = Promise.withResolvers<void>();
+      const forget = onAbort(signal, () => stopped.resolve());
+      const batch = Promise.resolve().then(() => this.#plan.into(events, context)).finally(forget);
+      await Promise.race([batch, stopped.promise]);
+      if (!signal.aborted) return;
+      let isDone = false;
+      await waitAtMost(this.#clock, STOP_TIMEOUT_MS, batch.then(() => isDone = true));
+      if (!isDone) throw signal.reason;
+    });
+
+  get #indexes(): readonly number[] {
+    return Array.from({ length: this.#store.shards }, (_, index) => index);
+  }
+
+  /** Gives every shard a cursor, open or not, because a shard keeps events only for projections that have one there. */
+  async #register(emit: (event: DurableEvent) => void): Promise<void> {
+    const { name, kind, start } = this.#plan;
+    const storeCursors = async (): Promise<void> => {
+      if (this.#hasEnded) return;
+      await Promise.all(this.#indexes.map((index) => this.#store.shard(kind, index).moveCursor(name, 0)));
+    };
+    for (let failures = 1; !this.#isClosed; failures++) {
+      try {
+        return await start.begin(storeCursors);
+      } catch (error) {
+        emit({ kind: "projection-failed", name, id: 0, error });
+        await this.#pause(backoffMs(failures, RETRY));
+      }
+    }
+  }
+
+  /** Waits until one shard has caught up, wherever it runs. For a remote shard, polls the stored cursor. */
+  async #caughtUpIn(index: number): Promise<void> {
+    const shard = this.#store.shard(this.kind, index);
+    let endId = Infinity;
+    let unchanged = { cursor: -1, since: 0 };
+    for (let polls = 1; !this.#isClosed; polls++) {
+      const [part] = this.#parts.entries().find(([part, at]) => at === index && !part.isClosed) ?? [];
+      try {
+        if (part !== undefined) {
+          await part.caughtUp();
+          // `caughtUp()` also resolves when the shard's projection stops, which does not mean that it has caught up.
+          if (!part.isClosed) return;
+        }
+        const cursor = await shard.cursor(this.name) ?? 0;
+        const { lastId, isLast } = await shard.history(this.kind, cursor);
+        if (isLast) endId = Math.min(endId, lastId);
+        if (cursor >= endId) return;
+        const now = this.#clock.now();
+        const isStalled = cursor === unchanged.cursor && now - unchanged.since >= PROJECTION_ABSENT_MS;
+        if (isStalled) this.#absent.stalled(index);
+        if (isStalled || cursor !== unchanged.cursor) unchanged = { cursor, since: now };
+      } catch {
+        // Ignore the error and poll again. The heartbeat already reports store outages.
+      }
+      await this.#pause(backoffMs(polls, POLL));
+    }
+  }
+
+  async #pause(ms: number): Promise<void> {
+    if (this.#isClosed) return;
+    const pause = new Delay(this.#clock, ms);
+    this.#pauses.add(pause);
+    await pause.over;
+    this.#pauses.delete(pause);
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * A node's response to a request: a reply, a serialized error, or a redirect to another node.
+ * @module
+ */
+
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import { isRejection } from "../../../errors.ts";
+import {
+  ActorFailedError,
+  HandlerAbandonedError,
+  MailboxClosedError,
+  MailboxFullError,
+  MessageError,
+  type MessageErrorOptions,
+  MessageRefusedError,
+  UnhandledMessageError,
+} from "../../../message_errors.ts";
+import type { Outcome } from "../../../outcome.ts";
+import { textOfCause, withCause } from "../../../values/causes.ts";
+import { codeOf, type ErrorCode, withCode } from "../../common/error_codes.ts";
+import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../../common/errors.ts";
+import { codeOfOlderError } from "../../common/older_errors.ts";
+import { optional } from "../../common/optional.ts";
+import { type ClassOfRejection, classOfRejection, restoreRejection } from "../../value/rejections.ts";
+
+/** The response to a `PeerRequest`. It is serialized with the value codec. */
+export type PeerResponse =
+  /** The handler's reply, or the `SendResult` of a tell. With `isLive`, it may have addresses and streams. */
+  | { readonly kind: "reply"; readonly value?: unknown; readonly isLive?: true }
+  /** The message was not delivered. The actor is on node `to`, if known. */
+  | { readonly kind: "moved"; readonly to?: string }
+  | ErrorResponse;
+
+/** A serialized error. */
+type ErrorResponse =
+  & {
+    readonly text: string;
+    /** `null` if the error has no code. Only older nodes omit the field. */
+    readonly code?: ErrorCode | null;
+    /** The encoded cause, including its fields. It is a string, so that earlier releases can skip it. */
+    readonly causeText?: string | undefined;
+  }
+  & (
+    | { readonly kind: "rejection"; readonly detail?: unknown; readonly of?: ClassOfRejection }
+    | { readonly kind: "error"; readonly name: string; readonly outcome: Outcome; readonly cause?: Cause }
+  );
+
+/** An error's cause, as earlier releases send and read it. */
+interface Cause {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The errors of a message, by their names on the wire. */
+const ERRORS = {
+  ActorFailedError,
+  ActorHeldError,
+  HandlerAbandonedError,
+  MailboxClosedError,
+  MailboxFullError,
+  MessageRefusedError,
+  NotStoredError,
+  OwnerLostError,
+  StoreLostError,
+  UnhandledMessageError,
+} as const;
+
+/** Encodes an error as a response. */
+export function responseOf(error: unknown): PeerResponse {
+  const code = codeOf(error) ?? null;
+  if (isRejection(error)) {
+    const { message: text, detail } = error;
+    const parts = { ...optional("detail", detail), ...optional("of", classOfRejection(error)) };
+    return { kind: "rejection", text, code, ...parts, ...optional("causeText", textOfCause(error.cause)) };
+  }
+  if (!(error instanceof MessageError)) {
+    const cause = causeOf(error);
+    const causes = { cause, ...optional("causeText", textOfError(error)) };
+    return { kind: "error", name: "ActorFailedError", text: cause.text, code, outcome: "handled", ...causes };
+  }
+  const { name, message: text, outcome } = error;
+  const cause = error.cause === undefined ? undefined : causeOf(error.cause);
+  const causes = { ...optional("cause", cause), ...optional("causeText", textOfError(error.cause)) };
+  return { kind: "error", name, text, code, outcome, ...causes };
+}
+
+/** Decodes a response into the error for the sender. */
+export function errorOf(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
+  const name = response.kind === "rejection" ? "Rejection" : response.name;
+  const { code = codeOfOlderError(name, response.text) } = response;
+  const error = withCause(restoreError(response, about, timeoutMs), response.causeText);
+  return code ? withCode(code, error) : error;
+}
+
+function restoreError(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
+  if (response.kind === "rejection") return restoreRejection(response.text, response.detail, response.of);
+  const { name, text, outcome, cause } = response;
+  const options = cause === undefined ? about : { ...about, cause: errorFrom(cause) };
+  if (name === "AskTimeoutError") {
+    const known = { started: undefined, queued: undefined, busyMs: undefined, outcome: outcomeOfTimeout(outcome) };
+    // A handler may have let the timeout of its own ask through, long before this ask would have timed out.
+    const isNested = !text.includes(` from ${about.target} within `);
+    const why = isNested ? `an ask that the actor has made has timed out (${text})` : undefined;
+    return new AskTimeoutError({ ...options, timeoutMs, ...known, ...optional("why", why) });
+  }
+  if (Object.hasOwn(ERRORS, name)) return new ERRORS[name as keyof typeof ERRORS](text, options);
+  // A newer version may send an error that this one does not know.
+  return outcome === "not-delivered" ? new MailboxClosedError(text, options) : new HandlerAbandonedError(text, options);
+}
+
+function outcomeOfTimeout(outcome: Outcome): "not-delivered" | "unknown" {
+  return outcome === "not-delivered" ? outcome : "unknown";
+}
+
+function causeOf(error: unknown): Cause {
+  if (error instanceof Error) return { name: error.name, text: error.message };
+  return { name: typeof error, text: String(error) };
+}
+
+/** Encodes a thrown `Error`. Any other thrown value reaches the caller only as an error with its string form. */
+function textOfError(thrown: unknown): string | undefined {
+  return thrown instanceof Error ? textOfCause(thrown) : undefined;
+}
+
+function errorFrom({ name, text }: Cause): Error {
+  const error = new Error(text);
+  error.name = name;
+  return error;
+}

@@ -1,0 +1,82 @@
+/**
+ * Finds the tells that would deadlock a handover. An in-memory shard moves only when its actors have drained, and a
+ * tell to that shard waits for the move. So an actor must not wait for its own shard, nor shards of a node in a cycle.
+ *
+ * All other tells keep waiting: that slows their senders down, and keeps them ahead of those of the key's next actor.
+ *
+ * A move cannot see whether a handler awaits its tell. So one long handler that sends tells without awaiting them can
+ * look like a part of a cycle.
+ * @module
+ */
+
+import type { Cell } from "../../../internal/life/cell.ts";
+import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
+import type { LocalShard } from "../ownership/own_shards.ts";
+
+/** The actors of one shard that have sent tells to another shard during its handover. */
+class Senders {
+  /** The turn in which each sender has sent its first tell. */
+  readonly #firstTurns: Map<Cell, number> = new Map();
+  /** The senders that have reached a later turn, and so do not await their tells. */
+  readonly #notWaiting: Set<Cell> = new Set();
+
+  add(sender: Cell): void {
+    if (this.#firstTurns.has(sender) || this.#notWaiting.has(sender)) return;
+    this.#firstTurns.set(sender, sender.mailbox.taken);
+  }
+
+  /** Whether any sender still waits. Those that do not are set aside, so that no later call checks them again. */
+  isAnyWaiting(): boolean {
+    for (const [sender, turn] of this.#firstTurns) {
+      if (sender.mailbox.taken === turn) return true;
+      this.#firstTurns.delete(sender);
+      this.#notWaiting.add(sender);
+    }
+    return false;
+  }
+}
+
+/** The graph of which in-memory shards of this node wait for the handovers of which others. */
+export class HandoverWaits {
+  readonly #heldShard: (entityId: string) => LocalShard | undefined;
+  /** For each shard that is being handed over, the senders of its tells, by their own shard. */
+  readonly #senders: WeakMap<LocalShard, Map<LocalShard, Senders>> = new WeakMap();
+
+  /** `heldShard` returns the shard of an entity id, if it is open on this node or is being handed over. */
+  constructor(heldShard: (entityId: string) => LocalShard | undefined) {
+    this.#heldShard = heldShard;
+  }
+
+  /** Records that `sender` waits for the shard of `entityId`, unless that shard cannot move before `sender` goes on. */
+  addWait(sender: Cell, entityId: string): "waits" | "deadlock" {
+    const target = this.#heldShard(entityId);
+    if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";
+    const own = this.#shardOf(sender);
+    if (own === undefined) return "waits";
+    if (this.#holdsUp(own, target)) return "deadlock";
+    const byShard = this.#senders.get(target) ?? new Map<LocalShard, Senders>();
+    const senders = byShard.get(own) ?? new Senders();
+    senders.add(sender);
+    this.#senders.set(target, byShard.set(own, senders));
+    return "waits";
+  }
+
+  /** Whether `target` is `shard`, or waits for its handover, directly or through other shards. */
+  #holdsUp(shard: LocalShard, target: LocalShard): boolean {
+    // The loop also visits the shards that it adds.
+    const heldUp = new Set([shard]);
+    for (const held of heldUp) {
+      if (held === target) return true;
+      for (const [waiting, senders] of this.#senders.get(held) ?? []) if (senders.isAnyWaiting()) heldUp.add(waiting);
+    }
+    return false;
+  }
+
+  /** The in-memory shard of an actor, or of its top-level ancestor. */
+  #shardOf(cell: Cell): LocalShard | undefined {
+    while (cell.parent !== undefined) cell = cell.parent;
+    const shard = this.#heldShard(cell.label);
+    // An ordinary actor, or the actor of a shard that was lost, may have the same label.
+    return shard instanceof InMemoryShard && shard.actors.has(cell.label, cell.addr) ? shard : undefined;
+  }
+}

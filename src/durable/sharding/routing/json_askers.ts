@@ -1,0 +1,34 @@
+/**
+ * Converts the replies of in-memory entities for callers that read only JSON: older nodes and gateway clients.
+ * @module
+ */
+
+import { textOfValue } from "../../../values/encode.ts";
+import { asReportedJson } from "../../../values/fallbacks.ts";
+import { findTag, hasJsonForm } from "../../../values/find_tag.ts";
+import { jsonWithoutRequests } from "../../../values/requests.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+
+/** An internal option of `send`, whose value is a `PageAsk`: the reply is for a client of a gateway. */
+export const FOR_PAGE: unique symbol = Symbol("for a page");
+
+/** What a page can read. It gets no addresses or streams. */
+export type PageAsk = "ask for JSON" | "ask for values";
+
+/**
+ * Converts a response as `JSON.stringify` would, so a `Date` becomes a string. A reply that would lose its contents,
+ * such as a `Map`, is left unchanged. A JSON-only caller cannot decode that, so its ask fails visibly.
+ */
+export function asJsonResponse(response: PeerResponse): PeerResponse {
+  try {
+    const text = textOfValue(response, { fallback: asReportedJson });
+    const isLost = response.kind === "reply" && findTag(text, hasJsonForm) !== undefined;
+    if (isLost) return response;
+    // Drop `whole`, the rejection as an instance of its class, because JSON would turn it into a plain object.
+    const of = response.kind === "rejection" && response.of ? { of: { ...response.of, whole: undefined } } : {};
+    return JSON.parse(jsonWithoutRequests({ ...response, ...of })!);
+  } catch {
+    // The value cannot be encoded. The codec between nodes will reject it too, with a descriptive error.
+    return response;
+  }
+}

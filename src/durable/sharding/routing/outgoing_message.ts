@@ -1,0 +1,219 @@
+/**
+ * Tracks one message to a shard across its delivery attempts.
+ * @module
+ */
+
+import type { SendOptions, SendResult } from "../../../addr.ts";
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import type { Clock, ClockTimer } from "../../../clock.ts";
+import type { Cell } from "../../../internal/life/cell.ts";
+import { ENTITIES_CLOSED } from "../../../internal/reporting/disposal.ts";
+import type { AskFate } from "../../../internal/sending/ask.ts";
+import { currentSender } from "../../../internal/sending/sender.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
+import { MailboxClosedError, MessageError } from "../../../message_errors.ts";
+import { OwnerLostError } from "../../common/errors.ts";
+import { TRIED_KEPT_MS } from "../../common/limits.ts";
+import type { LossReason } from "./lost_tells.ts";
+import type { LocalShard } from "../ownership/own_shards.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+import type { Peers } from "../protocol/peers.ts";
+import type { RemoteAsks } from "./remote_asks.ts";
+import type { DeliveryResult, Outgoing } from "./shard_buffer.ts";
+import { doHere, type ShardTask, Undelivered } from "./shard_task.ts";
+
+/** Where a shard is now: in this process, or on the node of this name. */
+export type ShardLocation = LocalShard | string;
+
+/** The services that a `ShardedKind` provides to its outgoing messages. */
+export interface OutgoingHost {
+  readonly clock: Clock;
+  readonly peers: Peers;
+  readonly remoteAsks: RemoteAsks;
+  /** Returns the store's current failure, if any, to explain a timeout. */
+  trouble(): Error | undefined;
+  /** Why an actor cannot be reached now, if known. */
+  obstacleTo(entityId: string): unknown;
+  /** Whether an actor's shard should soon have an owner. If so, an `isKept` message waits another `TRIED_KEPT_MS`. */
+  expectsOwner(entityId: string): boolean;
+  /** Updates the cached owner of an actor's shard after a redirect `from` a node. Without `owner`, clears it. */
+  learnOwner(entityId: string, owner: string | undefined, from: string): void;
+  /** Whether a queued tell would deadlock a handover if its sender waited for it. */
+  mustRelease(sender: Cell, entityId: string): boolean;
+  /** Takes over the result of a tell whose sender was released. */
+  released(task: ShardTask, result: Promise<unknown>): void;
+  /** Logs a `doSend` that has reached no mailbox, or may not have. */
+  logLoss(task: ShardTask, reason: LossReason, cause: unknown): void;
+}
+
+/** One message in flight to a shard. Holds the sender's promise, timeout and abort signal across retries. */
+export class OutgoingMessage implements Outgoing<ShardLocation> {
+  /** The promise that the sender awaits. */
+  readonly result: Promise<unknown>;
+  isOver = false;
+  readonly #task: ShardTask;
+  readonly #host: OutgoingHost;
+  readonly #timeout: number;
+  readonly #endsAt: number;
+  /** The actor that may be waiting for this tell without a time limit. */
+  readonly #sender: Cell | undefined;
+  #signal: AbortSignal | undefined;
+  #resolve: (value: unknown) => void;
+  #reject: (error: unknown) => void;
+  /** Whether this is a tell whose sender gets its result. The loss of any other is reported as a failed delivery. */
+  #logsLoss: boolean;
+  #isUnderWay = false;
+  #hasWaited = false;
+  #timer: ClockTimer | undefined;
+  #forget: (() => void) | undefined;
+  #reason: unknown;
+  /** Set if an earlier attempt may have been handled. */
+  #ownerLost: OwnerLostError | undefined;
+
+  /** Starts the time-out. The caller puts the message into its shard's buffer. */
+  constructor(task: ShardTask, host: OutgoingHost, { timeout = Infinity, signal }: SendOptions) {
+    this.#task = task;
+    this.#host = host;
+    this.#timeout = timeout;
+    this.#signal = signal;
+    this.#logsLoss = task.isTell && !task.isKept;
+    if (this.#logsLoss && timeout === Infinity) this.#sender = currentSender(signal);
+    this.#endsAt = timeout === Infinity ? Infinity : host.clock.now() + timeout;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    this.result = promise;
+    this.#resolve = resolve;
+    this.#reject = reject;
+  }
+
+  async deliver(to: ShardLocation, bounces: number | undefined, isBehind?: () => boolean): Promise<DeliveryResult> {
+    this.#stopWaiting();
+    this.#isUnderWay = true;
+    // Most messages never wait, and need no clock read.
+    const timeout = this.#hasWaited ? Math.max(0, this.#endsAt - this.#host.clock.now()) : this.#timeout;
+    const { request } = this.#task;
+    const signal = this.#signal;
+    const onAbandoned = this.#logsLoss && typeof to === "string" ? (fate: AskFate) => this.#abandoned(fate) : undefined;
+    // An ask with an aborted signal is rejected before the connection sees it.
+    if (signal?.aborted) onAbandoned?.({ kind: "unsent" });
+    const timed = { timeout, signal, onAbandoned, isBehind, wholeTimeout: this.#hasWaited ? this.#timeout : undefined };
+    try {
+      const value = typeof to === "string"
+        ? await this.#host.remoteAsks.run(this.#host, this.#task, { node: to, request: { ...request, bounces }, timed })
+        : await doHere(to, request, timed);
+      if (value instanceof Undelivered) {
+        this.#reason = value.reason;
+        if (value.reason instanceof OwnerLostError) this.#ownerLost = value.reason;
+        this.#isUnderWay = false;
+        this.wait();
+        return "again";
+      }
+      this.#resolve(value);
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.isOver = true;
+    return "done";
+  }
+
+  /** Arms the time-out and the signal while the message is queued in its buffer. */
+  wait(): void {
+    if (this.#isUnderWay || this.isOver) return;
+    this.#hasWaited = true;
+    if (this.#sender && !this.#signal?.aborted && this.#host.mustRelease(this.#sender, this.#task.entityId)) {
+      this.#release();
+    }
+    const signal = this.#signal;
+    const leftMs = this.#task.isKept ? TRIED_KEPT_MS : this.#endsAt - this.#host.clock.now();
+    if (signal?.aborted) return this.#abort();
+    if (leftMs <= 0) return this.#expire();
+    if (leftMs < Infinity) this.#timer = this.#host.clock.schedule(leftMs, () => this.#expire());
+    if (signal) this.#forget = onAbort(signal, () => this.#abort());
+  }
+
+  close(): void {
+    if (this.isOver) return;
+    this.#end();
+    this.#logLoss("closed");
+    if (this.#task.isTell) return this.#resolve("closed" satisfies SendResult);
+    const { entityId, messageType } = this.#task;
+    const text = `Cannot send "${messageType}" to /${entityId}: ${ENTITIES_CLOSED}`;
+    this.#fail(new MailboxClosedError(text, { target: `/${entityId}`, messageType, cause: this.#reason }));
+  }
+
+  /** Lets the sender go on. The tell keeps its place in the buffer, and cannot be aborted any more. */
+  #release(): void {
+    this.#resolve("sent" satisfies SendResult);
+    this.#signal = undefined;
+    this.#logsLoss = false;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#host.released(this.#task, promise);
+  }
+
+  #abort(): void {
+    this.#end();
+    this.#logLoss("aborted");
+    if (this.#task.isTell) this.#resolve("aborted" satisfies SendResult);
+    else this.#reject(this.#signal!.reason);
+  }
+
+  #expire(): void {
+    const { entityId, messageType } = this.#task;
+    if (this.#task.isKept && this.#host.expectsOwner(entityId)) return this.wait();
+    this.#end();
+    this.#logLoss("timeout");
+    if (this.#task.isTell) return this.#resolve("timeout" satisfies SendResult);
+    const obstacle = this.#host.obstacleTo(entityId);
+    const about = { target: `/${entityId}`, messageType, timeoutMs: this.#timeout, cause: obstacle ?? this.#reason };
+    const known = { started: undefined, queued: 1, busyMs: undefined, outcome: "not-delivered" } as const;
+    this.#fail(new AskTimeoutError({ ...about, ...known }), obstacle);
+  }
+
+  /** If an earlier attempt may have been stored, reports that instead of the last attempt's "not-delivered". */
+  #fail(error: unknown, obstacle?: unknown): void {
+    if (this.#isOwnTimeout(error)) explain(error, this.#host.trouble() ?? obstacle);
+    const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
+    this.#reject(isUndelivered && !this.#task.isTell ? this.#ownerLost ?? error : error);
+  }
+
+  /** Other callers may hold the reason of the signal, or the timeout of an ask that the handler has made. */
+  #isOwnTimeout(error: unknown): error is AskTimeoutError {
+    const { entityId, request } = this.#task;
+    if (!(error instanceof AskTimeoutError) || error === this.#signal?.reason) return false;
+    return request.type === "operate" || error.target === `/${entityId}`;
+  }
+
+  /** Logs a tell that has timed out or aborted on its way to another node, unless it has reached its mailbox. */
+  #abandoned(fate: AskFate): void {
+    if (fate.kind === "lost") return this.#host.logLoss(this.#task, "abandoned", fate.cause);
+    if (fate.kind === "answered" && (fate.reply as PeerResponse | undefined)?.kind === "reply") return;
+    this.#logLoss(this.#signal?.aborted ? "aborted" : "timeout");
+  }
+
+  #logLoss(reason: "timeout" | "aborted" | "closed"): void {
+    if (!this.#logsLoss) return;
+    // An earlier attempt may have arrived.
+    if (this.#ownerLost !== undefined) return this.#host.logLoss(this.#task, "abandoned", this.#ownerLost);
+    if (reason !== "timeout") return this.#host.logLoss(this.#task, reason, this.#signal?.reason);
+    this.#host.logLoss(this.#task, reason, this.#host.trouble() ?? this.#host.obstacleTo(this.#task.entityId));
+  }
+
+  #end(): void {
+    this.#stopWaiting();
+    this.isOver = true;
+  }
+
+  #stopWaiting(): void {
+    this.#timer?.cancel();
+    this.#forget?.();
+    this.#timer = this.#forget = undefined;
+  }
+}
+
+/** Appends the underlying cause to a timeout error, which alone shows only a busy handler or a waiting message. */
+function explain(error: AskTimeoutError, cause: unknown): void {
+  if (!(cause instanceof Error)) return;
+  error.message += `. ${cause.message}`;
+  error.cause = cause;
+}

@@ -1,0 +1,85 @@
+/**
+ * Answers the requests that other nodes send to the shards of one kind.
+ * @module
+ */
+
+import { SystemClosedError } from "../../../errors.ts";
+import { reportToOwnSystem } from "../../../internal/sending/delivery.ts";
+import { closedError } from "../../host/living_actors.ts";
+import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
+import { asJsonResponse } from "./json_askers.ts";
+import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "../ownership/own_shards.ts";
+import { type PeerResponse, responseOf } from "../protocol/peer_response.ts";
+import type { IncomingCall } from "../protocol/peers.ts";
+import { allowsLiveReply, doHere, type ShardTask, Undelivered } from "./shard_task.ts";
+
+/**
+ * Claims a shard that another node has asked for, or returns the node to redirect the request to. `wasConfirmed` is set
+ * if the sender relies on an earlier answer to an ownership query.
+ */
+type TakeOrRedirect = (index: number, wasConfirmed?: boolean) => Promise<LocalShard | Elsewhere>;
+
+/** Runs requests on this node's shards, and redirects ("bounces") those for other shards, preserving their order. */
+export class ShardRequestReceiver {
+  readonly #self: string;
+  readonly #own: OwnShards;
+  readonly #takeOrRedirect: TakeOrRedirect;
+  /** How many messages this node has returned to their senders undelivered, by shard. */
+  readonly #bounces: Map<number, number> = new Map();
+
+  constructor(self: string, own: OwnShards, takeOrRedirect: TakeOrRedirect) {
+    this.#self = self;
+    this.#own = own;
+    this.#takeOrRedirect = takeOrRedirect;
+  }
+
+  /** Runs another node's request on a local shard, or redirects it if the shard is not here. */
+  async receive(index: number, request: ShardTask["request"], call: IncomingCall): Promise<PeerResponse> {
+    const earlier = this.#forwardedBefore(index, request);
+    if (earlier !== undefined) await earlier;
+    const shard = await this.#takeOrRedirect(index, request.bounces !== undefined);
+    // The shard may have been handed over meanwhile, and its forwarded messages must get to the next owner first.
+    if (isElsewhere(shard) && this.#own.forwarding(index) !== undefined) await this.#own.forwarding(index);
+    const bounces = this.#bounces.get(index) ?? 0;
+    if (isElsewhere(shard)) return this.#bounce(index, shard.owner);
+    // The sender's bounce count is stale, so one of its earlier messages may have bounced. Do not overtake it.
+    if ((request.bounces ?? bounces) !== bounces) return movedTo(this.#self);
+    if (this.#forwardedBefore(index, request) !== undefined) return this.#bounce(index, this.#self);
+    const isForJson = shard instanceof InMemoryShard && request.type === "deliver" && !request.readsTags;
+    let response: PeerResponse;
+    try {
+      const value = await doHere(shard, request, call);
+      if (value instanceof Undelivered) return this.#bounce(index, undefined);
+      const isLive = typeof value === "object" && allowsLiveReply(shard, request);
+      response = isLive ? { kind: "reply", value, isLive } : { kind: "reply", value };
+    } catch (error) {
+      reportToOwnSystem(error);
+      // No actor could be started, but the sender would take this error for a failure of the handler. An operation, in
+      // contrast, may have taken effect in part.
+      const isUnstarted = error instanceof SystemClosedError && request.type === "deliver";
+      response = responseOf(isUnstarted ? closedError(request.stream, error.message) : error);
+    }
+    return isForJson ? asJsonResponse(response) : response;
+  }
+
+  /** Handles an ownership query, claiming the shard if it is free. Replies with its bounce count, or a redirect. */
+  async owns(index: number): Promise<PeerResponse> {
+    const shard = await this.#takeOrRedirect(index);
+    return isElsewhere(shard) ? movedTo(shard.owner) : { kind: "reply", value: this.#bounces.get(index) ?? 0 };
+  }
+
+  /** Pending while earlier messages, which the request must not overtake, are being forwarded by or to this node. */
+  #forwardedBefore(index: number, { isForwarded }: ShardTask["request"]): Promise<unknown> | undefined {
+    return this.#own.forwarding(index) ?? (isForwarded ? undefined : this.#own.expectedBacklog(index)?.over);
+  }
+
+  /** Sends a message back to its sender, which should try `owner` next. */
+  #bounce(index: number, owner: string | undefined): PeerResponse {
+    this.#bounces.set(index, (this.#bounces.get(index) ?? 0) + 1);
+    return movedTo(owner);
+  }
+}
+
+function movedTo(owner: string | undefined): PeerResponse {
+  return owner === undefined ? { kind: "moved" } : { kind: "moved", to: owner };
+}

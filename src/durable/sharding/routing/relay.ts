@@ -1,0 +1,96 @@
+/**
+ * Routes a request to the node that holds an in-memory resource, such as a browser's connection, or to the listeners of
+ * a given node.
+ * @module
+ */
+
+import { textHash } from "../../actor/messages/answers.ts";
+import type { Heartbeat } from "../leases/heartbeat.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+import type { IncomingCall, PeerRequest, Peers } from "../protocol/peers.ts";
+
+/** Answers the requests for one address. */
+export type RelayHandler = (request: unknown) => Promise<unknown>;
+
+/** Relay requests are sent as messages to this pseudo-kind. Earlier releases do not know it, and reply `"moved"`. */
+const PREFIX = "~relay/";
+
+/** The address of a node's listeners. It has no node prefix, so clients cannot reach it through `ask`. */
+const LISTENERS = "listeners";
+
+/** Registers request handlers on this node, and sends requests to the handlers of other nodes. */
+export class Relay {
+  /** Undefined without a cluster. */
+  peers: Peers | undefined;
+  /** Undefined without a shared store. */
+  heartbeat: Heartbeat | undefined;
+  /** The callbacks for the notices that other nodes send to this one with `notify`. */
+  readonly listeners: Set<(notice: unknown) => void> = new Set();
+  readonly #handlers: Map<string, RelayHandler> = new Map();
+
+  /** The other nodes that may be running. */
+  get others(): string[] {
+    const { peers } = this;
+    return peers?.members().filter((node) => node !== peers.self && !peers.hasEnded(node)) ?? [];
+  }
+
+  /** Whether an unresponsive node may still serve clients. A node that has also lost the store disconnects them. */
+  mayServe(node: string): boolean {
+    return this.heartbeat?.living.has(node) ?? true;
+  }
+
+  /** Serves requests until `close` is called. The address cannot be guessed, and does not show the node's name. */
+  open(handler: RelayHandler): { readonly address: string; close(): void } {
+    // deno-lint-ignore cinema/pure-core -- It is a secret, so it must not come from a seed.
+    const address = `${textHash(this.peers?.self ?? "")}.${crypto.randomUUID()}`;
+    this.#handlers.set(address, handler);
+    return { address, close: () => void this.#handlers.delete(address) };
+  }
+
+  /**
+   * The reply of the handler at an address, on any node; undefined if there is no such handler.
+   *
+   * @throws {MessageError} If its node does not answer.
+   */
+  async ask(address: string, request: unknown, timeout: number): Promise<unknown> {
+    const handler = this.#handlers.get(address);
+    if (handler !== undefined) return await handler(request);
+    const node = this.others.find((node) => address.startsWith(`${textHash(node)}.`));
+    return node === undefined ? undefined : await this.#send(node, { address, request }, timeout);
+  }
+
+  /**
+   * Calls the listeners of another node. Resolves with `false` if it runs a release that has none.
+   *
+   * @throws {MessageError} If it does not answer.
+   */
+  async notify(node: string, notice: unknown, timeout: number): Promise<boolean> {
+    return await this.#send(node, { address: LISTENERS, request: notice }, timeout) === true;
+  }
+
+  /** Handles a request from another node. Returns undefined if it is not a relay request. */
+  receive(request: PeerRequest, call: IncomingCall): Promise<PeerResponse> | undefined {
+    if (request.type !== "deliver" || !request.stream.startsWith(PREFIX)) return undefined;
+    call.accepted();
+    const address = request.stream.slice(PREFIX.length);
+    const content = (request.message as { request?: unknown }).request;
+    const reply = address === LISTENERS ? this.#hear(content) : this.#handlers.get(address)?.(content);
+    return Promise.resolve(reply).then((value) => ({ kind: "reply", value }));
+  }
+
+  #hear(notice: unknown): true {
+    for (const listener of this.listeners) listener(notice);
+    return true;
+  }
+
+  async #send(
+    node: string,
+    { address, request }: { address: string; request: unknown },
+    timeout: number,
+  ): Promise<unknown> {
+    const message = { type: "relay", request };
+    const options = { timeout, about: { target: node, messageType: message.type } };
+    const response = await this.peers!.ask(node, { type: "deliver", stream: PREFIX + address, message }, options);
+    return response.kind === "reply" ? response.value : undefined;
+  }
+}

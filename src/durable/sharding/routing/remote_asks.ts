@@ -1,0 +1,110 @@
+/**
+ * Sends requests to other nodes, with load shedding for asks that would only queue for a saturated connection.
+ * @module
+ */
+
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import type { Clock } from "../../../clock.ts";
+import { MessageError, MessageRefusedError } from "../../../message_errors.ts";
+import { overloadError } from "../../actor/messages/overload.ts";
+import type { LoadShedder } from "../../actor/load_shedder.ts";
+import { OwnerLostError } from "../../common/errors.ts";
+import { OVERLOAD } from "../../common/limits.ts";
+import { REMOTE_ASKS_MAX } from "../limits.ts";
+import type { OutgoingHost } from "./outgoing_message.ts";
+import { errorOf, type PeerResponse } from "../protocol/peer_response.ts";
+import type { AskOptions, PeerRequest } from "../protocol/peers.ts";
+import { type ShardTask, Undelivered } from "./shard_task.ts";
+
+/** One attempt to have a task run by another node. */
+interface NodeAttempt {
+  readonly node: string;
+  readonly request: PeerRequest;
+  readonly timed: Omit<AskOptions, "about">;
+}
+
+/** The number of requests in flight to one node, and the state of its load shedding. */
+interface NodeLoad {
+  open: number;
+  /** The longest timeout that has expired on the saturated connection. Asks with a longer one are not shed. */
+  timeoutMs: number;
+  /** When an ask last timed out or was refused. */
+  seenAt: number;
+}
+
+/**
+ * Counts the requests in flight to each node, and sheds asks while its connection is overloaded. An ask that has queued
+ * arrives with little time left, which the owner cannot distinguish from a short timeout. So once an ask has timed out
+ * on a saturated connection, the sender rejects further asks that would have to queue.
+ */
+export class RemoteAsks {
+  readonly #clock: Clock;
+  readonly #workload: LoadShedder;
+  readonly #loads: Map<string, NodeLoad> = new Map();
+
+  constructor(clock: Clock, workload: LoadShedder) {
+    this.#clock = clock;
+    this.#workload = workload;
+  }
+
+  /** Calls `askNode` synchronously, unless the task is rejected because of overload. */
+  async run(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
+    const { node, timed: { timeout: timeoutMs } } = attempt;
+    let load = this.#loads.get(node);
+    if (load === undefined) this.#loads.set(node, load = { open: 0, timeoutMs: 0, seenAt: 0 });
+    if (load.open >= REMOTE_ASKS_MAX && isAsk(task) && this.#refuses(load, timeoutMs)) {
+      this.#workload.refusedCalls++;
+      throw overloadError(`/${task.entityId}`, task.messageType, `for the node ${node}`);
+    }
+    load.open++;
+    try {
+      return await askNode(host, task, attempt);
+    } catch (error) {
+      if (error instanceof AskTimeoutError && load.open > REMOTE_ASKS_MAX) {
+        load.timeoutMs = Math.max(load.timeoutMs, timeoutMs);
+        load.seenAt = this.#clock.now();
+      }
+      throw error;
+    } finally {
+      if (--load.open === 0) this.#loads.delete(node);
+    }
+  }
+
+  #refuses(load: NodeLoad, timeoutMs: number): boolean {
+    const now = this.#clock.now();
+    if (now - load.seenAt > load.timeoutMs) load.timeoutMs = 0;
+    if (timeoutMs * OVERLOAD.nearly > load.timeoutMs) return false;
+    load.seenAt = now;
+    return true;
+  }
+}
+
+/** Whether a task comes directly from a caller that awaits the reply, rather than from a timer or a tell. */
+function isAsk({ isTell, request }: ShardTask): boolean {
+  return !isTell && request.type === "deliver" && (request.origin?.kind ?? "key") === "key";
+}
+
+/** Resolves with the reply of a node, or with `Undelivered` if the task may be sent again. */
+export async function askNode(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
+  const { entityId, messageType, isRepeatable } = task;
+  const { node, request, timed } = attempt;
+  const about = { target: `/${entityId}`, messageType, "~note": `It was addressed to the node ${node}` };
+  let response: PeerResponse;
+  try {
+    response = await host.peers.ask(node, request, { ...timed, about });
+  } catch (error) {
+    if (!(error instanceof MessageError) || error instanceof AskTimeoutError) throw error;
+    host.learnOwner(entityId, undefined, node);
+    if (error.outcome === "not-delivered" && !(error instanceof MessageRefusedError)) return new Undelivered(error);
+    if (error.outcome !== "unknown") throw error;
+    const text =
+      `The node ${node} was lost before it answered "${messageType}" for ${about.target}, which may have been handled`;
+    const lost = new OwnerLostError(text, { ...about, cause: error });
+    if (isRepeatable) return new Undelivered(lost);
+    throw lost;
+  }
+  if (response.kind === "reply") return response.value;
+  if (response.kind !== "moved") throw errorOf(response, about, timed.wholeTimeout ?? timed.timeout);
+  host.learnOwner(entityId, response.to, node);
+  return new Undelivered(new Error(`The node ${node} does not have the shard`));
+}

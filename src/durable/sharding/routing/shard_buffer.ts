@@ -1,0 +1,230 @@
+/**
+ * Keeps this node's messages to one shard in order, even while the shard moves between nodes.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../../clock.ts";
+import { type Backoff, backoffMs } from "../../../internal/waiting/backoff.ts";
+import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
+
+/** The result of a delivery attempt: finished, or safe to retry. */
+export type DeliveryResult = "done" | "again";
+
+/**
+ * A message or an operation to be delivered to a shard.
+ *
+ * @typeParam T The shard's location: in this process, or on another node.
+ */
+export interface Outgoing<in T> {
+  /** Whether the sender has stopped waiting for the result. */
+  readonly isOver: boolean;
+  /**
+   * Starts a delivery attempt synchronously, and resolves with its result. Never rejects. `isBehind` tells whether an
+   * earlier item has come back since, and waits to be resent.
+   */
+  deliver(to: T, bounces: number | undefined, isBehind: () => boolean): Promise<DeliveryResult>;
+  /** Called if the buffer closes before the item is delivered. */
+  close(): void;
+}
+
+export interface Locator<in out T> {
+  /** Returns the shard's probable location. If that is undefined, messages stay queued until `wake` is called. */
+  find(): T | undefined;
+  /** Whether a location is in this process. */
+  isLocal(location: T): boolean;
+  /** Asks another node whether it has the shard. Never rejects. */
+  confirm(location: T): Promise<boolean>;
+}
+
+interface Item<T> {
+  readonly outgoing: Outgoing<T>;
+  /** The item's sequence number, in send order. */
+  readonly number: number;
+  /** Whether the item was sent after one that came back undelivered, and so is expected to come back too. */
+  isBehind: boolean;
+}
+
+/** How many retries are immediate, which covers a shard that has moved twice. Later ones back off. */
+const QUICK_ATTEMPTS = 3;
+
+/** The backoff for the retries that follow the immediate ones. */
+const RESEND: Backoff = { minMs: 10, maxMs: 500 };
+
+/** The queue length from which expired and aborted items are pruned. */
+const PRUNE_MIN = 64;
+
+/**
+ * The ordered send queue for one shard. A message that _bounces_ (comes back undelivered) waits until all later
+ * messages have bounced or finished. The queue is then resent, in order, to the shard's new location.
+ *
+ * A node gets messages only after it has confirmed ownership. A node that is still acquiring the shard could otherwise
+ * bounce one message and accept the next.
+ *
+ * @typeParam T The shard's location.
+ */
+export class ShardBuffer<in out T> {
+  /** The owner's count of bounced messages when it confirmed ownership. Requests carry it to prevent reordering. */
+  bounces: number | undefined;
+  readonly #clock: Clock;
+  readonly #locator: Locator<T>;
+  /** The items in flight, with their destinations. */
+  readonly #inFlight: Map<Item<T>, T> = new Map();
+  /** The confirmed location of the shard, to which messages are sent immediately. */
+  #current: T | undefined;
+  /** The location that the buffer is changing to. `timer` limits the wait for messages at earlier locations. */
+  #next: { readonly to: T; isConfirmed: boolean; timer?: ClockTimer } | undefined;
+  #emptied: PromiseWithResolvers<void> | undefined;
+  #queue: Item<T>[] = [];
+  #last = 0;
+  /** How many in-flight items were sent after the first queued one. */
+  #behind = 0;
+  /** How often the queue was resent since an item last finished. */
+  #attempts = 0;
+  #pause: ClockTimer | undefined;
+  #pruneAt = PRUNE_MIN;
+  #isClosed = false;
+
+  constructor(clock: Clock, locator: Locator<T>) {
+    this.#clock = clock;
+    this.#locator = locator;
+  }
+
+  /** Where a message would go now; undefined if it would have to wait. May start a claim, or ask a node. */
+  locate(): T | undefined {
+    const to = this.#queue.length === 0 ? this.#locator.find() : undefined;
+    return to !== undefined && this.#changeTo(to) ? to : undefined;
+  }
+
+  get length(): number {
+    return this.#queue.length;
+  }
+
+  /** Sends an item, or queues it until the shard is found. */
+  send(outgoing: Outgoing<T>): void {
+    if (this.#isClosed) return outgoing.close();
+    const item = { outgoing, number: ++this.#last, isBehind: false };
+    const to = this.locate();
+    if (to !== undefined) return this.#deliver(item, to);
+    this.#queue.push(item);
+    if (this.#queue.length >= this.#pruneAt) this.#prune();
+  }
+
+  /** Retries without back-off, because the shard's location may have changed. */
+  wake(): void {
+    this.#pause?.cancel();
+    this.#pause = undefined;
+    this.#attempts = 0;
+    this.#retry();
+  }
+
+  /** Resolves when the queue is empty. */
+  async emptied(): Promise<void> {
+    this.#prune();
+    if (this.#queue.length > 0) await (this.#emptied ??= Promise.withResolvers()).promise;
+  }
+
+  /** Stops sending, and closes the queued items. */
+  close(): void {
+    this.#isClosed = true;
+    this.#pause?.cancel();
+    this.#setCurrent(undefined);
+    for (const { outgoing } of this.#takeQueue()) outgoing.close();
+  }
+
+  /** Returns whether messages may go to `to` now. If not, starts switching to it, and sends the queue afterwards. */
+  #changeTo(to: T): boolean {
+    if (to === this.#current) return true;
+    if (this.#next?.to !== to) this.#approach(to);
+    const next = this.#next!;
+    if (!next.isConfirmed) return false;
+    // Messages in flight to the previous node may still bounce. The locator already waits for local ones.
+    if (this.#inFlight.values().some((location) => location !== to && !this.#locator.isLocal(location))) {
+      next.timer ??= this.#clock.schedule(IN_FLIGHT_WAIT_MS, () => {
+        this.#setCurrent(to);
+        this.wake();
+      });
+      return false;
+    }
+    this.#setCurrent(to);
+    return true;
+  }
+
+  #approach(to: T): void {
+    this.#setCurrent(undefined);
+    const next = this.#next = { to, isConfirmed: this.#locator.isLocal(to) };
+    if (next.isConfirmed) return;
+    this.#locator.confirm(to).then((isThere) => {
+      if (this.#next !== next) return;
+      next.isConfirmed = isThere;
+      if (isThere) return this.#sendQueue();
+      this.#next = undefined;
+      this.#attempts++;
+      this.#retry();
+    });
+  }
+
+  #setCurrent(to: T | undefined): void {
+    this.#next?.timer?.cancel();
+    this.#next = undefined;
+    this.#current = to;
+  }
+
+  /** Resends the queue once no later item is in flight, with back-off after repeated attempts. */
+  #retry(): void {
+    if (this.#queue.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
+    if (this.#attempts < QUICK_ATTEMPTS) return this.#sendQueue();
+    const pauseMs = backoffMs(this.#attempts - QUICK_ATTEMPTS + 1, RESEND);
+    this.#pause = this.#clock.schedule(pauseMs, () => {
+      this.#pause = undefined;
+      this.#sendQueue();
+    });
+  }
+
+  #sendQueue(): void {
+    if (this.#behind > 0) return;
+    if (this.#queue.every(({ outgoing }) => outgoing.isOver)) return void this.#takeQueue();
+    const to = this.#locator.find();
+    if (to === undefined || !this.#changeTo(to)) return;
+    this.#attempts++;
+    for (const item of this.#takeQueue()) if (!item.outgoing.isOver) this.#deliver(item, to);
+  }
+
+  #takeQueue(): Item<T>[] {
+    this.#emptied?.resolve();
+    this.#emptied = undefined;
+    return this.#queue.splice(0);
+  }
+
+  #deliver(item: Item<T>, to: T): void {
+    this.#inFlight.set(item, to);
+    item.outgoing.deliver(to, this.bounces, () => item.isBehind && !this.#isClosed).then((attempt) => {
+      this.#inFlight.delete(item);
+      if (item.isBehind) this.#behind--;
+      item.isBehind = false;
+      if (attempt === "again" && this.#isClosed) item.outgoing.close();
+      else if (attempt === "again") this.#putBack(item);
+      else this.#attempts = 0;
+      this.#retry();
+    });
+  }
+
+  #putBack(item: Item<T>): void {
+    this.#current = undefined;
+    if (item.number < (this.#queue[0]?.number ?? Infinity)) {
+      for (const other of this.#inFlight.keys()) {
+        if (other.isBehind || other.number < item.number) continue;
+        other.isBehind = true;
+        this.#behind++;
+      }
+    }
+    // Search from the end, because most items bounce in order.
+    let at = this.#queue.length;
+    while (at > 0 && this.#queue[at - 1]!.number > item.number) at--;
+    this.#queue.splice(at, 0, item);
+  }
+
+  #prune(): void {
+    this.#queue = this.#queue.filter(({ outgoing }) => !outgoing.isOver);
+    this.#pruneAt = Math.max(PRUNE_MIN, 2 * this.#queue.length);
+  }
+}

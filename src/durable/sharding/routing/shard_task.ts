@@ -1,0 +1,122 @@
+/**
+ * Wraps a message or an operation as a request to a shard, and runs such requests on the shard's owner.
+ * @module
+ */
+
+import type { SendResult } from "../../../addr.ts";
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import type { RemoteAskOptions } from "../../../internal/sending/ask.ts";
+import { warnOfLateStream } from "../../../internal/sending/late_streams.ts";
+import type { AnyMessage } from "../../../message.ts";
+import { MailboxClosedError, MailboxFullError, MessageRefusedError } from "../../../message_errors.ts";
+import { Delivery } from "../../actor/messages/delivery.ts";
+import { withAddresses } from "../../host/message_addresses.ts";
+import type { Operation } from "../../host/routes.ts";
+import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
+import type { PageAsk } from "./json_askers.ts";
+import type { LocalShard } from "../ownership/own_shards.ts";
+import type { IncomingCall, PeerRequest } from "../protocol/peers.ts";
+
+/** A request to run on the shard's owner. */
+export interface ShardTask {
+  readonly entityId: string;
+  readonly messageType: string;
+  /** Whether the task comes from `doSend` or `trySend`, and so is complete once the mailbox has accepted it. */
+  readonly isTell: boolean;
+  /** Whether the task is idempotent, and so may be resent after an unknown outcome. */
+  readonly isRepeatable: boolean;
+  /** Set if the task has no timeout, and stays buffered for as long as its shard is expected to get an owner. */
+  readonly isKept?: true;
+  readonly request: Extract<PeerRequest, { stream: string }>;
+}
+
+/**
+ * The result of an attempt after which a message is to be sent again. Either nothing has happened to the message, or
+ * the reason is an `OwnerLostError` and the message is safe to repeat.
+ */
+export class Undelivered {
+  readonly reason: unknown;
+
+  constructor(reason: unknown) {
+    this.reason = reason;
+  }
+}
+
+/** The task for an operation on a workflow or a feed. */
+export function operationOf(entityId: string, operation: Operation): ShardTask {
+  const request = { type: "operate", stream: entityId, operation } as const;
+  // Never resend a start offset request (`feed.mark`): it would arrive after messages that it must precede.
+  return {
+    entityId,
+    messageType: operation.name,
+    isTell: false,
+    isRepeatable: operation.name !== "feed.mark",
+    request,
+  };
+}
+
+export function taskOf(entityId: string, received: AnyMessage, how: "ask" | PageAsk | "tell"): ShardTask {
+  const isTell = how === "tell";
+  const isDelivery = received instanceof Delivery;
+  const message = isDelivery ? received.message : received;
+  // A stored tell is sent as an ask, but no caller would read a stream in its reply.
+  const readsLive = how === "ask" && (!isDelivery || received.origin.kind === "key");
+  const request = {
+    ...{ type: "deliver", stream: entityId, message } as const,
+    ...isDelivery ? { origin: received.origin } : {},
+    ...isTell ? { isTell } : {},
+    ...isTell || how === "ask for JSON" ? {} : { readsTags: readsLive ? "live" : true } as const,
+    ...withAddresses.has(message) ? { isLive: true } as const : {},
+  };
+  return { entityId, messageType: message.type, isTell, isRepeatable: isDelivery, request };
+}
+
+/** Unwraps a request into the message for the actor, with its deduplication data if it has any. */
+export function receivedFrom({ message, origin, isLive }: PeerRequest & { type: "deliver" }): AnyMessage | Delivery {
+  if (isLive) withAddresses.add(message);
+  return origin === undefined ? message : new Delivery(message, origin);
+}
+
+/** Whether the reply to another node's request may have addresses and streams. */
+export function allowsLiveReply(shard: LocalShard, request: ShardTask["request"]): boolean {
+  return shard instanceof InMemoryShard && request.type === "deliver" && request.readsTags === "live";
+}
+
+/** Runs a request on a local shard. Returns `Undelivered` if the shard has just been given up or lost. */
+export async function doHere(
+  shard: LocalShard,
+  request: ShardTask["request"],
+  { timeout, signal, wholeTimeout, accepted: admitted }: RemoteAskOptions & Partial<Pick<IncomingCall, "accepted">>,
+): Promise<unknown> {
+  try {
+    if (request.type === "operate") {
+      admitted?.();
+      const timed: RemoteAskOptions = { timeout, signal, wholeTimeout };
+      return await shard.operate(request.stream, request.operation, timed);
+    }
+    const { stream: entityId, isTell = false } = request;
+    const received = receivedFrom(request);
+    if (!isTell) {
+      const isRemote = admitted !== undefined;
+      const repliedLate = isRemote && allowsLiveReply(shard, request) ? warnOfLateStream : undefined;
+      const options = { timeout, signal, wholeTimeout, admitted, "~repliedLate": repliedLate };
+      return await shard.actors.send(entityId, received, options);
+    }
+    const result = await shard.actors.doSend(entityId, received, { timeout, signal, isResent: true });
+    return result === "closed" && !shard.isOpen ? new Undelivered(undefined) : result;
+  } catch (error) {
+    // Retry only if the shard has closed. Resending after a failed commit would reorder the sender's messages.
+    if (!shard.isOpen && error instanceof MailboxClosedError) return new Undelivered(error);
+    throw error;
+  }
+}
+
+/** Converts an error into the result of a tell. */
+export function resultOf(error: unknown, signal: AbortSignal | undefined): SendResult {
+  if (error instanceof AskTimeoutError) return "timeout";
+  if (error instanceof MessageRefusedError) return "refused";
+  if (error instanceof MailboxFullError) return "full";
+  if (error instanceof MailboxClosedError) return "closed";
+  // If the node was lost, the message may have reached its mailbox and been lost with the process.
+  return signal?.aborted ? "aborted" : "sent";
+}

@@ -1,0 +1,537 @@
+/**
+ * Tracks which node owns each shard of one actor kind, and routes messages there.
+ * @module
+ */
+
+import type { SendOptions, SendResult, TrySendResult } from "../../../addr.ts";
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import type { ClockTimer } from "../../../clock.ts";
+import { addNew } from "../../../internal/data/add_new.ts";
+import type { Reports } from "../../../internal/reporting/reports.ts";
+import { Delay, waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import { STOP_TIMEOUT_MS } from "../../../limits.ts";
+import type { AnyMessage } from "../../../message.ts";
+import { MailboxFullError, MessageError, MessageRefusedError } from "../../../message_errors.ts";
+import { isUnawaited } from "../../actor/messages/delivery.ts";
+import { NotStoredError } from "../../common/errors.ts";
+import type { DurableEvent } from "../../common/events.ts";
+import { LEASE_MS } from "../../common/limits.ts";
+import { refuseAddresses } from "../../host/message_addresses.ts";
+import type { Mailboxes, Operation } from "../../host/routes.ts";
+import { shardOf } from "../../store/shard_of.ts";
+import type { OwnedShard } from "../../store/shared_store.ts";
+import { keyOf } from "../../store/turn.ts";
+import type { HandoverWaits } from "./handover_waits.ts";
+import { FOR_PAGE, type PageAsk } from "./json_askers.ts";
+import {
+  FORWARDED_WAIT_MS,
+  IN_FLIGHT_WAIT_MS,
+  REDIRECT_MS,
+  RELEASED_TELLS_MAX,
+  RETAKE_MS,
+  SHARD_BUFFER_LENGTH_MAX,
+  STABLE_MS,
+  TRIED_MAX,
+} from "../limits.ts";
+import { logFailedTell, logLostTell } from "./lost_tells.ts";
+import { ShardBuffer } from "./shard_buffer.ts";
+import { type Elsewhere, isElsewhere, type LocalShard, OwnShards, type TakeOptions } from "../ownership/own_shards.ts";
+import { forwardingRequest, ownershipRequest } from "../protocol/owns_requests.ts";
+import { assignByVersion } from "../ownership/placement.ts";
+import { ShardRequestReceiver } from "./receiver.ts";
+import { askNode } from "./remote_asks.ts";
+import { type OutgoingHost, OutgoingMessage, type ShardLocation } from "./outgoing_message.ts";
+import { operationOf, resultOf, type ShardTask, taskOf, Undelivered } from "./shard_task.ts";
+import { StrayShards } from "../in_memory/stray_shards.ts";
+
+export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "trouble"> {
+  readonly name: string;
+  /** The number of shards of the kind. */
+  readonly shards: number;
+  /** The default timeout of an ask. */
+  readonly askTimeoutMs: number;
+  /** Whether a store records the owner of each shard. Otherwise the placement alone decides. */
+  readonly hasStore: boolean;
+  readonly handoverWaits: HandoverWaits;
+  readonly emit: (event: DurableEvent) => void;
+  readonly reports: Reports;
+  /** Called when the number of nodes that host the kind rises from zero. */
+  readonly hosted: () => void;
+  /** Whether this node knows the kind to be durable, because it hosts it. */
+  readonly isDurable: () => boolean;
+  /** Claims a shard, unless another node owns it. Returns undefined if this node does not claim shards of the kind. */
+  readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | Elsewhere> | undefined;
+  /** Hands an open shard to its assigned node. */
+  readonly giveUp: (index: number) => void;
+}
+
+/** Routes the messages of one kind to its shards, on this node or on others. */
+export class ShardedKind implements Mailboxes {
+  readonly own: OwnShards;
+  readonly receiver: ShardRequestReceiver;
+  /** The shards that this node has borrowed through work stealing, although they are assigned to another node. */
+  readonly borrowed: Set<number> = new Set();
+  readonly #options: ShardedKindOptions;
+  readonly #outgoingHost: OutgoingHost;
+  readonly #buffers: Map<number, ShardBuffer<ShardLocation>> = new Map();
+  /** Buffers for the messages that lost or released shards forward. They are sent before those in `#buffers`. */
+  readonly #forwardBuffers: Map<number, ShardBuffer<ShardLocation>> = new Map();
+  /** The version of each shard, as far as this node knows. */
+  readonly #versions: number[];
+  /** The owner of each shard, as last reported by the store or another node. */
+  readonly #owners: Map<number, string> = new Map();
+  /** When each shard's owner was last reported. */
+  readonly #learnedAt: Map<number, number> = new Map();
+  readonly #strays: StrayShards;
+  /** The shards whose claim is waiting for a retry, because their owner or the store did not respond. */
+  readonly #blocked: Map<number, { readonly timer: ClockTimer; readonly why: string }> = new Map();
+  /** The shards whose owner no longer hosts the kind, and is being asked whether it still serves them. */
+  readonly #askedOwners: Set<number> = new Set();
+  /** When each shard was last handed to, or found on, its assigned node or its borrower. */
+  readonly #placed: Map<number, { readonly owner: string; readonly at: number }> = new Map();
+  /** For each shard, the reason why its presumed owner has not confirmed ownership. Used in error messages. */
+  readonly #unconfirmed: Map<number, unknown> = new Map();
+  /** The messages of `trySend` that no mailbox has accepted yet, by shard. */
+  readonly #tried: Map<number, Set<Promise<unknown>>> = new Map();
+  /** The tells whose senders were released from a deadlock, and that no mailbox has accepted yet, oldest first. */
+  readonly #released: Set<Promise<unknown>> = new Set();
+  readonly #closed: AbortController = new AbortController();
+  /** The nodes that can have shards, with the versions of their code. */
+  #hosts: ReadonlyMap<string, number> = new Map();
+  /** For each host, the shards that this node has claimed since that host joined. Reset if the host rejoins. */
+  readonly #takenSince: Map<string, Set<number>> = new Map();
+  #assignedNodes: readonly string[] = [];
+  #changedAt: number;
+
+  constructor(options: ShardedKindOptions) {
+    this.#options = options;
+    this.#outgoingHost = {
+      ...options,
+      obstacleTo: (entityId) => this.#obstacleTo(entityId),
+      expectsOwner: (entityId) => this.#assignedNodes.length > 0 && !this.#blocked.has(this.#indexOf(entityId)),
+      learnOwner: (entityId, owner, from) => {
+        // Without a store, nothing would correct the answer to a request from before the last change of the hosts.
+        if (options.hasStore || from === this.ownerOf(entityId)) this.#learn(this.#indexOf(entityId), owner);
+      },
+      // "sent" would be untrue if no node is left to take the shard.
+      mustRelease: (sender, entityId) =>
+        options.handoverWaits.addWait(sender, entityId) === "deadlock" && this.#assignedNodes.length > 0 &&
+        this.#bufferOf(entityId).length <= RELEASED_TELLS_MAX,
+      released: (task, result) => this.#follow(task, result, this.#released),
+      logLoss: (task, reason, cause) => logLostTell(options.reports, task, reason, cause),
+    };
+    this.#changedAt = options.clock.now();
+    this.#versions = new Array(options.shards).fill(0);
+    this.own = new OwnShards({
+      claim: (index, how) => options.claim(index, how) ?? Promise.resolve({ owner: this.#elsewhere(index) }),
+      settled: (index, elsewhere) => this.#settled(index, elsewhere),
+      unblocked: (index) => this.#wake(index),
+    });
+    this.receiver = new ShardRequestReceiver(options.peers.self, this.own, this.#takeOrRedirect.bind(this));
+    this.#strays = new StrayShards(options, this.own);
+  }
+
+  /** The assigned node of each shard, by index. */
+  get places(): readonly string[] {
+    return this.#assignedNodes;
+  }
+
+  /** The time since the set of hosting nodes last changed. */
+  get stableMs(): number {
+    return this.#options.clock.now() - this.#changedAt;
+  }
+
+  /** Sets the nodes that can have shards. Waiting messages are always retried: an owner may have died. */
+  setHosts(hosts: ReadonlyMap<string, number>): void {
+    const isSame = hosts.size === this.#hosts.size &&
+      [...hosts].every(([node, version]) => this.#hosts.get(node) === version);
+    if (!isSame) {
+      const { name, clock, hosted } = this.#options;
+      if (this.#hosts.size === 0) hosted();
+      for (const [node, version] of this.#hosts) if (hosts.get(node) !== version) this.#takenSince.delete(node);
+      for (const node of hosts.keys()) if (!this.#takenSince.has(node)) this.#takenSince.set(node, new Set());
+      this.#hosts = hosts;
+      this.#assignedNodes = assignByVersion(name, this.#versions, hosts);
+      this.#changedAt = clock.now();
+      this.#placed.clear();
+      // Without a store, a former owner cannot tell that its shard has another, and would open it again when asked.
+      if (!this.#options.hasStore) this.#owners.clear();
+      this.#strays.clear();
+    }
+    for (const index of this.stableMs >= STABLE_MS ? this.borrowed : []) {
+      if (this.#assignedNodes[index] === this.#options.peers.self) this.borrowed.delete(index);
+    }
+    for (const [index, owner] of this.#owners) if (!hosts.has(owner)) this.#owners.delete(index);
+    for (const { timer } of this.#blocked.values()) timer.cancel();
+    this.#blocked.clear();
+    for (const buffer of this.#allBuffers()) buffer.wake();
+  }
+
+  /** Notes the versions of shards, as the store or their last owner has reported them. */
+  setVersions(shards: readonly Pick<OwnedShard, "index" | "version">[]): void {
+    let isMisplaced = false;
+    for (const { index, version } of shards) {
+      if (version === this.#versions[index]) continue;
+      isMisplaced ||= version < this.#versions[index]! ||
+        version > (this.#hosts.get(this.#assignedNodes[index]!) ?? Infinity);
+      this.#versions[index] = version;
+    }
+    if (isMisplaced) this.#assignedNodes = assignByVersion(this.#options.name, this.#versions, this.#hosts);
+  }
+
+  /** Records that a shard is owned by `owner`, or is being handed to it. */
+  placed(index: number, owner: string): void {
+    this.#placed.set(index, { owner, at: this.#options.clock.now() });
+  }
+
+  /** Whether a shard's assigned node was already a host when this node claimed the shard. */
+  isPlacedOnEarlierHost(index: number): boolean {
+    return this.#takenSince.get(this.#assignedNodes[index]!)?.has(index) ?? false;
+  }
+
+  versionOf(index: number): number {
+    return this.#versions[index]!;
+  }
+
+  /** Whether no host has code that is newer than `version`. */
+  isNewest(version: number): boolean {
+    return this.#hosts.values().every((other) => other <= version);
+  }
+
+  send(entityId: string, message: AnyMessage, options: SendOptions & { [FOR_PAGE]?: PageAsk } = {}): Promise<unknown> {
+    const { timeout = this.#options.askTimeoutMs } = options;
+    return this.#post(taskOf(entityId, message, options[FOR_PAGE] ?? "ask"), { ...options, timeout });
+  }
+
+  async doSend(entityId: string, message: AnyMessage, options: SendOptions = {}): Promise<SendResult> {
+    const task = taskOf(entityId, message, "tell");
+    try {
+      return await this.#post(task, options) as SendResult;
+    } catch (error) {
+      // A refused address throws, like any other value that cannot be sent.
+      if ("isLive" in task.request && error instanceof MessageRefusedError) throw error;
+      if (error !== options.signal?.reason) logFailedTell(this.#options.reports, task, error);
+      return resultOf(error, options.signal);
+    }
+  }
+
+  trySend(entityId: string, message: AnyMessage): TrySendResult {
+    if (this.#closed.signal.aborted) return "closed";
+    const buffer = this.#bufferOf(entityId);
+    const to = buffer.locate();
+    if (typeof to === "object") return to.actors.trySend(entityId, message);
+    const index = this.#indexOf(entityId);
+    let tried = this.#tried.get(index);
+    if (tried === undefined) this.#tried.set(index, tried = new Set());
+    const most = typeof this.#find(index) === "string" ? TRIED_MAX : SHARD_BUFFER_LENGTH_MAX;
+    if (tried.size >= most || buffer.length >= SHARD_BUFFER_LENGTH_MAX) return "full";
+    // The caller never learns the result, so the message must outlast a full connection or a slow handover.
+    const task: ShardTask = { ...taskOf(entityId, message, "tell"), isKept: true };
+    this.#follow(task, this.#post(task, {}, buffer), tried);
+    return "sent";
+  }
+
+  /** The shard of an actor, if it is open on this node or is being handed over. */
+  heldShard(entityId: string): LocalShard | undefined {
+    return this.own.getHeld(this.#indexOf(entityId));
+  }
+
+  ownerOf(entityId: string): string | undefined {
+    return this.#nodeOf(this.#indexOf(entityId));
+  }
+
+  obstacleTo(entityId: string): unknown {
+    return this.#options.trouble() ?? this.#obstacleTo(entityId);
+  }
+
+  /** Runs a workflow operation on the shard's owner. */
+  operate(entityId: string, operation: Operation, options: SendOptions = {}): Promise<unknown> {
+    return this.#post(operationOf(entityId, operation), options);
+  }
+
+  /** Forwards a message that a local shard had accepted before it was lost or handed over. */
+  async forward(entityId: string, received: AnyMessage, signal: AbortSignal): Promise<unknown> {
+    const isTell = isUnawaited(received);
+    let cause: unknown;
+    try {
+      const result = await this.#postForwarded(taskOf(entityId, received, isTell ? "tell" : "ask"), { signal });
+      if (!isTell || result === "sent") return result;
+      cause = this.#obstacleTo(entityId);
+    } catch (error) {
+      if (!(error instanceof AskTimeoutError && error.outcome === "not-delivered")) throw error;
+      cause = error.cause;
+    }
+    const text = `Cannot store "${received.type}" of /${entityId}: its shard was lost, and no node has taken it`;
+    throw new NotStoredError(text, { target: `/${entityId}`, messageType: received.type, cause });
+  }
+
+  /** Resolves when the next owner has received all messages forwarded to an actor, or cannot be reached. */
+  async forwarded(entityId: string): Promise<void> {
+    // Use `status` as a barrier: requests to one actor stay in order, and every release replies to it immediately.
+    await this.#postForwarded(operationOf(entityId, { name: "status" }), {}).catch(ignore("Any answer will do"));
+  }
+
+  /** Tells the next owner of a shard about the messages that this node forwards to it. */
+  async announceBacklog(index: number, node: string, backlog: "coming" | "sent"): Promise<void> {
+    const { name: kind, peers } = this.#options;
+    if (node === peers.self || !this.#knowsOwns(node)) return;
+    const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "owns" } };
+    await peers.ask(node, forwardingRequest(kind, index, backlog), options).catch(ignore("The messages go anyway"));
+  }
+
+  /** Handles the previous owner's notice that it is starting, or has finished, forwarding a shard's messages. */
+  backlogAnnounced(index: number, backlog: "coming" | "sent"): void {
+    if (backlog === "sent") this.own.expectedBacklog(index)?.end();
+    else this.own.expectBacklog(index, new Delay(this.#options.clock, FORWARDED_WAIT_MS));
+  }
+
+  /**
+   * Waits at most `msMax` for the queued messages to reach other nodes: for each released tell as long as its handler
+   * could have waited, and briefly for the rest.
+   */
+  async flush(msMax: number): Promise<void> {
+    if (this.#assignedNodes.length === 0) return;
+    const { clock } = this.#options;
+    const endsAt = clock.now() + msMax;
+    const within = (ms: number) => Math.max(0, Math.min(ms, endsAt - clock.now()));
+    for (const sent of this.#released) {
+      await waitAtMost(clock, within(STOP_TIMEOUT_MS), sent);
+      if (this.#released.has(sent)) break;
+    }
+    const queued = this.#buffers.values().map((buffer) => buffer.emptied());
+    const tried = this.#tried.values().flatMap((messages) => messages);
+    await waitAtMost(clock, within(IN_FLIGHT_WAIT_MS), Promise.allSettled([...queued, ...tried]));
+  }
+
+  /** Stops sending, and fails the messages that are still queued. */
+  close(): void {
+    this.#closed.abort();
+    this.#strays.clear();
+    for (const { timer } of this.#blocked.values()) timer.cancel();
+    for (const buffer of this.#allBuffers()) buffer.close();
+    for (const index of this.#versions.keys()) this.own.expectedBacklog(index)?.end();
+  }
+
+  /** Claims a shard that another node has asked for, or returns where to redirect it. Waits for any handover. */
+  async #takeOrRedirect(index: number, wasConfirmed = false): Promise<LocalShard | Elsewhere> {
+    const next = this.#nextOwner(index);
+    if (next !== undefined) return { owner: next };
+    // With stable membership, a free shard that is assigned to another node can only be a loan to this node.
+    const isStray = !this.own.has(index) && this.#assignedNodes[index] !== this.#options.peers.self;
+    if (isStray && this.stableMs >= STABLE_MS) {
+      // Earlier releases keep a wrong route for good, and would open a stray shard again each time that it has ended.
+      if (wasConfirmed && !this.#options.hasStore) return { owner: this.#assignedNodes[index] };
+      this.borrowed.add(index);
+    }
+    if (this.#strays.has(index)) this.#strays.used(index);
+    try {
+      const shard = await this.own.take(index);
+      // A failed claim that names no owner means that this node's code is too old for the shard.
+      return isElsewhere(shard) && shard.owner === undefined ? { owner: this.#elsewhere(index) } : shard;
+    } catch {
+      // This node cannot reach the store, but another node may be able to.
+      return { owner: undefined };
+    }
+  }
+
+  #postForwarded(task: ShardTask, options: SendOptions): Promise<unknown> {
+    const buffer = this.#bufferOf(task.entityId, this.#forwardBuffers);
+    return this.#post({ ...task, isKept: true, request: { ...task.request, isForwarded: true } }, options, buffer);
+  }
+
+  /** Hands a task to a buffer, which sends it as soon as its shard is found. */
+  #post(task: ShardTask, options: SendOptions, buffer = this.#bufferOf(task.entityId)): Promise<unknown> {
+    const { entityId, messageType, isKept, request } = task;
+    if ("isLive" in request && this.#options.isDurable()) refuseAddresses(entityId, request.message);
+    if (!isKept && buffer.length >= SHARD_BUFFER_LENGTH_MAX) {
+      const text =
+        `Cannot send "${messageType}" to /${entityId}: ${buffer.length} messages are already waiting for its shard`;
+      return Promise.reject(new MailboxFullError(text, { target: `/${entityId}`, messageType }));
+    }
+    const outgoing = new OutgoingMessage(task, this.#outgoingHost, options);
+    buffer.send(outgoing);
+    outgoing.wait();
+    return outgoing.result;
+  }
+
+  /** Keeps a tell whose sender has gone on in `open`, until a mailbox accepts it or it is reported. */
+  #follow(task: ShardTask, posted: Promise<unknown>, open: Set<Promise<unknown>>): void {
+    const sent: Promise<unknown> = posted
+      .then((result) =>
+        result === "sent" ||
+        this.#dropped(task, this.#obstacleTo(task.entityId) ?? new Error(`The result was "${result}"`))
+      )
+      .catch((error) => this.#dropped(task, error))
+      .finally(() => open.delete(sent));
+    open.add(sent);
+  }
+
+  /** Reports a tell whose sender has gone on, and that did not reach its mailbox, or may not have. */
+  #dropped({ entityId, messageType }: ShardTask, error: unknown): void {
+    const { name: entity, emit } = this.#options;
+    const about = { entity, key: keyOf(entityId), messageType, error };
+    emit({ kind: "delivery-failed", ...about, source: "doSend", tries: 1, isRetried: false });
+  }
+
+  /** Asks a node to confirm that it owns the shard of the actor `entityId`. */
+  async #confirm(buffer: ShardBuffer<ShardLocation>, node: string, entityId: string): Promise<boolean> {
+    const index = this.#indexOf(entityId);
+    if (!this.#unconfirmed.has(index)) {
+      const text =
+        `The node ${node} does not answer. It may be out of reach, or waiting for the store or a shard's move`;
+      this.#unconfirmed.set(index, new Error(text));
+    }
+    const timed = { timeout: LEASE_MS, signal: this.#closed.signal };
+    // Older nodes lack "owns", so probe them with `status`: any reply but a redirect, even an error, is the owner's.
+    const status = operationOf(entityId, { name: "status" });
+    const request = this.#knowsOwns(node) ? ownershipRequest(this.#options.name, index) : status.request;
+    const task = request === status.request ? status : { ...status, messageType: "owns" };
+    const response = await askNode(this.#outgoingHost, task, { node, request, timed }).catch((error) => error);
+    if (response instanceof AskTimeoutError) return false;
+    if (response instanceof Undelivered) {
+      const { reason } = response;
+      const isUnreached = reason instanceof MessageError;
+      this.#unconfirmed.set(
+        index,
+        isUnreached ? new Error(`Cannot reach the node ${node}`, { cause: reason }) : reason,
+      );
+      return false;
+    }
+    this.#unconfirmed.delete(index);
+    buffer.bounces = typeof response === "number" ? response : undefined;
+    return true;
+  }
+
+  /** Whether a node supports the `owns` request. Nodes that predate it announce no version, which counts as 0. */
+  #knowsOwns(node: string): boolean {
+    return (this.#hosts.get(node) ?? 0) > 0;
+  }
+
+  /** Locates a shard. If it is assigned to this node but not open, starts a claim, which wakes its buffers later. */
+  #find(index: number): ShardLocation | undefined {
+    // This node's own messages avoid a stray shard, or they would build up state that ends with it.
+    const elsewhere = this.#strays.has(index) ? this.#elsewhere(index) : undefined;
+    if (elsewhere !== undefined) return elsewhere;
+    const open = this.own.get(index);
+    if (open !== undefined || this.own.has(index) || this.#blocked.has(index)) return open;
+    const node = this.#nodeOf(index);
+    if (node !== this.#options.peers.self) return node;
+    this.own.take(index).catch(ignore("The next message retries the claim"));
+    return undefined;
+  }
+
+  /** Returns the node that a shard was just handed to, so that a late message does not claim the shard back. */
+  #nextOwner(index: number): string | undefined {
+    const { clock, peers } = this.#options;
+    const placed = this.#placed.get(index);
+    if (placed === undefined || this.own.has(index) || placed.owner === peers.self) return undefined;
+    return clock.now() - placed.at < RETAKE_MS ? placed.owner : undefined;
+  }
+
+  /** Why an actor is unreachable now, for error messages. */
+  #obstacleTo(entityId: string): unknown {
+    const { name, peers } = this.#options;
+    if (peers.isAlone && peers.hosts(name).size === 0) {
+      return new Error(`This process does not host "${name}", and reaches no other process without a node`);
+    }
+    if (this.#assignedNodes.length === 0) return new Error(`No node hosts "${name}"`);
+    const index = this.#indexOf(entityId);
+    const silent = this.#blocked.get(index);
+    if (silent !== undefined) return new Error(silent.why);
+    if (this.#unconfirmed.has(index) || !this.own.isClaiming(index)) return this.#unconfirmed.get(index);
+    return new Error("This node is still claiming the actor's shard from the store or its last owner");
+  }
+
+  #settled(index: number, elsewhere: Elsewhere | undefined): void {
+    const owner = elsewhere?.owner;
+    this.#unconfirmed.delete(index);
+    const { hasStore, peers } = this.#options;
+    if (!hasStore && this.own.has(index) && this.#assignedNodes[index] !== peers.self) this.#strays.used(index);
+    else this.#learn(index, owner);
+    if (elsewhere === undefined) this.#takenSince.forEach((taken) => taken.add(index));
+    if (owner !== undefined) this.borrowed.delete(index);
+    if (owner !== undefined && owner === this.#assignedNodes[index]) this.placed(index, owner);
+    if (
+      elsewhere !== undefined && !this.#owners.has(index) && this.#assignedNodes[index] === this.#options.peers.self
+    ) {
+      // The owner or the store did not respond. Either may recover, so retry the claim later.
+      this.#blocked.get(index)?.timer.cancel();
+      const timer = this.#options.clock.schedule(RETAKE_MS, () => {
+        this.#blocked.delete(index);
+        this.#wake(index);
+      });
+      const why = owner === undefined
+        ? "The store does not answer"
+        : `The actor is on the node ${owner}, which this node cannot reach`;
+      this.#blocked.set(index, { timer, why });
+    }
+    this.#wake(index);
+  }
+
+  #wake(index: number): void {
+    this.#forwardBuffers.get(index)?.wake();
+    this.#buffers.get(index)?.wake();
+  }
+
+  #allBuffers(): readonly ShardBuffer<ShardLocation>[] {
+    return [...this.#forwardBuffers.values(), ...this.#buffers.values()];
+  }
+
+  /** Returns a shard's known or assigned owner. */
+  #nodeOf(index: number): string | undefined {
+    const { hasStore, clock } = this.#options;
+    const assigned = this.#assignedNodes[index];
+    const owner = this.#owners.get(index) ?? assigned;
+    if (hasStore || owner === assigned || !this.#hosts.has(owner!)) return owner;
+    return clock.now() - this.#learnedAt.get(index)! < REDIRECT_MS ? owner : assigned;
+  }
+
+  /** Returns a shard's known or assigned owner, unless that is this node. */
+  #elsewhere(index: number): string | undefined {
+    const node = this.#nodeOf(index);
+    return node === this.#options.peers.self ? undefined : node;
+  }
+
+  #learn(index: number, owner: string | undefined): void {
+    if (!this.#options.hasStore) this.#learnedAt.set(index, this.#options.clock.now());
+    // The owner may be this node, if the response to its claim came too late. It then claims the shard again.
+    if (owner !== undefined && this.#hosts.has(owner)) return void this.#owners.set(index, owner);
+    this.#owners.delete(index);
+    if (owner !== undefined) this.#askLeavingOwner(index, owner);
+  }
+
+  /** Asks a leaving node whether it still serves a shard, as it does while that shard waits for async handlers. */
+  #askLeavingOwner(index: number, node: string): void {
+    const { name: kind, peers } = this.#options;
+    if (peers.isAlone || node === peers.self || !peers.isMember(node) || !addNew(this.#askedOwners, index)) return;
+    const about = { target: node, messageType: "owns" };
+    peers.ask(node, ownershipRequest(kind, index), { timeout: IN_FLIGHT_WAIT_MS, signal: this.#closed.signal, about })
+      .finally(() => this.#askedOwners.delete(index))
+      .then((response) => {
+        if (response.kind !== "reply") return;
+        this.#owners.set(index, node);
+        this.#blocked.get(index)?.timer.cancel();
+        this.#blocked.delete(index);
+        this.#wake(index);
+      }, ignore("Messages wait for the next owner"));
+  }
+
+  #bufferOf(entityId: string, buffers = this.#buffers): ShardBuffer<ShardLocation> {
+    const index = this.#indexOf(entityId);
+    const known = buffers.get(index);
+    if (known !== undefined) return known;
+    const buffer: ShardBuffer<ShardLocation> = new ShardBuffer(this.#options.clock, {
+      find: () => buffers === this.#buffers && this.own.hasBacklog(index) ? undefined : this.#find(index),
+      isLocal: (location) => typeof location !== "string",
+      confirm: (node) => this.#confirm(buffer, node as string, entityId),
+    });
+    buffers.set(index, buffer);
+    if (this.#closed.signal.aborted) buffer.close();
+    return buffer;
+  }
+
+  #indexOf(entityId: string): number {
+    return shardOf(keyOf(entityId), this.#options.shards);
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Work stealing: a node with a free permit borrows shards whose jobs are waiting for `maxSteps` on another node.
+ *
+ * 1. A node with overdue steps (see `loan_rule.ts`) sends an _offer_ to the nodes with the same code version.
+ * 2. Each receiver keeps the offer until it has a free permit, so a fully busy cluster exchanges no more messages. A
+ *    node whose steps keep failing counts as busy for a while.
+ * 3. If the receiver can reach the store, it requests a loan from one lender at a time, which consumes the offer.
+ * 4. The lender hands over shards in which no work has started. This is the ordinary handover, fenced by the store.
+ * 5. The placement is unchanged, so the balancer moves a borrowed shard back once it has no work.
+ *
+ * Loans are not stored. If a message is lost or a node dies, the shard's assigned node claims it.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../../clock.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import { warnOnce } from "../../../log.ts";
+import { LEASE_MS } from "../../common/limits.ts";
+import type { PermitUse, ShardLoad } from "../../host/features.ts";
+import { LOAN_ARRIVAL_MS, LOAN_LOOK_MS, LOAN_OFFER_MS, LOAN_OFFERS_MAX } from "../limits.ts";
+import { shardsToLend } from "./loan_rule.ts";
+import { loanOffer, loanRequest } from "../protocol/owns_requests.ts";
+import type { LoanMessage, Peers } from "../protocol/peers.ts";
+
+/**
+ * More shards are advised if a kind has fewer than `perWorker` for each worker, and a job has waited for `waitMs` while
+ * no step started or ended on its worker. Short jobs get no such advice, because more shards slow their commits.
+ */
+const FEW_SHARDS = { perWorker: 4, waitMs: 60_000 } as const;
+
+export interface ShardLoansOptions {
+  readonly kind: string;
+  /** The number of shards of the kind. */
+  readonly shards: number;
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, "self" | "ask" | "trySend">;
+  readonly permits: PermitUse;
+  /** The nodes with which this one may exchange shards now. */
+  readonly partners: () => readonly string[];
+  /** Checks that the store is reachable: resolves once it has replied to a new request. */
+  readonly askStore: () => Promise<unknown>;
+  /** Returns the workload of each open shard that is not about to move, by shard index. */
+  readonly loads: () => ReadonlyMap<number, ShardLoad>;
+  /** Hands a shard over to `borrower`, and resolves to whether the handover took place. */
+  readonly lend: (index: number, borrower: string) => Promise<boolean>;
+}
+
+/** Lends and borrows the shards of one kind of workflow. It has a timer only while steps wait here or elsewhere. */
+export class ShardLoans {
+  readonly #options: ShardLoansOptions;
+  /** For each node with an outstanding offer of work from this node, the time at which the offer was sent. */
+  readonly #offeredAt: Map<string, number> = new Map();
+  /** The nodes that have offered work to this node, oldest offer first. */
+  readonly #lenders: Set<string> = new Set();
+  /** The borrowed work that is expected. It has arrived once the total of permit requests reaches `requests`. */
+  #awaited = { until: -Infinity, requests: 0 };
+  /** The free capacity at the previous poll. One sample would mistake the gap between two steps for idleness. */
+  #earlierRoom = 0;
+  #isAskingStore = false;
+  #timer: ClockTimer | undefined;
+
+  constructor(options: ShardLoansOptions) {
+    this.#options = options;
+  }
+
+  /** Expires old offers, and starts or stops polling. Call it periodically, and when the hosts may have changed. */
+  refresh(): void {
+    const { clock, permits, partners } = this.#options;
+    const nodes = new Set(partners());
+    for (const [node, at] of this.#offeredAt) {
+      if (!nodes.has(node) || clock.now() - at >= LOAN_OFFER_MS) this.#offeredAt.delete(node);
+    }
+    permits.shareWith(nodes.size === 0 ? undefined : () => this.#lookForNewWork());
+    if (nodes.size === 0) this.#timer = void this.#timer?.cancel();
+    else if (permits.waiting > 0 || this.#lenders.size > 0) this.#lookSoon();
+  }
+
+  /** Handles another node's offer of work or request for it. Resolves to the number of waiting steps lent. */
+  async receive({ from, room }: LoanMessage): Promise<number> {
+    const { permits, partners, loads, lend } = this.#options;
+    if (room === undefined) this.#lenders.add(from);
+    else this.#offeredAt.delete(from);
+    if (!partners().includes(from)) return 0;
+    if (room === undefined) this.#lookForNewWork();
+    else this.#lookSoon();
+    if (room === undefined || permits.waiting === 0) return 0;
+    const all = loads();
+    const moves = shardsToLend(all, room).map(async (index) =>
+      await lend(index, from) ? all.get(index)!.waitingSteps : 0
+    );
+    return (await Promise.all(moves)).reduce((sum, steps) => sum + steps, 0);
+  }
+
+  /**
+   * Polls for new work. If no attempt has begun or ended here for a whole interval, it polls immediately, because a
+   * poll one interval ago would have seen the same free capacity.
+   */
+  #lookForNewWork(): void {
+    const { clock, permits } = this.#options;
+    if (clock.now() - permits.changedAt < LOAN_LOOK_MS) return this.#lookSoon();
+    this.#timer = void this.#timer?.cancel();
+    this.#lookSoon(0);
+  }
+
+  #lookSoon(ms = LOAN_LOOK_MS): void {
+    if (this.#timer !== undefined) return;
+    this.#earlierRoom = this.#room;
+    this.#timer = this.#options.clock.schedule(ms, () => this.#look());
+  }
+
+  #look(): void {
+    this.#timer = undefined;
+    const partners = this.#options.partners();
+    const unaware = this.#options.permits.waiting > 0 ? partners.filter((node) => !this.#offeredAt.has(node)) : [];
+    if (unaware.length > 0) this.#offer(unaware.slice(0, LOAN_OFFERS_MAX));
+    this.#borrow(Math.min(this.#earlierRoom, this.#room)).catch(ignore("The lender offers again"));
+    if (unaware.length > 0 || this.#lenders.size > 0) this.#lookSoon();
+  }
+
+  #offer(nodes: readonly string[]): void {
+    const { kind, clock, peers, loads } = this.#options;
+    if (shardsToLend(loads(), 1).length === 0) return this.#warnOfFewShards();
+    for (const node of nodes) {
+      if (peers.trySend(node, loanOffer(kind, peers.self)) === "sent") this.#offeredAt.set(node, clock.now());
+    }
+  }
+
+  /** Advises more shards if long jobs keep others from being lent, in a fleet so large that this is common. */
+  #warnOfFewShards(): void {
+    const { kind, shards, clock, permits, partners, loads } = this.#options;
+    const workers = partners().length + 1;
+    if (workers * FEW_SHARDS.perWorker <= shards || clock.now() - permits.changedAt < FEW_SHARDS.waitMs) return;
+    if (!loads().values().some((load) => load.waitingSteps > 0 && load.waitedMs >= FEW_SHARDS.waitMs)) return;
+    const text = `A job of "${kind}" has waited a minute, and cannot go to another worker, because a long job of its ` +
+      `shard is running. With ${workers} workers on ${shards} shards, that is common. If workers are idle meanwhile, ` +
+      "run this kind in a store with more shards; see the guide's page on a fleet of workers";
+    warnOnce("few-shards", kind, text);
+  }
+
+  /** How many steps this node can borrow now. Zero while borrowed work is still arriving or a shard is loading. */
+  get #room(): number {
+    const { clock, permits, loads } = this.#options;
+    const { until, requests } = this.#awaited;
+    if (permits.room <= 0 || clock.now() < permits.pausedUntil) return 0;
+    if (clock.now() < until && permits.requests < requests) return 0;
+    return loads().values().some(({ isLoading }) => isLoading) ? 0 : permits.room;
+  }
+
+  /** Asks each lender in turn until one lends work. If one does not respond, a later poll tries the next. */
+  async #borrow(room: number): Promise<void> {
+    const { kind, clock, peers, permits, partners, askStore } = this.#options;
+    const mayBorrow = () => Math.min(room, this.#room) > 0 && partners().length > 0;
+    if (this.#lenders.size === 0 || this.#isAskingStore || !mayBorrow()) return;
+    // Probe the store first: a node that is cut off from it looks idle, and heartbeats take seconds to show that.
+    this.#isAskingStore = true;
+    await askStore().finally(() => this.#isAskingStore = false);
+    for (const node of this.#lenders) {
+      if (!mayBorrow()) return;
+      this.#lenders.delete(node);
+      const { requests } = permits;
+      const awaited = this.#awaited = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
+      const options = { timeout: LEASE_MS, about: { target: node, messageType: "owns" } };
+      const response = await peers.ask(node, loanRequest(kind, peers.self, room), options);
+      const steps = response.kind === "reply" ? response.value as number : 0;
+      awaited.until = clock.now() + LOAN_ARRIVAL_MS;
+      awaited.requests = requests + Math.min(steps, room);
+    }
+  }
+}

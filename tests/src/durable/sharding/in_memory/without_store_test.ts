@@ -1,0 +1,225 @@
+// Moves of in-memory actors in a cluster without a store. In virtual time.
+
+import { assertEquals, assertGreater } from "@std/assert";
+import { ClusterNode } from "../../../../../cluster/mod.ts";
+import { Simulation } from "../../../../../cluster/testing/mod.ts";
+import { ActorSystem, ask, type ContextOf, MethodActor, type SendOptions, tell } from "../../../../../mod.ts";
+import { Entities, entity } from "../../../../../src/durable/mod.ts";
+import { test } from "../../../../support/pure.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
+
+const KEYS: readonly string[] = [..."abcdefghijklmnopqrstuvwxyz"];
+
+/** A sleep that a stop does not cut short, like a call to a database. */
+function sleep({ system }: ContextOf<Room>, ms: number): Promise<void> {
+  return new Promise((resolve) => system.clock.schedule(ms, resolve));
+}
+
+/** Is listed in `fleet.running` until its `stopped` hook has ended. */
+class Room extends MethodActor {
+  readonly #fleet: Fleet;
+  readonly #node: string;
+  readonly key: string;
+  readonly #stopMs: number;
+
+  constructor(fleet: Fleet, { node, key, stopMs }: { node: string; key: string; stopMs: number }) {
+    super();
+    this.#fleet = fleet;
+    this.#node = node;
+    this.key = key;
+    this.#stopMs = stopMs;
+  }
+  override started(): void {
+    this.#fleet.running.set(this, this.#node);
+  }
+  async work({ ms }: { ms: number }, ctx: ContextOf<Room>): Promise<string> {
+    if (ms > 0) await sleep(ctx, ms);
+    this.#fleet.handled++;
+    return this.#node;
+  }
+  override async stopped(ctx: ContextOf<Room>): Promise<void> {
+    await sleep(ctx, this.#stopMs);
+    this.#fleet.running.delete(this);
+  }
+}
+const Rooms = entity<Room>("room");
+
+interface HostOptions {
+  /** How long the `stopped` hook of each room takes on this node. */
+  readonly stopMs?: number;
+  readonly always?: readonly string[];
+}
+
+/** Nodes without a store. The first one is the seed. */
+class Fleet implements Disposable {
+  readonly sim: Simulation = new Simulation({ seed: 1 });
+  /** The node of each room that has started and not ended. */
+  readonly running: Map<Room, string> = new Map();
+  handled = 0;
+  readonly #log = recordLog();
+  #seed: string | undefined;
+
+  /** Starts a node that hosts nothing. */
+  join(name: string): Promise<Entities> {
+    return this.sim.start(name, async (process) => {
+      const node = new ClusterNode(name, process.addr, process);
+      await node.join([this.#seed ??= process.addr]);
+      return await Entities.open(new ActorSystem(process), { node });
+    });
+  }
+
+  /** Starts a node that hosts the rooms. */
+  async host(node: string, { stopMs = 0, always = [] }: HostOptions = {}): Promise<Entities> {
+    const entities = await this.join(node);
+    entities.hostInMemory(Rooms, (key) => new Room(this, { node, key, stopMs }), { always });
+    return entities;
+  }
+
+  /** The keys of the running rooms, on one node or on all. A key with two actors is listed twice. */
+  keys(node?: string): string[] {
+    return [...this.running].filter(([, at]) => at === (node ?? at)).map(([{ key }]) => key).sort();
+  }
+
+  [Symbol.dispose](): void {
+    for (const host of this.sim.running) this.sim.crash(host);
+    this.#log[Symbol.dispose]();
+  }
+}
+
+/** Asks each room, and returns the nodes that have answered. */
+function askAll(from: Entities, { ms = 0, ...options }: SendOptions & { ms?: number } = {}): Promise<string[]> {
+  return Promise.all(KEYS.map((key) => ask(from.at(Rooms, key)).work({ ms }, options)));
+}
+
+test("the first owner of a key calls its third owner after two moves", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  const one = await fleet.host("one");
+  await sim.run(askAll(one));
+  await fleet.host("two");
+  await sim.advance(6_000);
+  await sim.run(askAll(one));
+  const three = await fleet.host("three");
+  await sim.advance(6_000);
+  assertEquals(await sim.run(askAll(one)), await sim.run(askAll(three)));
+  assertEquals(fleet.keys(), KEYS);
+});
+
+for (const caller of ["one", "web"]) {
+  test(`calls of the node "${caller}" that wait for a drain start no second actor if their key moves again`, async () => {
+    using fleet = new Fleet();
+    const { sim } = fleet;
+    const web = await fleet.join("web");
+    const one = await fleet.host("one", { stopMs: 4_000, always: KEYS });
+    const from = caller === "one" ? one : web;
+    await sim.run(askAll(from));
+    // The web node hears of the second host late, so its next calls still go to the first.
+    sim.setDelay([50, 50], ["web"], ["one", "two"]);
+    await fleet.host("two", { always: KEYS });
+    const calls: Promise<unknown>[] = [];
+    for (let round = 0; round < 10; round++) {
+      calls.push(askAll(from, { timeout: 20_000 }));
+      await sim.advance(100);
+    }
+    const three = await fleet.host("three", { always: KEYS });
+    await sim.run(Promise.all(calls));
+    await sim.advance(10_000);
+    assertEquals(fleet.keys(), KEYS);
+    assertEquals(await sim.run(askAll(from)), await sim.run(askAll(three)));
+  });
+}
+
+for (const end of ["closes", "is killed"]) {
+  test(`a singleton starts again on its node if its next owner ${end} while it is still stopping`, async () => {
+    using fleet = new Fleet();
+    const { sim } = fleet;
+    await fleet.host("one", { stopMs: 4_000, always: KEYS });
+    const two = await fleet.host("two", { always: KEYS });
+    await sim.advance(500);
+    assertGreater(fleet.keys("two").length, 0);
+    if (end === "closes") await sim.run(two.close());
+    else sim.crash("two");
+    await sim.advance(30_000);
+    assertEquals(fleet.keys("one"), KEYS);
+  });
+}
+
+// The following programs would fail if a key's next actor waited for its predecessor.
+
+test("an ask that needs most of its timeout is answered while its key's previous actor stops", async () => {
+  using fleet = new Fleet();
+  await fleet.sim.run(askAll(await fleet.host("one", { stopMs: 1_000 })));
+  const two = await fleet.host("two");
+  const nodes = await fleet.sim.run(askAll(two, { ms: 350, timeout: 500 }));
+  assertEquals(new Set(nodes), new Set(["one", "two"]));
+});
+
+test("asks are answered while their keys' previous actors work off a backlog, which loses nothing", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  const one = await fleet.host("one");
+  for (const key of KEYS) {
+    for (let n = 0; n < 30; n++) await sim.run(tell(one.at(Rooms, key)).work({ ms: 400 }));
+  }
+  const two = await fleet.host("two");
+  const closed = one.close();
+  await sim.advance(200);
+  assertEquals(new Set(await sim.run(askAll(two, { timeout: 1_000 }))), new Set(["two"]));
+  await sim.run(closed);
+  assertEquals(fleet.handled, 31 * KEYS.length);
+});
+
+test("trySend() finds room in the mailbox of a key's next actor while the previous one stops", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  await sim.run(askAll(await fleet.host("one", { stopMs: 1_500 })));
+  const two = await fleet.host("two");
+  await sim.advance(100);
+  const nodes = await sim.run(askAll(two));
+  const room = two.at(Rooms, KEYS[nodes.indexOf("two")]!);
+  fleet.handled = 0;
+  for (let n = 0; n < 600; n++) {
+    assertEquals(room.trySend({ type: "work", ms: 0 }), "sent");
+    await sim.advance(1);
+  }
+  assertEquals(fleet.handled, 600);
+  assertGreater(fleet.keys().length, KEYS.length);
+});
+
+test("asks with a deadline of 100 ms are answered while a host is replaced and another member is paused", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  const web = await fleet.join("web");
+  const old = await fleet.host("old");
+  await fleet.host("stays");
+  await fleet.join("idle");
+  await sim.advance(1_000);
+  const call = async (): Promise<void> => {
+    for (let round = 0; round < 5; round++) {
+      const deadline = new AbortController();
+      const replies = askAll(web, round % 2 === 0 ? { signal: deadline.signal } : { timeout: 100 });
+      await Promise.all([replies, sim.advance(100).then(() => deadline.abort())]);
+    }
+  };
+  await call();
+  sim.pause("idle", 1_500);
+  await fleet.host("young");
+  await call();
+  await sim.advance(2_000);
+  sim.pause("idle", 1_500);
+  const closed = old.close();
+  await call();
+  await sim.run(closed);
+});
+
+test("a singleton starts on its next owner while its predecessor is still stopping", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  const one = await fleet.host("one", { stopMs: 4_000, always: KEYS });
+  await fleet.host("two", { always: KEYS });
+  const closed = one.close();
+  await sim.advance(500);
+  assertEquals({ one: fleet.keys("one"), two: fleet.keys("two") }, { one: KEYS, two: KEYS });
+  await sim.run(closed);
+  assertEquals(fleet.keys(), KEYS);
+});
