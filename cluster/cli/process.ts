@@ -14,14 +14,19 @@ import { codeOf, Interruption } from "./errors.ts";
 import type { Outlet } from "./output/terminal.ts";
 import { run } from "./run.ts";
 
+/** Under `deno task`, one Ctrl-C can arrive twice. A signal this soon after the first counts as its copy. */
+const SIGNAL_COPY_MS = 250;
+
 /** Runs the command that the arguments name, and ends the process. */
 export async function runProcess(): Promise<never> {
   const stop = new AbortController();
+  let firstAt: number | undefined;
   for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => {
       const interruption = new Interruption(signal);
+      firstAt ??= systemClock.now();
       // Whoever presses Ctrl-C twice does not want to wait for the clean-up.
-      if (stop.signal.aborted) process.exit(interruption.exitCode);
+      if (systemClock.now() - firstAt > SIGNAL_COPY_MS) process.exit(interruption.exitCode);
       stop.abort(interruption);
     });
   }

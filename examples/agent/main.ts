@@ -16,7 +16,7 @@ const html = await Deno.readTextFile(new URL("index.html", import.meta.url));
 const script = await Deno.readTextFile(new URL("dist/page.js", import.meta.url));
 
 await using entities = await Entities.open(store);
-const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
 entities.host(Chats, () => new Chat({ messages: [], answer: null, problem: "" }));
 entities.host(Answers, { keep: 86_400_000 }); // Each answer gets a new key, so a deleted one is never started again.
 

@@ -14,7 +14,7 @@ const html = await Deno.readTextFile(new URL("index.html", import.meta.url));
 const script = await Deno.readTextFile(new URL("dist/page.js", import.meta.url));
 
 const entities = await Entities.open(store);
-const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
 entities.host(Documents, () => new Document({ rows: 0 }));
 
 const onListen = () => console.log(`Open http://localhost:${port}/`);

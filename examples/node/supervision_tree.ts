@@ -77,7 +77,7 @@ class Service extends MethodActor {
   }
 }
 
-const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
 const system = new ActorSystem();
 const service = system.spawn(() => new Service());
 let isUp = false;

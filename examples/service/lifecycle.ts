@@ -28,10 +28,10 @@ export function within<T>({ system }: Entities, ms: number, work: PromiseLike<T>
 }
 
 /**
- * Resolves with the first SIGTERM or SIGINT. Some platforms repeat SIGTERM, so only a second SIGINT (Ctrl-C) ends the
- * process at once. Also resolves, and sets the exit code, when nothing can be stored any more.
+ * Resolves with the first SIGTERM or SIGINT. Later ones are ignored, because `deno task` and some platforms repeat a
+ * signal. Also resolves, and sets the exit code, when nothing can be stored any more.
  */
 export function untilStopped(storeLost: Promise<void>): Promise<string | undefined> {
-  const stopSignal = new Promise<string>((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+  const stopSignal = new Promise<string>((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
   return Promise.race([stopSignal, storeLost.then(() => void (process.exitCode = 1))]);
 }

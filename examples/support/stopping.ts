@@ -6,9 +6,9 @@
 
 import process from "node:process";
 
-/** Resolves at the first SIGTERM or SIGINT from now on. A second Ctrl-C ends the process immediately. */
+/** Resolves at the first SIGTERM or SIGINT from now on. Later ones are ignored, because `deno task` repeats them. */
 export function listenForStop(): Promise<unknown> {
-  return new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+  return new Promise((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
 }
 
 /** Waits up to `timeoutMs` for a server's open requests. Only an exit of the process ends those that remain. */

@@ -18,7 +18,7 @@ if (urls.size === 0 || urls.has("") || new Set(urls.values()).size < named.lengt
   console.error("Give each store a name and a URL of its own, as in: east=postgres://... west=postgres://...");
   process.exit(2);
 }
-const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).once("SIGINT", resolve));
+const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
 const stores = new Map(
   [...urls].map(([name, url]) => [name, new TenantStore(name, { url, observerToken, entitiesOf })]),
 );

@@ -22,7 +22,7 @@ async function serve({ run, clock }: RecipeContext, handler: Deno.ServeHandler) 
   const process = {
     on(_signal: string, listener: () => void) {
       listening.resolve(listener);
-      return { once() {} };
+      return { on() {} };
     },
     exit() {},
   };

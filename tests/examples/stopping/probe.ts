@@ -18,6 +18,7 @@ class Healthy extends MethodActor {
   }
   override async stopped(): Promise<void> {
     if (CONDITION === "SIGTERM twice") process.kill(process.pid, "SIGTERM");
+    if (CONDITION === "SIGINT twice") process.kill(process.pid, "SIGINT");
     await delay(100);
     console.log("Probe: cleaned up");
   }

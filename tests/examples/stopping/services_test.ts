@@ -73,7 +73,7 @@ const ROWS: Record<string, Row> = {
         "// Spawn": `${SYSTEM} probeSystem(system); const server = Deno.serve({}, () => new Response()); $&`,
       }),
     limitMs: 12_000,
-    sample: ["SIGTERM twice", "an endless response"],
+    sample: ["SIGTERM twice", "SIGINT twice", "an endless response"],
   },
   "the supervision tree": {
     code: tree,
@@ -155,7 +155,7 @@ for (const [name, row] of Object.entries(ROWS)) {
 }
 
 Deno.test("every page and example listens for signals in the same way", async () => {
-  const taught = 'process.on("SIGTERM", resolve).once("SIGINT", resolve)';
+  const taught = 'process.on("SIGTERM", resolve).on("SIGINT", resolve)';
   const listener = /addSignalListener\(|\.(on|once)\("SIG/;
   const others = [...await readExamples()].filter(([, text]) => listener.test(text.replaceAll(taught, "")));
   assertEquals(others.map(([path]) => path), []);

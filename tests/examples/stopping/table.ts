@@ -15,6 +15,7 @@ export const CONDITIONS = [
   "SIGTERM",
   "SIGINT",
   "SIGTERM twice",
+  "SIGINT twice",
   "a signal during the start",
   "an open request",
   "an endless response",
@@ -97,7 +98,7 @@ export async function assertStops(service: Service, condition: Condition): Promi
       await send(STUCK[condition]);
       await whileRunning(() => output.includes("Probe: arrived"));
     }
-    child.kill(condition === "SIGINT" ? "SIGINT" : "SIGTERM");
+    child.kill(condition.startsWith("SIGINT") ? "SIGINT" : "SIGTERM");
   }
 
   async function send(request: string): Promise<Deno.Conn> {
