@@ -100,18 +100,18 @@ export class ExclusiveShards {
   async take(index: number, tenure: Tenure): Promise<LocalShard | Elsewhere> {
     const { context: { clock }, peers: { self } } = this.#options;
     for (const since = clock.now(); !this.#isMisplaced(index) && !this.#closed.signal.aborted;) {
-      const { places } = this.#kind;
+      const { assignedNodes } = this.#kind;
       // With a store, any node may claim a shard. One that cannot open it must not keep it from its assigned node.
-      if (places[index] !== self && clock.now() - since >= HANDOVER.stuckMs) break;
+      if (assignedNodes[index] !== self && clock.now() - since >= HANDOVER.stuckMs) break;
       const all = await this.#nextSurvey();
       // If the placement has changed, this node may have told a rival meanwhile that it does not claim the shard.
-      if (typeof all === "object" && places === this.#kind.places && !all.claimed.includes(index)) {
+      if (typeof all === "object" && assignedNodes === this.#kind.assignedNodes && !all.claimed.includes(index)) {
         return await this.#open(index, tenure, all.closed.filter((term) => term.index === index));
       }
       await this.#beforeRetry(since, typeof all === "string" ? all : undefined);
     }
     await tenure.release();
-    return { owner: this.#kind.places[index] };
+    return { owner: this.#kind.assignedNodes[index] };
   }
 
   /** Ends all questions and answers. Actors are left only if `close()` or `leave()` has given up. */
@@ -223,7 +223,7 @@ export class ExclusiveShards {
     let isCollected = false;
     const collected = term.collected.promise.then(() => isCollected = true);
     for (let refusals = 0; refusals < HANDOVER.refusalsMax && !term.isOutdated && !this.#closed.signal.aborted;) {
-      const node = term.heir?.node ?? this.#kind.places[term.index];
+      const node = term.heir?.node ?? this.#kind.assignedNodes[term.index];
       if (node === undefined && !line?.living().length) return;
       // This is not awaited, so that a silent member does not prolong the offer.
       if (node === undefined) this.#endOfferIfLast(term);
@@ -264,7 +264,9 @@ export class ExclusiveShards {
   #holdings(): Holdings {
     const terms = [...this.#terms.values()];
     const { peers, peers: { self }, stored } = this.#options;
-    const assigned = this.#kind.places.flatMap((node, index) => node === self && stored === undefined ? index : []);
+    const assigned = this.#kind.assignedNodes.flatMap((node, index) =>
+      node === self && stored === undefined ? index : []
+    );
     return {
       claimed: [...assigned, ...terms.filter(({ actors }) => !actors.isClosed).map(({ index }) => index)],
       closed: terms.filter(({ actors }) => actors.isClosed).map((term) => this.#refOf(term)),
@@ -325,7 +327,7 @@ export class ExclusiveShards {
   }
 
   #isMisplaced(index: number): boolean {
-    return this.#options.stored === undefined && this.#kind.places[index] !== this.#options.peers.self;
+    return this.#options.stored === undefined && this.#kind.assignedNodes[index] !== this.#options.peers.self;
   }
 
   #refOf({ id, index, epoch }: Term): TermRef {

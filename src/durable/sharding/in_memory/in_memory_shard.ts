@@ -36,7 +36,7 @@ interface Exclusive {
 export class InMemoryShard implements LocalShard {
   readonly actors: InMemoryActors;
   readonly forwards = false;
-  passingOn: Promise<unknown> | undefined;
+  forwardingDone: Promise<unknown> | undefined;
   readonly #exclusive: Exclusive | undefined;
   readonly #context: HomeContext;
   readonly #tenure: Tenure;
@@ -72,7 +72,7 @@ export class InMemoryShard implements LocalShard {
     if (this.#tenure.hasHost?.()) this.actors.closeReason = "moved";
     if (this.#exclusive === undefined) await this.actors.close(this.#context);
     else {
-      this.passingOn ??= this.#exclusive.end();
+      this.forwardingDone ??= this.#exclusive.end();
       await this.#exclusive.releasable();
     }
     this.#context.features.changes.moved(this.actors);

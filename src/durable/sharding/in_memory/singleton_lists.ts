@@ -28,7 +28,7 @@ export function watchSingletonLists(
     const digests = peers.hosts(offer);
     // A host without a digest may run an earlier release. If it has no list instead, it is the one that warns.
     const differs = (node: string) => (digests.get(node) ?? digest) !== digest;
-    const other = kind.stableMs < SETTLED_MS ? undefined : kind.places.find(differs);
+    const other = kind.stableMs < SETTLED_MS ? undefined : kind.assignedNodes.find(differs);
     if (other === undefined) return void (timer = scheduleInBackground(clock, SETTLED_MS, check));
     const text = `The node ${other} hosts "${name}" with other keys in always. ` +
       "A singleton runs only if the node that owns its key lists it, so pass the same keys on every host";

@@ -40,8 +40,8 @@ export class ShardFence {
     let error: ShardLostError | undefined;
     for (const { own } of this.#options.kinds.values()) {
       for (const index of own.open) {
-        const held = claimHolder(own.get(index));
-        if (held !== undefined && isAffected(held.claim)) held.lose(error ??= new ShardLostError(WENT_BACK));
+        const holder = claimHolder(own.get(index));
+        if (holder !== undefined && isAffected(holder.claim)) holder.lose(error ??= new ShardLostError(WENT_BACK));
       }
     }
   }

@@ -2,7 +2,7 @@
  * Rebalances shards as nodes join and leave. One round runs after each heartbeat.
  *
  * In each round, `shard_fence.ts` stops shards that other nodes may have claimed, `non_member_detector.ts` reports
- * nodes outside the cluster, `shard_moves.ts` hands shards over, and `shard_reconciler.ts` claims shards.
+ * nodes outside the cluster, `shard_moves.ts` moves shards, and `shard_reconciler.ts` claims shards.
  * @module
  */
 
@@ -134,9 +134,9 @@ export class Balancer {
     const names = only === undefined ? [...kinds.keys()] : kinds.has(only) ? [only] : [];
     for (const name of names) {
       const kind = kinds.get(name)!;
-      const { places } = kind;
+      const { assignedNodes } = kind;
       kind.setHosts(this.hostsOf(name));
-      if (kind.places !== places) this.#reconciler.request();
+      if (kind.assignedNodes !== assignedNodes) this.#reconciler.request();
       this.loans.get(name)?.refresh();
     }
     if (this.#isLeaving) return;
@@ -145,7 +145,7 @@ export class Balancer {
     names.forEach((name) => this.#startAlways(name));
   }
 
-  /** Hands each workflow shard over once its steps have ended. Actor shards stay, because steps may call them. */
+  /** Moves each workflow shard once its steps have ended. Actor shards stay, because steps may call them. */
   retire(): void {
     const { kinds, hosted } = this.#options;
     for (const [name, hosting] of hosted) {
@@ -180,7 +180,7 @@ export class Balancer {
     return Promise.race([this.#replaced.promise, Promise.all(busy.map(({ actors }) => actors.drained))]);
   }
 
-  /** Hands all shards over. Heartbeats continue meanwhile, or other nodes would start actors that still run here. */
+  /** Moves all shards. Heartbeats continue meanwhile, or other nodes would start actors that still run here. */
   async leave(): Promise<void> {
     this.#isLeaving = true;
     this.updatePlaces();
@@ -213,7 +213,7 @@ export class Balancer {
 
   #tickLazyShards(now: number): void {
     for (const { own } of this.#options.kinds.values()) {
-      for (const index of own.held) own.get(index)?.tick?.(now);
+      for (const index of own.indexes) own.get(index)?.tick?.(now);
     }
   }
 
@@ -240,11 +240,11 @@ export class Balancer {
     const { peers: { self }, kinds, hosted, shards, stored } = this.#options;
     const hosting = hosted.get(name);
     if (!(hosting instanceof InMemoryKind)) return;
-    const { own, places } = kinds.get(name)!;
+    const { own, assignedNodes } = kinds.get(name)!;
     // An exclusive kind claims all its shards together, so that a first message need not wait for every member.
     const takesAll = hosting.isExclusive && stored === undefined;
-    for (const index of takesAll ? places.keys() : hosting.always.map((key) => shardOf(key, shards))) {
-      if (places[index] === self && !own.has(index)) own.take(index).catch(ignore("A later round retries"));
+    for (const index of takesAll ? assignedNodes.keys() : hosting.always.map((key) => shardOf(key, shards))) {
+      if (assignedNodes[index] === self && !own.has(index)) own.take(index).catch(ignore("A later round retries"));
     }
   }
 }

@@ -235,7 +235,7 @@ export class Claims {
         afterOutage: (listener) => heartbeat.afterOutage(listener),
         forward: (entityId, received, signal) => kind.forward(entityId, received, signal),
         forwarded: (entityId) => kind.forwarded(entityId),
-        announce: (node, backlog) => kind.announceBacklog(index, node, backlog),
+        announce: (node, backlog) => kind.announceForwarding(index, node, backlog),
         tellLookup: new UnhandledTells(store, (entityId) => kindOf(entityId) === hosting.name && owns(keyOf(entityId))),
         undeletedTells: this.#undeletedTells,
         release: (last) => heartbeat.release(shard, last),

@@ -1,6 +1,6 @@
 /**
  * A shard that costs almost nothing while it has no work. In an application with many kinds, most shards are idle, and
- * would otherwise dominate the heap, the startup time and the handovers.
+ * would otherwise dominate the heap, the startup time and the moves.
  *
  * The node owns an idle shard like any other, but the shard is _dormant_: only its claim exists. It opens on a message,
  * shortly before a timer, or immediately if it has tells, unfinished workflows, index entries or present browser tabs.
@@ -88,12 +88,12 @@ export class LazyShard implements LocalShard {
     return this.#awake?.isBusy ?? false;
   }
 
-  get passingOn(): Promise<unknown> | undefined {
-    return this.#awake?.passingOn;
+  get forwardingDone(): Promise<unknown> | undefined {
+    return this.#awake?.forwardingDone;
   }
 
-  get passingTo(): string | undefined {
-    return this.#awake?.passingTo;
+  get forwardingTo(): string | undefined {
+    return this.#awake?.forwardingTo;
   }
 
   async operate(entityId: string, operation: Operation, options?: SendOptions): Promise<unknown> {

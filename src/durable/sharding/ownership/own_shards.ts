@@ -1,5 +1,5 @@
 /**
- * Tracks the shards of one kind that this node owns, is claiming or is handing over.
+ * Tracks the shards of one kind that this node owns, is claiming or is moving away.
  * @module
  */
 
@@ -19,9 +19,9 @@ export interface LocalShard {
   /** Whether the shard accepts messages. */
   readonly isOpen: boolean;
   /** Set if `close` has left messages to forward to the next owner. Resolves when all have been replied to. */
-  readonly passingOn?: Promise<unknown> | undefined;
+  readonly forwardingDone?: Promise<unknown> | undefined;
   /** The node to which the remaining messages are forwarded after `close`. */
-  readonly passingTo?: string | undefined;
+  readonly forwardingTo?: string | undefined;
   /** Stops accepting messages, drains the actors, and releases the shard for other nodes, such as `next`. */
   close(next?: string): Promise<void>;
   /** Whether `close` may have to wait for user code. */
@@ -46,7 +46,7 @@ export function isElsewhere(taken: LocalShard | Elsewhere): taken is Elsewhere {
   return taken.isOpen === undefined;
 }
 
-type Held =
+type OwnState =
   | { readonly kind: "open"; readonly shard: LocalShard }
   | {
     readonly kind: "taking" | "leaving";
@@ -64,7 +64,7 @@ export interface TakeOptions {
 export interface OwnShardsOptions {
   /** Claims a shard, unless another node owns it. */
   readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | Elsewhere>;
-  /** Called when a shard was claimed, handed over or lost, or a claim failed. `elsewhere` names any other owner. */
+  /** Called when a shard was claimed, moved or lost, or a claim failed. `elsewhere` names any other owner. */
   readonly settled: (index: number, elsewhere: Elsewhere | undefined) => void;
   /** Called when new messages to a shard no longer have to wait for those that its previous owner forwards. */
   readonly unblocked: (index: number) => void;
@@ -73,7 +73,7 @@ export interface OwnShardsOptions {
 /** Tracks the state of this node's shards of one kind. */
 export class OwnShards {
   readonly #options: OwnShardsOptions;
-  readonly #held: Map<number, Held> = new Map();
+  readonly #states: Map<number, OwnState> = new Map();
   /** The pending closes of lost or released shards whose actors have not stopped yet. */
   readonly #ending: Map<Promise<unknown>, LocalShard> = new Map();
   /** For each lost or released shard, a promise that resolves when it has forwarded all of its messages. */
@@ -87,54 +87,54 @@ export class OwnShards {
 
   /** The indexes of the open shards. */
   get open(): readonly number[] {
-    return this.held.filter((index) => this.#held.get(index)!.kind === "open");
+    return this.indexes.filter((index) => this.#states.get(index)!.kind === "open");
   }
 
-  /** The indexes of the shards that are open, being claimed or being handed over. */
-  get held(): readonly number[] {
-    return [...this.#held.keys()];
+  /** The indexes of the shards that are open, being claimed or moving away. */
+  get indexes(): readonly number[] {
+    return [...this.#states.keys()];
   }
 
-  /** All shards that may still have actors on this node, including those that are being handed over or were lost. */
+  /** All shards that may still have actors on this node, including those that are moving away or were lost. */
   get all(): readonly LocalShard[] {
-    return [...this.#held.values().flatMap(({ shard }) => shard ? [shard] : []), ...this.#ending.values()];
+    return [...this.#states.values().flatMap(({ shard }) => shard ? [shard] : []), ...this.#ending.values()];
   }
 
-  /** The number of shards that are being handed over. */
+  /** The number of shards that are moving away. */
   get leaving(): number {
-    return this.#held.values().filter(({ kind }) => kind === "leaving").toArray().length;
+    return this.#states.values().filter(({ kind }) => kind === "leaving").toArray().length;
   }
 
   /** The shard, if it is open. */
   get(index: number): LocalShard | undefined {
-    const held = this.#held.get(index);
-    return held?.kind === "open" && held.shard.isOpen ? held.shard : undefined;
+    const state = this.#states.get(index);
+    return state?.kind === "open" && state.shard.isOpen ? state.shard : undefined;
   }
 
-  /** The shard, if it is open or is being handed over. */
-  getHeld(index: number): LocalShard | undefined {
-    return this.#held.get(index)?.shard;
+  /** The shard, if it is open or is moving away. */
+  getOpenOrLeaving(index: number): LocalShard | undefined {
+    return this.#states.get(index)?.shard;
   }
 
-  /** Whether a shard is open, being claimed or being handed over. */
+  /** Whether a shard is open, being claimed or moving away. */
   has(index: number): boolean {
-    return this.#held.has(index);
+    return this.#states.has(index);
   }
 
   /** Whether a claim of the shard is in progress. */
   isClaiming(index: number): boolean {
-    return this.#held.get(index)?.kind === "taking";
+    return this.#states.get(index)?.kind === "taking";
   }
 
   /**
-   * Returns the shard, claiming it if it is free. Waits for a claim or handover in progress. Callers share one
+   * Returns the shard, claiming it if it is free. Waits for a claim or move in progress. Callers share one
    * promise, so that their messages continue in the order of arrival.
    */
   take(index: number, options?: TakeOptions): Promise<LocalShard | Elsewhere> {
     this.#dropIfClosed(index);
-    const held = this.#held.get(index);
-    if (held !== undefined) return held.kind === "open" ? Promise.resolve(held.shard) : held.done;
-    return this.#hold(index, this.#options.claim(index, options));
+    const state = this.#states.get(index);
+    if (state !== undefined) return state.kind === "open" ? Promise.resolve(state.shard) : state.done;
+    return this.#track(index, this.#options.claim(index, options));
   }
 
   /** Takes a shard for which no message waits. Resolves when it is running, has no work, or has another owner. */
@@ -147,30 +147,30 @@ export class OwnShards {
   }
 
   /**
-   * Hands an open shard over to `next`. Messages that arrive meanwhile wait, and are then sent to the node that
+   * Moves an open shard to `next`. Messages that arrive meanwhile wait, and are then sent to the node that
    * `ownerNow` names after the drain.
    */
   async giveUp(index: number, next: string | undefined, ownerNow = (): string | undefined => next): Promise<void> {
     const shard = this.get(index);
     if (shard === undefined) return;
     const released = shard.close(next).then(() => {
-      if (shard.passingOn !== undefined) this.#awaitEnd(index, shard, shard.passingOn);
+      if (shard.forwardingDone !== undefined) this.#awaitEnd(index, shard, shard.forwardingDone);
       return { owner: ownerNow() };
     });
-    await this.#hold(index, released, shard);
+    await this.#track(index, released, shard);
   }
 
-  /** Drops a shard that has another owner or cannot be written, also during its handover. Its actors then end. */
+  /** Drops a shard that has another owner or cannot be written, also during its move. Its actors then end. */
   lost(index: number, shard: LocalShard): void {
-    const isHeld = this.#held.get(index)?.shard === shard;
-    if (isHeld) this.#held.delete(index);
+    const isCurrent = this.#states.get(index)?.shard === shard;
+    if (isCurrent) this.#states.delete(index);
     this.#awaitEnd(index, shard, shard.close());
-    if (!shard.forwards && shard.passingOn !== undefined) this.#awaitEnd(index, shard, shard.passingOn);
-    if (isHeld) this.#options.settled(index, undefined);
+    if (!shard.forwards && shard.forwardingDone !== undefined) this.#awaitEnd(index, shard, shard.forwardingDone);
+    if (isCurrent) this.#options.settled(index, undefined);
   }
 
   /** Delays new messages until `wait` ends, so that they do not overtake those that the previous owner forwards. */
-  expectBacklog(index: number, wait: Delay): void {
+  expectForwarding(index: number, wait: Delay): void {
     const earlier = this.#expected.get(index);
     this.#expected.set(index, wait);
     earlier?.end();
@@ -182,7 +182,7 @@ export class OwnShards {
   }
 
   /** Returns the pending wait for the messages that a shard's previous owner is forwarding, if any. */
-  expectedBacklog(index: number): Delay | undefined {
+  expectedForwarding(index: number): Delay | undefined {
     return this.#expected.get(index);
   }
 
@@ -192,13 +192,13 @@ export class OwnShards {
   }
 
   /** Whether messages of a shard are being forwarded, by this node or to it. */
-  hasBacklog(index: number): boolean {
+  isForwarding(index: number): boolean {
     return this.#forwarding.has(index) || this.#expected.has(index);
   }
 
   /** Drops the in-memory shards whose lease has lapsed. */
   dropClosed(): void {
-    for (const index of this.#held.keys()) this.#dropIfClosed(index);
+    for (const index of this.#states.keys()) this.#dropIfClosed(index);
   }
 
   /** Resolves when the actors of all lost or released shards have stopped. */
@@ -207,8 +207,8 @@ export class OwnShards {
   }
 
   #dropIfClosed(index: number): void {
-    const held = this.#held.get(index);
-    if (held?.kind === "open" && !held.shard.isOpen) this.lost(index, held.shard);
+    const state = this.#states.get(index);
+    if (state?.kind === "open" && !state.shard.isOpen) this.lost(index, state.shard);
   }
 
   #awaitEnd(index: number, shard: LocalShard, ended: Promise<unknown>): void {
@@ -223,14 +223,18 @@ export class OwnShards {
     this.#forwarding.set(index, all);
   }
 
-  /** Tracks a shard while it is being claimed or, if `leaving` is given, handed over. */
-  #hold(index: number, change: Promise<LocalShard | Elsewhere>, leaving?: LocalShard): Promise<LocalShard | Elsewhere> {
+  /** Tracks a shard while it is being claimed or, if `leaving` is given, moved. */
+  #track(
+    index: number,
+    change: Promise<LocalShard | Elsewhere>,
+    leaving?: LocalShard,
+  ): Promise<LocalShard | Elsewhere> {
     const settle = (result: LocalShard | Elsewhere): LocalShard | Elsewhere => {
-      // The shard was lost during its handover, and may have been claimed again since.
-      if (this.#held.get(index) !== held) return result;
+      // The shard was lost during its move, and may have been claimed again since.
+      if (this.#states.get(index) !== state) return result;
       // A claimed shard may already be closed, if it was lost while it was opening.
-      if (result.isOpen) this.#held.set(index, { kind: "open", shard: result });
-      else this.#held.delete(index);
+      if (result.isOpen) this.#states.set(index, { kind: "open", shard: result });
+      else this.#states.delete(index);
       if (result.isOpen === false) this.lost(index, result);
       this.#options.settled(index, isElsewhere(result) ? result : undefined);
       return result;
@@ -239,8 +243,10 @@ export class OwnShards {
       settle({ owner: undefined });
       throw error;
     });
-    const held: Held = leaving === undefined ? { kind: "taking", done } : { kind: "leaving", shard: leaving, done };
-    this.#held.set(index, held);
+    const state: OwnState = leaving === undefined
+      ? { kind: "taking", done }
+      : { kind: "leaving", shard: leaving, done };
+    this.#states.set(index, state);
     return done;
   }
 }

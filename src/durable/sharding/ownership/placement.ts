@@ -69,15 +69,15 @@ export interface Situation {
   /** The name of this node. */
   readonly self: string;
   /** The assigned node of each shard; empty while no node hosts the kind. */
-  readonly places: readonly string[];
+  readonly assignedNodes: readonly string[];
 }
 
 /**
- * Selects the misplaced shards to hand over now. Only a few move at a time, so that few actors pause, and only after
+ * Selects the misplaced shards to move now. Only a few move at a time, so that few actors pause, and only after
  * membership has been stable for `STABLE_MS`.
  */
 export function shardsToGiveUp(
-  { self, places }: Situation,
+  { self, assignedNodes }: Situation,
   { open, leaving, stableMs }: {
     readonly open: readonly number[];
     readonly leaving: number;
@@ -85,8 +85,8 @@ export function shardsToGiveUp(
   },
 ): readonly number[] {
   if (stableMs < STABLE_MS) return [];
-  const most = Math.max(1, Math.floor(places.length * MOVING_SHARE));
-  return open.filter((index) => places[index] !== self).slice(0, Math.max(0, most - leaving));
+  const most = Math.max(1, Math.floor(assignedNodes.length * MOVING_SHARE));
+  return open.filter((index) => assignedNodes[index] !== self).slice(0, Math.max(0, most - leaving));
 }
 
 /** A shard to claim. `over` is the epoch of a previous owner that is known to have ended. */
@@ -100,7 +100,7 @@ export interface Orphan {
  * silent keeps its shards until its lease in the store expires.
  */
 export function shardsToTake(
-  { self, places }: Situation,
+  { self, assignedNodes }: Situation,
   owned: readonly OwnedShard[],
   { living, hasEnded }: {
     readonly living: ReadonlySet<string>;
@@ -109,9 +109,9 @@ export function shardsToTake(
 ): readonly Orphan[] {
   return owned.flatMap(({ index, epoch, owner }): Orphan[] => {
     // The store still lists this node as the owner after a restart or a failed release. No other node can claim the
-    // shard while this one is alive, so claim it here and hand it over later.
+    // shard while this one is alive, so claim it here and move it later.
     if (owner === self) return [{ index }];
-    if (places[index] !== self) return [];
+    if (assignedNodes[index] !== self) return [];
     if (owner === undefined || !living.has(owner)) return [{ index }];
     return hasEnded(owner) ? [{ index, over: epoch }] : [];
   });

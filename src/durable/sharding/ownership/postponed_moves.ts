@@ -35,7 +35,7 @@ export class PostponedMoves {
     return this.#waiting.has(workflows);
   }
 
-  /** Waits for a shard's steps. Resolves to `true` if the caller must hand it over; concurrent calls get `false`. */
+  /** Waits for a shard's steps. Resolves to `true` if the caller must move it; concurrent calls get `false`. */
   async prepare(workflows: ShardWorkflows, isWanted: () => boolean): Promise<boolean> {
     if (!addNew(this.#waiting, workflows)) return false;
     const timers = STAGES.map((stage) => this.#clock.schedule(stage.afterMs, () => this.#report(workflows, stage)));

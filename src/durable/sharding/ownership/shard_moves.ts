@@ -1,5 +1,5 @@
 /**
- * Hands shards of this node over to other nodes.
+ * Moves shards of this node to other nodes.
  * @module
  */
 
@@ -21,7 +21,7 @@ export interface MovesHost {
   released(kind: string): void;
 }
 
-/** Hands shards over to other nodes once their work has stopped, a few at a time. */
+/** Moves shards to other nodes once their work has stopped, a few at a time. */
 export class ShardMoves {
   readonly departures: PostponedMoves;
   readonly host: MovesHost;
@@ -38,15 +38,15 @@ export class ShardMoves {
   /** Starts to move the next batch of shards that are assigned to other nodes. */
   moveMisplaced(): void {
     const { peers, kinds } = this.#options;
-    for (const [name, { own, places, stableMs }] of kinds) {
-      if (own.held.every((index) => places[index] === peers.self)) continue;
+    for (const [name, { own, assignedNodes, stableMs }] of kinds) {
+      if (own.indexes.every((index) => assignedNodes[index] === peers.self)) continue;
       const open = own.open.filter((index) => !this.#moving.has(own.get(index)));
       const leaving = own.leaving + own.open.length - open.length;
       // Steps can be slow, so shards that are waiting for theirs do not count toward the limit on concurrent moves.
       const ready = open.filter((index) => !this.departures.has(workflowsOf(own.get(index), name)))
-        .filter((index) => places[index] !== peers.self && !this.#keepsBorrowed(name, index))
+        .filter((index) => assignedNodes[index] !== peers.self && !this.#keepsBorrowed(name, index))
         .filter((index) => !this.#keepsBegun(name, index));
-      for (const index of shardsToGiveUp({ self: peers.self, places }, { open: ready, leaving, stableMs })) {
+      for (const index of shardsToGiveUp({ self: peers.self, assignedNodes }, { open: ready, leaving, stableMs })) {
         this.move(name, index).catch(ignore("A later round retries"));
       }
     }
@@ -55,9 +55,9 @@ export class ShardMoves {
   /** Without a store: immediately gives up the shards that are assigned to other nodes. */
   followAssignment(name: string): void {
     const { peers: { self }, kinds } = this.#options;
-    const { own, places } = kinds.get(name)!;
+    const { own, assignedNodes } = kinds.get(name)!;
     for (const index of own.open) {
-      if (places[index] !== self) this.giveUp(name, index).catch(ignore("A later round retries"));
+      if (assignedNodes[index] !== self) this.giveUp(name, index).catch(ignore("A later round retries"));
     }
   }
 
@@ -67,16 +67,16 @@ export class ShardMoves {
     const dormant = new Semaphore(UNASKED_MOVES_MAX);
     const moves = [...kinds].flatMap(([name, { own }]) => {
       const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
-      return own.held.map(async (index) => {
+      return own.indexes.map(async (index) => {
         const permits = isDormant(own.get(index)) ? dormant : few;
         // Wait for async handlers before taking a permit, so that all shards do that concurrently.
         if (runningShard(own.get(index))?.isBusy) await this.#pause(name, index);
         // After the deadline, release all shards concurrently, so that a distant store costs only one round trip.
         await Promise.race([permits.acquire(), deadline.passed]);
         try {
-          // Loop, because a claim or handover that was already in progress may be unfinished when `giveUp` returns.
+          // Loop, because a claim or move that was already in progress may be unfinished when `giveUp` returns.
           while (own.has(index)) {
-            await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
+            await own.take(index).catch(ignore("A shard that we could not claim needs no move"));
             await this.giveUp(name, index);
           }
         } finally {
@@ -99,7 +99,7 @@ export class ShardMoves {
     // Do not wait for steps after the lease has expired, because other nodes may already be running them.
     if (workflows !== undefined && !heartbeat.isLeaseExpired) {
       const isWanted = () =>
-        shard!.isOpen && (kind.places[index] ?? self) !== self && !heartbeat.isLeaseExpired &&
+        shard!.isOpen && (kind.assignedNodes[index] ?? self) !== self && !heartbeat.isLeaseExpired &&
         !this.#keepsBegun(name, index);
       if (!await this.departures.prepare(workflows, isWanted)) return;
     }
@@ -121,11 +121,11 @@ export class ShardMoves {
     const paused = this.#pause(name, index);
     if (paused !== undefined) await paused;
     if (kind.own.get(index) !== shard) return;
-    const to = borrower ?? kind.places[index];
+    const to = borrower ?? kind.assignedNodes[index];
     // Store retry delays, so that a loan wastes no attempt. Other moves end a short backoff early, as restarts do.
     if (borrower !== undefined || kind.borrowed.has(index)) workflowsOf(shard, name)?.storeBackoffs();
     // The placement may change during the drain. Without a store, `to` would then open a shard that it has given up.
-    const ownerNow = (): string | undefined => stored === undefined ? kind.places[index] : to;
+    const ownerNow = (): string | undefined => stored === undefined ? kind.assignedNodes[index] : to;
     await kind.own.giveUp(index, to, ownerNow);
     if (borrower !== undefined) kind.placed(index, borrower);
     emit({ kind: "shard-given-up", entity: name, shard: index, to });
@@ -139,9 +139,9 @@ export class ShardMoves {
 
   /** Pending until no async handler of a shard is running. A shard that no node can take drains its actors instead. */
   #pause(name: string, index: number): Promise<unknown> | undefined {
-    const { own, places } = this.#options.kinds.get(name)!;
+    const { own, assignedNodes } = this.#options.kinds.get(name)!;
     const shard = own.get(index);
-    const paused = places[index] === undefined ? undefined : runningShard(shard)?.asyncTurns.pause();
+    const paused = assignedNodes[index] === undefined ? undefined : runningShard(shard)?.asyncTurns.pause();
     if (paused !== undefined) this.#moving.add(shard);
     return paused?.then(() => this.#moving.delete(shard));
   }

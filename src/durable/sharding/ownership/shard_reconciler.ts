@@ -17,12 +17,12 @@ import type { ShardedKind } from "../routing/sharded_kind.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
 import { claimHolder } from "./local_shards.ts";
 
-/** The shards of a kind that this node held when it queried the store, and the ownership rows that came back. */
+/** The shards of a kind that this node had when it queried the store, and the ownership rows that came back. */
 interface Compared {
   readonly name: string;
   readonly kind: ShardedKind;
-  /** The local shards by index. The value is undefined for a shard that was being claimed or handed over. */
-  readonly held: ReadonlyMap<number, LocalShard | undefined>;
+  /** The local shards by index. The value is undefined for a shard that was being claimed or moving away. */
+  readonly local: ReadonlyMap<number, LocalShard | undefined>;
   readonly rows: readonly OwnedShard[];
 }
 
@@ -82,7 +82,7 @@ export class ShardReconciler {
     const { store, heartbeat: { living, duplicates: { ended } } } = stored!;
     // Take a snapshot first: the result may be stale for a shard that is claimed or released during the query.
     const before = [...kinds].map(([name, kind]) => {
-      return { name, kind, held: new Map(kind.own.held.map((index) => [index, kind.own.get(index)])) };
+      return { name, kind, local: new Map(kind.own.indexes.map((index) => [index, kind.own.get(index)])) };
     });
     // Also look for shards of built-in kinds, which must keep running after the node that first hosted them has left.
     // Most are needed only with workflows, but inbox forwarders also serve actors.
@@ -93,20 +93,20 @@ export class ShardReconciler {
     for (const name of missing) if (owned.has(name) && !this.#isLeaving()) builtIns.found(name);
     const hasDuplicateEnded = ended > this.#duplicatesEnded;
     this.#duplicatesEnded = ended;
-    for (const { name, kind, held } of before) {
+    for (const { name, kind, local } of before) {
       const rows = owned.get(name) ?? [];
       kind.setVersions(rows.filter(({ index }) => !kind.own.has(index)));
-      const compared = { name, kind, held, rows };
+      const compared = { name, kind, local, rows };
       this.#dropTaken(compared, hasDuplicateEnded);
       this.#takeOrphans(compared, living);
     }
   }
 
   /** Drops the shards that the store has given to another process. */
-  #dropTaken({ name, kind: { own }, held, rows }: Compared, hasDuplicateEnded: boolean): void {
+  #dropTaken({ name, kind: { own }, local, rows }: Compared, hasDuplicateEnded: boolean): void {
     const ours = rows.filter(({ owner }) => owner === this.#options.peers.self);
     const epochs = new Map(ours.map(({ index, epoch }) => [index, epoch]));
-    for (const [index, shard] of held) {
+    for (const [index, shard] of local) {
       if (shard === undefined || shard !== own.get(index)) continue;
       const epoch = epochs.get(index);
       // Compare epochs, because the store also lists this node for shards that a process with the same id claimed.
@@ -116,15 +116,15 @@ export class ShardReconciler {
   }
 
   /** Claims the shards that are assigned to this node and have no live owner. */
-  #takeOrphans({ name, kind: { own, places }, held, rows }: Compared, living: ReadonlySet<string>): void {
+  #takeOrphans({ name, kind: { own, assignedNodes }, local, rows }: Compared, living: ReadonlySet<string>): void {
     const { peers } = this.#options;
     // A process without a cluster takes all shards, so that its predecessor keeps none.
     const wanted = peers.isAlone
-      ? places.map((owner, index) => ({ kind: name, index, epoch: 0, owner, version: 0 }))
+      ? assignedNodes.map((owner, index) => ({ kind: name, index, epoch: 0, owner, version: 0 }))
       : rows;
-    const free = wanted.filter(({ index }) => !held.has(index) && !own.has(index));
+    const free = wanted.filter(({ index }) => !local.has(index) && !own.has(index));
     const hasEnded = (node: string) => peers.hasEnded(node);
-    for (const { index, over } of shardsToTake({ self: peers.self, places }, free, { living, hasEnded })) {
+    for (const { index, over } of shardsToTake({ self: peers.self, assignedNodes }, free, { living, hasEnded })) {
       this.takeUnasked(name, index, over);
     }
   }

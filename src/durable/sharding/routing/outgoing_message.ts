@@ -38,7 +38,7 @@ export interface OutgoingHost {
   expectsOwner(entityId: string): boolean;
   /** Updates the cached owner of an actor's shard after a redirect `from` a node. Without `owner`, clears it. */
   learnOwner(entityId: string, owner: string | undefined, from: string): void;
-  /** Whether a queued tell would deadlock a handover if its sender waited for it. */
+  /** Whether a queued tell would deadlock a move if its sender waited for it. */
   mustRelease(sender: Cell, entityId: string): boolean;
   /** Takes over the result of a tell whose sender was released. */
   released(task: ShardTask, result: Promise<unknown>): void;

@@ -38,7 +38,7 @@ export class ShardRequestReceiver {
     const earlier = this.#forwardedBefore(index, request);
     if (earlier !== undefined) await earlier;
     const shard = await this.#takeOrRedirect(index, request.bounces !== undefined);
-    // The shard may have been handed over meanwhile, and its forwarded messages must get to the next owner first.
+    // The shard may have moved meanwhile, and its forwarded messages must get to the next owner first.
     if (isElsewhere(shard) && this.#own.forwarding(index) !== undefined) await this.#own.forwarding(index);
     const bounces = this.#bounces.get(index) ?? 0;
     if (isElsewhere(shard)) return this.#bounce(index, shard.owner);
@@ -70,7 +70,7 @@ export class ShardRequestReceiver {
 
   /** Pending while earlier messages, which the request must not overtake, are being forwarded by or to this node. */
   #forwardedBefore(index: number, { isForwarded }: ShardTask["request"]): Promise<unknown> | undefined {
-    return this.#own.forwarding(index) ?? (isForwarded ? undefined : this.#own.expectedBacklog(index)?.over);
+    return this.#own.forwarding(index) ?? (isForwarded ? undefined : this.#own.expectedForwarding(index)?.over);
   }
 
   /** Sends a message back to its sender, which should try `owner` next. */

@@ -22,17 +22,17 @@ import type { Mailboxes, Operation } from "../../host/routes.ts";
 import { shardOf } from "../../store/shard_of.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
 import { keyOf } from "../../store/turn.ts";
-import type { HandoverWaits } from "./handover_waits.ts";
+import type { MoveWaits } from "./move_waits.ts";
 import { FOR_PAGE, type PageAsk } from "./json_askers.ts";
 import {
   FORWARDED_WAIT_MS,
   IN_FLIGHT_WAIT_MS,
+  PENDING_TRY_SENDS_MAX,
   REDIRECT_MS,
   RELEASED_TELLS_MAX,
   RETAKE_MS,
   SHARD_BUFFER_LENGTH_MAX,
   STABLE_MS,
-  TRIED_MAX,
 } from "../limits.ts";
 import { logFailedTell, logLostTell } from "./lost_tells.ts";
 import { ShardBuffer } from "./shard_buffer.ts";
@@ -53,7 +53,7 @@ export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers"
   readonly askTimeoutMs: number;
   /** Whether a store records the owner of each shard. Otherwise the placement alone decides. */
   readonly hasStore: boolean;
-  readonly handoverWaits: HandoverWaits;
+  readonly moveWaits: MoveWaits;
   readonly emit: (event: DurableEvent) => void;
   readonly reports: Reports;
   /** Called when the number of nodes that host the kind rises from zero. */
@@ -93,7 +93,7 @@ export class ShardedKind implements Mailboxes {
   /** For each shard, the reason why its presumed owner has not confirmed ownership. Used in error messages. */
   readonly #unconfirmed: Map<number, unknown> = new Map();
   /** The messages of `trySend` that no mailbox has accepted yet, by shard. */
-  readonly #tried: Map<number, Set<Promise<unknown>>> = new Map();
+  readonly #pendingTrySends: Map<number, Set<Promise<unknown>>> = new Map();
   /** The tells whose senders were released from a deadlock, and that no mailbox has accepted yet, oldest first. */
   readonly #released: Set<Promise<unknown>> = new Set();
   readonly #closed: AbortController = new AbortController();
@@ -116,7 +116,7 @@ export class ShardedKind implements Mailboxes {
       },
       // "sent" would be untrue if no node is left to take the shard.
       mustRelease: (sender, entityId) =>
-        options.handoverWaits.addWait(sender, entityId) === "deadlock" && this.#assignedNodes.length > 0 &&
+        options.moveWaits.addWait(sender, entityId) === "deadlock" && this.#assignedNodes.length > 0 &&
         this.#bufferOf(entityId).length <= RELEASED_TELLS_MAX,
       released: (task, result) => this.#follow(task, result, this.#released),
       logLoss: (task, reason, cause) => logLostTell(options.reports, task, reason, cause),
@@ -133,7 +133,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** The assigned node of each shard, by index. */
-  get places(): readonly string[] {
+  get assignedNodes(): readonly string[] {
     return this.#assignedNodes;
   }
 
@@ -222,19 +222,19 @@ export class ShardedKind implements Mailboxes {
     const to = buffer.locate();
     if (typeof to === "object") return to.actors.trySend(entityId, message);
     const index = this.#indexOf(entityId);
-    let tried = this.#tried.get(index);
-    if (tried === undefined) this.#tried.set(index, tried = new Set());
-    const most = typeof this.#find(index) === "string" ? TRIED_MAX : SHARD_BUFFER_LENGTH_MAX;
-    if (tried.size >= most || buffer.length >= SHARD_BUFFER_LENGTH_MAX) return "full";
-    // The caller never learns the result, so the message must outlast a full connection or a slow handover.
+    let pending = this.#pendingTrySends.get(index);
+    if (pending === undefined) this.#pendingTrySends.set(index, pending = new Set());
+    const most = typeof this.#find(index) === "string" ? PENDING_TRY_SENDS_MAX : SHARD_BUFFER_LENGTH_MAX;
+    if (pending.size >= most || buffer.length >= SHARD_BUFFER_LENGTH_MAX) return "full";
+    // The caller never learns the result, so the message must outlast a full connection or a slow move.
     const task: ShardTask = { ...taskOf(entityId, message, "tell"), isKept: true };
-    this.#follow(task, this.#post(task, {}, buffer), tried);
+    this.#follow(task, this.#post(task, {}, buffer), pending);
     return "sent";
   }
 
-  /** The shard of an actor, if it is open on this node or is being handed over. */
-  heldShard(entityId: string): LocalShard | undefined {
-    return this.own.getHeld(this.#indexOf(entityId));
+  /** The shard of an actor, if it is open on this node or is moving away. */
+  localShard(entityId: string): LocalShard | undefined {
+    return this.own.getOpenOrLeaving(this.#indexOf(entityId));
   }
 
   ownerOf(entityId: string): string | undefined {
@@ -250,7 +250,7 @@ export class ShardedKind implements Mailboxes {
     return this.#post(operationOf(entityId, operation), options);
   }
 
-  /** Forwards a message that a local shard had accepted before it was lost or handed over. */
+  /** Forwards a message that a local shard had accepted before it was lost or moved. */
   async forward(entityId: string, received: AnyMessage, signal: AbortSignal): Promise<unknown> {
     const isTell = isUnawaited(received);
     let cause: unknown;
@@ -273,7 +273,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Tells the next owner of a shard about the messages that this node forwards to it. */
-  async announceBacklog(index: number, node: string, backlog: "coming" | "sent"): Promise<void> {
+  async announceForwarding(index: number, node: string, backlog: "coming" | "sent"): Promise<void> {
     const { name: kind, peers } = this.#options;
     if (node === peers.self || !this.#knowsOwns(node)) return;
     const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "owns" } };
@@ -281,9 +281,9 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Handles the previous owner's notice that it is starting, or has finished, forwarding a shard's messages. */
-  backlogAnnounced(index: number, backlog: "coming" | "sent"): void {
-    if (backlog === "sent") this.own.expectedBacklog(index)?.end();
-    else this.own.expectBacklog(index, new Delay(this.#options.clock, FORWARDED_WAIT_MS));
+  forwardingAnnounced(index: number, backlog: "coming" | "sent"): void {
+    if (backlog === "sent") this.own.expectedForwarding(index)?.end();
+    else this.own.expectForwarding(index, new Delay(this.#options.clock, FORWARDED_WAIT_MS));
   }
 
   /**
@@ -300,8 +300,8 @@ export class ShardedKind implements Mailboxes {
       if (this.#released.has(sent)) break;
     }
     const queued = this.#buffers.values().map((buffer) => buffer.emptied());
-    const tried = this.#tried.values().flatMap((messages) => messages);
-    await waitAtMost(clock, within(IN_FLIGHT_WAIT_MS), Promise.allSettled([...queued, ...tried]));
+    const pending = this.#pendingTrySends.values().flatMap((messages) => messages);
+    await waitAtMost(clock, within(IN_FLIGHT_WAIT_MS), Promise.allSettled([...queued, ...pending]));
   }
 
   /** Stops sending, and fails the messages that are still queued. */
@@ -310,10 +310,10 @@ export class ShardedKind implements Mailboxes {
     this.#strays.clear();
     for (const { timer } of this.#blocked.values()) timer.cancel();
     for (const buffer of this.#allBuffers()) buffer.close();
-    for (const index of this.#versions.keys()) this.own.expectedBacklog(index)?.end();
+    for (const index of this.#versions.keys()) this.own.expectedForwarding(index)?.end();
   }
 
-  /** Claims a shard that another node has asked for, or returns where to redirect it. Waits for any handover. */
+  /** Claims a shard that another node has asked for, or returns where to redirect it. Waits for any move. */
   async #takeOrRedirect(index: number, wasConfirmed = false): Promise<LocalShard | Elsewhere> {
     const next = this.#nextOwner(index);
     if (next !== undefined) return { owner: next };
@@ -522,7 +522,7 @@ export class ShardedKind implements Mailboxes {
     const known = buffers.get(index);
     if (known !== undefined) return known;
     const buffer: ShardBuffer<ShardLocation> = new ShardBuffer(this.#options.clock, {
-      find: () => buffers === this.#buffers && this.own.hasBacklog(index) ? undefined : this.#find(index),
+      find: () => buffers === this.#buffers && this.own.isForwarding(index) ? undefined : this.#find(index),
       isLocal: (location) => typeof location !== "string",
       confirm: (node) => this.#confirm(buffer, node as string, entityId),
     });

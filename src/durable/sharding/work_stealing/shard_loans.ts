@@ -5,7 +5,7 @@
  * 2. Each receiver keeps the offer until it has a free permit, so a fully busy cluster exchanges no more messages. A
  *    node whose steps keep failing counts as busy for a while.
  * 3. If the receiver can reach the store, it requests a loan from one lender at a time, which consumes the offer.
- * 4. The lender hands over shards in which no work has started. This is the ordinary handover, fenced by the store.
+ * 4. The lender moves shards in which no work has started. This is the ordinary move, fenced by the store.
  * 5. The placement is unchanged, so the balancer moves a borrowed shard back once it has no work.
  *
  * Loans are not stored. If a message is lost or a node dies, the shard's assigned node claims it.
@@ -41,7 +41,7 @@ export interface ShardLoansOptions {
   readonly askStore: () => Promise<unknown>;
   /** Returns the workload of each open shard that is not about to move, by shard index. */
   readonly loads: () => ReadonlyMap<number, ShardLoad>;
-  /** Hands a shard over to `borrower`, and resolves to whether the handover took place. */
+  /** Moves a shard to `borrower`, and resolves to whether the move took place. */
   readonly lend: (index: number, borrower: string) => Promise<boolean>;
 }
 

@@ -11,9 +11,9 @@ import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
 const nodes = (count: number) => Array.from({ length: count }, (_, at) => `node-${at}`);
 
 /** How many shards each node has. */
-function loadsOf(places: readonly string[]): number[] {
+function loadsOf(assignedNodes: readonly string[]): number[] {
   const loads = new Map<string, number>();
-  for (const node of places) loads.set(node, (loads.get(node) ?? 0) + 1);
+  for (const node of assignedNodes) loads.set(node, (loads.get(node) ?? 0) + 1);
   return [...loads.values()];
 }
 
@@ -75,11 +75,11 @@ Deno.test("no shard is placed on older code than it has had, in a rolling deploy
 });
 
 /** Twenty shards: the first half belongs to `a`, the other to `b`. */
-const places = Array.from({ length: 20 }, (_, index) => index < 10 ? "a" : "b");
-const all = places.map((_, index) => index);
+const assignedNodes = Array.from({ length: 20 }, (_, index) => index < 10 ? "a" : "b");
+const all = assignedNodes.map((_, index) => index);
 
 Deno.test("a node releases misplaced shards a tenth at a time, once membership is stable", () => {
-  const situation = { self: "a", places };
+  const situation = { self: "a", assignedNodes };
   const stableMs = STABLE_MS;
   assertEquals(shardsToGiveUp(situation, { open: all, leaving: 0, stableMs }), [10, 11]);
   assertEquals(shardsToGiveUp(situation, { open: all, leaving: 1, stableMs }), [10]);
@@ -99,7 +99,7 @@ Deno.test("a node claims the shards that are assigned to it and have no live own
     { kind: "cart", index: 16, epoch: 7, owner: "a" },
   ].map((row) => ({ ...row, version: 0 }));
   const living = new Set(["a", "b", "ended"]);
-  assertEquals(shardsToTake({ self: "a", places }, owned, { living, hasEnded: (node) => node === "ended" }), [
+  assertEquals(shardsToTake({ self: "a", assignedNodes }, owned, { living, hasEnded: (node) => node === "ended" }), [
     { index: 0 },
     { index: 1 },
     { index: 3, over: 4 },

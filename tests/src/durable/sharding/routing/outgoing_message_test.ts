@@ -11,7 +11,7 @@ import {
 } from "../../../../../mod.ts";
 import { Entities, entity } from "../../../../../src/durable/mod.ts";
 import { TRIED_KEPT_MS } from "../../../../../src/durable/common/limits.ts";
-import { TRIED_MAX } from "../../../../../src/durable/sharding/limits.ts";
+import { PENDING_TRY_SENDS_MAX } from "../../../../../src/durable/sharding/limits.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { VirtualSystem } from "../../../../support/virtual.ts";
@@ -61,11 +61,11 @@ Deno.test("trySend() to a slow actor on another node returns full and loses no a
   const log = (await nodes.start("sender", () => {})).at(Logs, "ada");
   await nodes.start("a", hosting(notes, ready.promise));
   await nodes.run(log.doSend(note(0)));
-  const results = upTo(TRIED_MAX + 1).map((n) => log.trySend(note(n + 1)));
+  const results = upTo(PENDING_TRY_SENDS_MAX + 1).map((n) => log.trySend(note(n + 1)));
   await nodes.clock.advance(2 * TRIED_KEPT_MS);
   ready.resolve();
   await nodes.clock.advance(10);
-  assertEquals([notes.length, results.indexOf("full")], [TRIED_MAX + 1, TRIED_MAX]);
+  assertEquals([notes.length, results.indexOf("full")], [PENDING_TRY_SENDS_MAX + 1, PENDING_TRY_SENDS_MAX]);
 });
 
 Deno.test("messages that were sent before the entities close still leave the node", async () => {
@@ -97,9 +97,9 @@ Deno.test("trySend() drops and reports messages for an unhosted kind, and is bou
   assertEquals(nodes.events.get("sender")!.map(({ kind }) => kind), ["delivery-failed"]);
   await nodes.start("a", hosting(notes));
   await nodes.clock.advance(10);
-  assertEquals(upTo(TRIED_MAX + 1).map((n) => log.trySend(note(n))).indexOf("full"), TRIED_MAX);
+  assertEquals(upTo(PENDING_TRY_SENDS_MAX + 1).map((n) => log.trySend(note(n))).indexOf("full"), PENDING_TRY_SENDS_MAX);
   await nodes.clock.advance(10);
-  assertEquals(notes, upTo(TRIED_MAX));
+  assertEquals(notes, upTo(PENDING_TRY_SENDS_MAX));
 });
 
 Deno.test("a node of a release without version announcements gets messages without an ownership check", async () => {

@@ -3,7 +3,7 @@
 import { assertEquals, assertLess } from "@std/assert";
 import { Actor, type Message, type SendResult } from "../../../../../mod.ts";
 import { type DurableEvent, type Entities, entity, type EntityRef } from "../../../../../src/durable/mod.ts";
-import { HandoverWaits } from "../../../../../src/durable/sharding/routing/handover_waits.ts";
+import { MoveWaits } from "../../../../../src/durable/sharding/routing/move_waits.ts";
 import { InMemoryShard } from "../../../../../src/durable/sharding/in_memory/in_memory_shard.ts";
 import { RELEASED_TELLS_MAX } from "../../../../../src/durable/sharding/limits.ts";
 import type { Cell } from "../../../../../src/internal/life/cell.ts";
@@ -184,9 +184,9 @@ Deno.test("a message of trySend() makes no cycle, because its sender does not wa
 });
 
 /** Waits among stand-ins for shards, one for each label. All but "open" are moving, and have no actor "stranger". */
-function waitsOfStandIns(): HandoverWaits {
+function waitsOfStandIns(): MoveWaits {
   const shards = new Map<string, InMemoryShard>();
-  return new HandoverWaits((label) => {
+  return new MoveWaits((label) => {
     const actors = { isClosed: label !== "open", has: (_: string, addr: unknown) => addr !== "stranger" };
     if (!shards.has(label)) shards.set(label, Object.create(InMemoryShard.prototype, { actors: { value: actors } }));
     return shards.get(label);

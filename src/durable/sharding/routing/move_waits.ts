@@ -1,5 +1,5 @@
 /**
- * Finds the tells that would deadlock a handover. An in-memory shard moves only when its actors have drained, and a
+ * Finds the tells that would deadlock a move. An in-memory shard moves only when its actors have drained, and a
  * tell to that shard waits for the move. So an actor must not wait for its own shard, nor shards of a node in a cycle.
  *
  * All other tells keep waiting: that slows their senders down, and keeps them ahead of those of the key's next actor.
@@ -13,7 +13,7 @@ import type { Cell } from "../../../internal/life/cell.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../ownership/own_shards.ts";
 
-/** The actors of one shard that have sent tells to another shard during its handover. */
+/** The actors of one shard that have sent tells to another shard during its move. */
 class Senders {
   /** The turn in which each sender has sent its first tell. */
   readonly #firstTurns: Map<Cell, number> = new Map();
@@ -36,20 +36,20 @@ class Senders {
   }
 }
 
-/** The graph of which in-memory shards of this node wait for the handovers of which others. */
-export class HandoverWaits {
-  readonly #heldShard: (entityId: string) => LocalShard | undefined;
-  /** For each shard that is being handed over, the senders of its tells, by their own shard. */
+/** The graph of which in-memory shards of this node wait for the moves of which others. */
+export class MoveWaits {
+  readonly #localShard: (entityId: string) => LocalShard | undefined;
+  /** For each shard that is moving away, the senders of its tells, by their own shard. */
   readonly #senders: WeakMap<LocalShard, Map<LocalShard, Senders>> = new WeakMap();
 
-  /** `heldShard` returns the shard of an entity id, if it is open on this node or is being handed over. */
-  constructor(heldShard: (entityId: string) => LocalShard | undefined) {
-    this.#heldShard = heldShard;
+  /** `localShard` returns the shard of an entity id, if it is open on this node or is moving away. */
+  constructor(localShard: (entityId: string) => LocalShard | undefined) {
+    this.#localShard = localShard;
   }
 
   /** Records that `sender` waits for the shard of `entityId`, unless that shard cannot move before `sender` goes on. */
   addWait(sender: Cell, entityId: string): "waits" | "deadlock" {
-    const target = this.#heldShard(entityId);
+    const target = this.#localShard(entityId);
     if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";
     const own = this.#shardOf(sender);
     if (own === undefined) return "waits";
@@ -61,7 +61,7 @@ export class HandoverWaits {
     return "waits";
   }
 
-  /** Whether `target` is `shard`, or waits for its handover, directly or through other shards. */
+  /** Whether `target` is `shard`, or waits for its move, directly or through other shards. */
   #holdsUp(shard: LocalShard, target: LocalShard): boolean {
     // The loop also visits the shards that it adds.
     const heldUp = new Set([shard]);
@@ -75,7 +75,7 @@ export class HandoverWaits {
   /** The in-memory shard of an actor, or of its top-level ancestor. */
   #shardOf(cell: Cell): LocalShard | undefined {
     while (cell.parent !== undefined) cell = cell.parent;
-    const shard = this.#heldShard(cell.label);
+    const shard = this.#localShard(cell.label);
     // An ordinary actor, or the actor of a shard that was lost, may have the same label.
     return shard instanceof InMemoryShard && shard.actors.has(cell.label, cell.addr) ? shard : undefined;
   }
