@@ -1,22 +1,35 @@
 /**
- * Tracks which node owns each shard of one actor kind, and routes messages there.
+ * Routes the messages of one actor kind to the owners of its shards. `shard_locator.ts` says which node that is.
+ *
+ * While a shard moves, a message to one of its keys waits in one of these places:
+ *
+ * | the message                               | waits in                    | until                                   |
+ * | ----------------------------------------- | --------------------------- | --------------------------------------- |
+ * | was accepted before the move              | its actor's mailbox         | the drain handles it, or forwards it    |
+ * | is sent on the old owner during the drain | that node's `ShardBuffer`   | the old owner has released the shard    |
+ * | reaches the old owner during the drain    | `receiver.ts` on that node  | the same moment; it then bounces        |
+ * | has bounced, or follows one that has      | its sender's `ShardBuffer`  | the next owner confirms its ownership   |
+ * | is sent on the next owner during a claim  | that node's `ShardBuffer`   | the claim has ended                     |
+ * | is forwarded by the old owner             | that node's forward buffer  | the next owner confirms its ownership   |
+ * | would overtake forwarded messages         | `receiver.ts`, or a buffer  | the old owner has forwarded all of them |
+ *
+ * Only durable actors forward. With a store, the next owner's claim succeeds after the old owner's release. Without
+ * one, it succeeds immediately, so a sender that knows of the move does not wait for the drain. An exclusive kind adds
+ * a wait for each key's previous actor; see `in_memory/exclusive_shards.ts`.
  * @module
  */
 
 import type { SendOptions, SendResult, TrySendResult } from "../../../addr.ts";
 import { AskTimeoutError } from "../../../ask_timeout_error.ts";
-import type { ClockTimer } from "../../../clock.ts";
-import { addNew } from "../../../internal/data/add_new.ts";
 import type { Reports } from "../../../internal/reporting/reports.ts";
 import { Delay, waitAtMost } from "../../../internal/waiting/delay.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import { STOP_TIMEOUT_MS } from "../../../limits.ts";
 import type { AnyMessage } from "../../../message.ts";
-import { MailboxFullError, MessageError, MessageRefusedError } from "../../../message_errors.ts";
+import { MailboxFullError, MessageRefusedError } from "../../../message_errors.ts";
 import { isUnawaited } from "../../actor/messages/delivery.ts";
 import { NotStoredError } from "../../common/errors.ts";
 import type { DurableEvent } from "../../common/events.ts";
-import { LEASE_MS } from "../../common/limits.ts";
 import { refuseAddresses } from "../../host/message_addresses.ts";
 import type { Mailboxes, Operation } from "../../host/routes.ts";
 import { shardOf } from "../../store/shard_of.ts";
@@ -28,21 +41,19 @@ import {
   FORWARDED_WAIT_MS,
   IN_FLIGHT_WAIT_MS,
   PENDING_TRY_SENDS_MAX,
-  REDIRECT_MS,
   RELEASED_TELLS_MAX,
-  RETAKE_MS,
   SHARD_BUFFER_LENGTH_MAX,
   STABLE_MS,
 } from "../limits.ts";
 import { logFailedTell, logLostTell } from "./lost_tells.ts";
 import { ShardBuffer } from "./shard_buffer.ts";
+import { ShardLocator } from "./shard_locator.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, OwnShards, type TakeOptions } from "../ownership/own_shards.ts";
-import { forwardingRequest, ownershipRequest } from "../protocol/owns_requests.ts";
+import { forwardingRequest } from "../protocol/owns_requests.ts";
 import { assignByVersion } from "../ownership/placement.ts";
 import { ShardRequestReceiver } from "./receiver.ts";
-import { askNode } from "./remote_asks.ts";
 import { type OutgoingHost, OutgoingMessage, type ShardLocation } from "./outgoing_message.ts";
-import { operationOf, resultOf, type ShardTask, taskOf, Undelivered } from "./shard_task.ts";
+import { operationOf, resultOf, type ShardTask, taskOf } from "./shard_task.ts";
 import { StrayShards } from "../in_memory/stray_shards.ts";
 
 export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "trouble"> {
@@ -74,24 +85,13 @@ export class ShardedKind implements Mailboxes {
   readonly borrowed: Set<number> = new Set();
   readonly #options: ShardedKindOptions;
   readonly #outgoingHost: OutgoingHost;
+  readonly #strays: StrayShards;
+  readonly #locator: ShardLocator;
   readonly #buffers: Map<number, ShardBuffer<ShardLocation>> = new Map();
   /** Buffers for the messages that lost or released shards forward. They are sent before those in `#buffers`. */
   readonly #forwardBuffers: Map<number, ShardBuffer<ShardLocation>> = new Map();
   /** The version of each shard, as far as this node knows. */
   readonly #versions: number[];
-  /** The owner of each shard, as last reported by the store or another node. */
-  readonly #owners: Map<number, string> = new Map();
-  /** When each shard's owner was last reported. */
-  readonly #learnedAt: Map<number, number> = new Map();
-  readonly #strays: StrayShards;
-  /** The shards whose claim is waiting for a retry, because their owner or the store did not respond. */
-  readonly #blocked: Map<number, { readonly timer: ClockTimer; readonly why: string }> = new Map();
-  /** The shards whose owner no longer hosts the kind, and is being asked whether it still serves them. */
-  readonly #askedOwners: Set<number> = new Set();
-  /** When each shard was last handed to, or found on, its assigned node or its borrower. */
-  readonly #placed: Map<number, { readonly owner: string; readonly at: number }> = new Map();
-  /** For each shard, the reason why its presumed owner has not confirmed ownership. Used in error messages. */
-  readonly #unconfirmed: Map<number, unknown> = new Map();
   /** The messages of `trySend` that no mailbox has accepted yet, by shard. */
   readonly #pendingTrySends: Map<number, Set<Promise<unknown>>> = new Map();
   /** The tells whose senders were released from a deadlock, and that no mailbox has accepted yet, oldest first. */
@@ -109,11 +109,8 @@ export class ShardedKind implements Mailboxes {
     this.#outgoingHost = {
       ...options,
       obstacleTo: (entityId) => this.#obstacleTo(entityId),
-      expectsOwner: (entityId) => this.#assignedNodes.length > 0 && !this.#blocked.has(this.#indexOf(entityId)),
-      learnOwner: (entityId, owner, from) => {
-        // Without a store, nothing would correct the answer to a request from before the last change of the hosts.
-        if (options.hasStore || from === this.ownerOf(entityId)) this.#learn(this.#indexOf(entityId), owner);
-      },
+      expectsOwner: (entityId) => this.#locator.expectsOwner(this.#indexOf(entityId)),
+      learnOwner: (entityId, owner, from) => this.#locator.redirected(this.#indexOf(entityId), owner, from),
       // "sent" would be untrue if no node is left to take the shard.
       mustRelease: (sender, entityId) =>
         options.moveWaits.addWait(sender, entityId) === "deadlock" && this.#assignedNodes.length > 0 &&
@@ -124,12 +121,21 @@ export class ShardedKind implements Mailboxes {
     this.#changedAt = options.clock.now();
     this.#versions = new Array(options.shards).fill(0);
     this.own = new OwnShards({
-      claim: (index, how) => options.claim(index, how) ?? Promise.resolve({ owner: this.#elsewhere(index) }),
+      claim: (index, how) => options.claim(index, how) ?? Promise.resolve({ owner: this.#locator.elsewhere(index) }),
       settled: (index, elsewhere) => this.#settled(index, elsewhere),
       unblocked: (index) => this.#wake(index),
     });
     this.receiver = new ShardRequestReceiver(options.peers.self, this.own, this.#takeOrRedirect.bind(this));
     this.#strays = new StrayShards(options, this.own);
+    this.#locator = new ShardLocator(options, {
+      own: this.own,
+      strays: this.#strays,
+      outgoingHost: this.#outgoingHost,
+      closed: this.#closed.signal,
+      hosts: () => this.#hosts,
+      assignedNodes: () => this.#assignedNodes,
+      wake: (index) => this.#wake(index),
+    });
   }
 
   /** The assigned node of each shard, by index. */
@@ -154,17 +160,13 @@ export class ShardedKind implements Mailboxes {
       this.#hosts = hosts;
       this.#assignedNodes = assignByVersion(name, this.#versions, hosts);
       this.#changedAt = clock.now();
-      this.#placed.clear();
-      // Without a store, a former owner cannot tell that its shard has another, and would open it again when asked.
-      if (!this.#options.hasStore) this.#owners.clear();
+      this.#locator.hostsChanged();
       this.#strays.clear();
     }
     for (const index of this.stableMs >= STABLE_MS ? this.borrowed : []) {
       if (this.#assignedNodes[index] === this.#options.peers.self) this.borrowed.delete(index);
     }
-    for (const [index, owner] of this.#owners) if (!hosts.has(owner)) this.#owners.delete(index);
-    for (const { timer } of this.#blocked.values()) timer.cancel();
-    this.#blocked.clear();
+    this.#locator.refresh();
     for (const buffer of this.#allBuffers()) buffer.wake();
   }
 
@@ -182,7 +184,7 @@ export class ShardedKind implements Mailboxes {
 
   /** Records that a shard is owned by `owner`, or is being handed to it. */
   placed(index: number, owner: string): void {
-    this.#placed.set(index, { owner, at: this.#options.clock.now() });
+    this.#locator.placed(index, owner);
   }
 
   /** Whether a shard's assigned node was already a host when this node claimed the shard. */
@@ -224,7 +226,7 @@ export class ShardedKind implements Mailboxes {
     const index = this.#indexOf(entityId);
     let pending = this.#pendingTrySends.get(index);
     if (pending === undefined) this.#pendingTrySends.set(index, pending = new Set());
-    const most = typeof this.#find(index) === "string" ? PENDING_TRY_SENDS_MAX : SHARD_BUFFER_LENGTH_MAX;
+    const most = typeof this.#locator.find(index) === "string" ? PENDING_TRY_SENDS_MAX : SHARD_BUFFER_LENGTH_MAX;
     if (pending.size >= most || buffer.length >= SHARD_BUFFER_LENGTH_MAX) return "full";
     // The caller never learns the result, so the message must outlast a full connection or a slow move.
     const task: ShardTask = { ...taskOf(entityId, message, "tell"), isKept: true };
@@ -238,7 +240,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   ownerOf(entityId: string): string | undefined {
-    return this.#nodeOf(this.#indexOf(entityId));
+    return this.#locator.nodeOf(this.#indexOf(entityId));
   }
 
   obstacleTo(entityId: string): unknown {
@@ -275,7 +277,7 @@ export class ShardedKind implements Mailboxes {
   /** Tells the next owner of a shard about the messages that this node forwards to it. */
   async announceForwarding(index: number, node: string, backlog: "coming" | "sent"): Promise<void> {
     const { name: kind, peers } = this.#options;
-    if (node === peers.self || !this.#knowsOwns(node)) return;
+    if (node === peers.self || !this.#locator.knowsOwns(node)) return;
     const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "owns" } };
     await peers.ask(node, forwardingRequest(kind, index, backlog), options).catch(ignore("The messages go anyway"));
   }
@@ -308,14 +310,14 @@ export class ShardedKind implements Mailboxes {
   close(): void {
     this.#closed.abort();
     this.#strays.clear();
-    for (const { timer } of this.#blocked.values()) timer.cancel();
+    this.#locator.close();
     for (const buffer of this.#allBuffers()) buffer.close();
     for (const index of this.#versions.keys()) this.own.expectedForwarding(index)?.end();
   }
 
   /** Claims a shard that another node has asked for, or returns where to redirect it. Waits for any move. */
   async #takeOrRedirect(index: number, wasConfirmed = false): Promise<LocalShard | Elsewhere> {
-    const next = this.#nextOwner(index);
+    const next = this.#locator.nextOwner(index);
     if (next !== undefined) return { owner: next };
     // With stable membership, a free shard that is assigned to another node can only be a loan to this node.
     const isStray = !this.own.has(index) && this.#assignedNodes[index] !== this.#options.peers.self;
@@ -328,7 +330,7 @@ export class ShardedKind implements Mailboxes {
     try {
       const shard = await this.own.take(index);
       // A failed claim that names no owner means that this node's code is too old for the shard.
-      return isElsewhere(shard) && shard.owner === undefined ? { owner: this.#elsewhere(index) } : shard;
+      return isElsewhere(shard) && shard.owner === undefined ? { owner: this.#locator.elsewhere(index) } : shard;
     } catch {
       // This node cannot reach the store, but another node may be able to.
       return { owner: undefined };
@@ -374,99 +376,15 @@ export class ShardedKind implements Mailboxes {
     emit({ kind: "delivery-failed", ...about, source: "doSend", tries: 1, isRetried: false });
   }
 
-  /** Asks a node to confirm that it owns the shard of the actor `entityId`. */
-  async #confirm(buffer: ShardBuffer<ShardLocation>, node: string, entityId: string): Promise<boolean> {
-    const index = this.#indexOf(entityId);
-    if (!this.#unconfirmed.has(index)) {
-      const text =
-        `The node ${node} does not answer. It may be out of reach, or waiting for the store or a shard's move`;
-      this.#unconfirmed.set(index, new Error(text));
-    }
-    const timed = { timeout: LEASE_MS, signal: this.#closed.signal };
-    // Older nodes lack "owns", so probe them with `status`: any reply but a redirect, even an error, is the owner's.
-    const status = operationOf(entityId, { name: "status" });
-    const request = this.#knowsOwns(node) ? ownershipRequest(this.#options.name, index) : status.request;
-    const task = request === status.request ? status : { ...status, messageType: "owns" };
-    const response = await askNode(this.#outgoingHost, task, { node, request, timed }).catch((error) => error);
-    if (response instanceof AskTimeoutError) return false;
-    if (response instanceof Undelivered) {
-      const { reason } = response;
-      const isUnreached = reason instanceof MessageError;
-      this.#unconfirmed.set(
-        index,
-        isUnreached ? new Error(`Cannot reach the node ${node}`, { cause: reason }) : reason,
-      );
-      return false;
-    }
-    this.#unconfirmed.delete(index);
-    buffer.bounces = typeof response === "number" ? response : undefined;
-    return true;
-  }
-
-  /** Whether a node supports the `owns` request. Nodes that predate it announce no version, which counts as 0. */
-  #knowsOwns(node: string): boolean {
-    return (this.#hosts.get(node) ?? 0) > 0;
-  }
-
-  /** Locates a shard. If it is assigned to this node but not open, starts a claim, which wakes its buffers later. */
-  #find(index: number): ShardLocation | undefined {
-    // This node's own messages avoid a stray shard, or they would build up state that ends with it.
-    const elsewhere = this.#strays.has(index) ? this.#elsewhere(index) : undefined;
-    if (elsewhere !== undefined) return elsewhere;
-    const open = this.own.get(index);
-    if (open !== undefined || this.own.has(index) || this.#blocked.has(index)) return open;
-    const node = this.#nodeOf(index);
-    if (node !== this.#options.peers.self) return node;
-    this.own.take(index).catch(ignore("The next message retries the claim"));
-    return undefined;
-  }
-
-  /** Returns the node that a shard was just handed to, so that a late message does not claim the shard back. */
-  #nextOwner(index: number): string | undefined {
-    const { clock, peers } = this.#options;
-    const placed = this.#placed.get(index);
-    if (placed === undefined || this.own.has(index) || placed.owner === peers.self) return undefined;
-    return clock.now() - placed.at < RETAKE_MS ? placed.owner : undefined;
-  }
-
-  /** Why an actor is unreachable now, for error messages. */
-  #obstacleTo(entityId: string): unknown {
-    const { name, peers } = this.#options;
-    if (peers.isAlone && peers.hosts(name).size === 0) {
-      return new Error(`This process does not host "${name}", and reaches no other process without a node`);
-    }
-    if (this.#assignedNodes.length === 0) return new Error(`No node hosts "${name}"`);
-    const index = this.#indexOf(entityId);
-    const silent = this.#blocked.get(index);
-    if (silent !== undefined) return new Error(silent.why);
-    if (this.#unconfirmed.has(index) || !this.own.isClaiming(index)) return this.#unconfirmed.get(index);
-    return new Error("This node is still claiming the actor's shard from the store or its last owner");
-  }
-
   #settled(index: number, elsewhere: Elsewhere | undefined): void {
-    const owner = elsewhere?.owner;
-    this.#unconfirmed.delete(index);
-    const { hasStore, peers } = this.#options;
-    if (!hasStore && this.own.has(index) && this.#assignedNodes[index] !== peers.self) this.#strays.used(index);
-    else this.#learn(index, owner);
+    this.#locator.settled(index, elsewhere);
     if (elsewhere === undefined) this.#takenSince.forEach((taken) => taken.add(index));
-    if (owner !== undefined) this.borrowed.delete(index);
-    if (owner !== undefined && owner === this.#assignedNodes[index]) this.placed(index, owner);
-    if (
-      elsewhere !== undefined && !this.#owners.has(index) && this.#assignedNodes[index] === this.#options.peers.self
-    ) {
-      // The owner or the store did not respond. Either may recover, so retry the claim later.
-      this.#blocked.get(index)?.timer.cancel();
-      const timer = this.#options.clock.schedule(RETAKE_MS, () => {
-        this.#blocked.delete(index);
-        this.#wake(index);
-      });
-      const why = owner === undefined
-        ? "The store does not answer"
-        : `The actor is on the node ${owner}, which this node cannot reach`;
-      this.#blocked.set(index, { timer, why });
-    }
+    else if (elsewhere.owner !== undefined) this.borrowed.delete(index);
     this.#wake(index);
+  }
+
+  #obstacleTo(entityId: string): unknown {
+    return this.#locator.obstacleTo(this.#indexOf(entityId));
   }
 
   #wake(index: number): void {
@@ -478,53 +396,14 @@ export class ShardedKind implements Mailboxes {
     return [...this.#forwardBuffers.values(), ...this.#buffers.values()];
   }
 
-  /** Returns a shard's known or assigned owner. */
-  #nodeOf(index: number): string | undefined {
-    const { hasStore, clock } = this.#options;
-    const assigned = this.#assignedNodes[index];
-    const owner = this.#owners.get(index) ?? assigned;
-    if (hasStore || owner === assigned || !this.#hosts.has(owner!)) return owner;
-    return clock.now() - this.#learnedAt.get(index)! < REDIRECT_MS ? owner : assigned;
-  }
-
-  /** Returns a shard's known or assigned owner, unless that is this node. */
-  #elsewhere(index: number): string | undefined {
-    const node = this.#nodeOf(index);
-    return node === this.#options.peers.self ? undefined : node;
-  }
-
-  #learn(index: number, owner: string | undefined): void {
-    if (!this.#options.hasStore) this.#learnedAt.set(index, this.#options.clock.now());
-    // The owner may be this node, if the response to its claim came too late. It then claims the shard again.
-    if (owner !== undefined && this.#hosts.has(owner)) return void this.#owners.set(index, owner);
-    this.#owners.delete(index);
-    if (owner !== undefined) this.#askLeavingOwner(index, owner);
-  }
-
-  /** Asks a leaving node whether it still serves a shard, as it does while that shard waits for async handlers. */
-  #askLeavingOwner(index: number, node: string): void {
-    const { name: kind, peers } = this.#options;
-    if (peers.isAlone || node === peers.self || !peers.isMember(node) || !addNew(this.#askedOwners, index)) return;
-    const about = { target: node, messageType: "owns" };
-    peers.ask(node, ownershipRequest(kind, index), { timeout: IN_FLIGHT_WAIT_MS, signal: this.#closed.signal, about })
-      .finally(() => this.#askedOwners.delete(index))
-      .then((response) => {
-        if (response.kind !== "reply") return;
-        this.#owners.set(index, node);
-        this.#blocked.get(index)?.timer.cancel();
-        this.#blocked.delete(index);
-        this.#wake(index);
-      }, ignore("Messages wait for the next owner"));
-  }
-
   #bufferOf(entityId: string, buffers = this.#buffers): ShardBuffer<ShardLocation> {
     const index = this.#indexOf(entityId);
     const known = buffers.get(index);
     if (known !== undefined) return known;
     const buffer: ShardBuffer<ShardLocation> = new ShardBuffer(this.#options.clock, {
-      find: () => buffers === this.#buffers && this.own.isForwarding(index) ? undefined : this.#find(index),
+      find: () => buffers === this.#buffers && this.own.isForwarding(index) ? undefined : this.#locator.find(index),
       isLocal: (location) => typeof location !== "string",
-      confirm: (node) => this.#confirm(buffer, node as string, entityId),
+      confirm: (node) => this.#locator.confirm(node as string, { index, entityId, buffer }),
     });
     buffers.set(index, buffer);
     if (this.#closed.signal.aborted) buffer.close();

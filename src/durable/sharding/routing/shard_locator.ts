@@ -1,0 +1,235 @@
+/**
+ * Decides where this node sends the messages of each shard of one kind.
+ *
+ * A shard that is open here gets them directly. Otherwise they go to the owner that the store or a redirect has named
+ * last, or else to the assigned node. If that is this node, it claims the shard. During a claim or a move from here, a
+ * shard has no location, and its messages wait in their `ShardBuffer`.
+ * @module
+ */
+
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import type { ClockTimer } from "../../../clock.ts";
+import { addNew } from "../../../internal/data/add_new.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
+import { MessageError } from "../../../message_errors.ts";
+import { LEASE_MS } from "../../common/limits.ts";
+import type { StrayShards } from "../in_memory/stray_shards.ts";
+import { IN_FLIGHT_WAIT_MS, REDIRECT_MS, RETAKE_MS } from "../limits.ts";
+import type { Elsewhere, OwnShards } from "../ownership/own_shards.ts";
+import { ownershipRequest } from "../protocol/owns_requests.ts";
+import type { OutgoingHost, ShardLocation } from "./outgoing_message.ts";
+import { askNode } from "./remote_asks.ts";
+import type { ShardBuffer } from "./shard_buffer.ts";
+import { operationOf, Undelivered } from "./shard_task.ts";
+import type { ShardedKindOptions } from "./sharded_kind.ts";
+
+/** What a `ShardedKind` provides to its {@linkcode ShardLocator}. */
+interface LocatedKind {
+  readonly own: OwnShards;
+  readonly strays: StrayShards;
+  readonly outgoingHost: OutgoingHost;
+  /** Aborts when the kind stops sending. */
+  readonly closed: AbortSignal;
+  /** The nodes that can have shards, with the versions of their code. */
+  hosts(): ReadonlyMap<string, number>;
+  assignedNodes(): readonly string[];
+  /** Retries the messages that wait for a shard. */
+  wake(index: number): void;
+}
+
+/** A shard whose messages wait for a node to confirm its ownership. */
+interface WaitingShard {
+  readonly index: number;
+  /** Any actor of the shard. */
+  readonly entityId: string;
+  readonly buffer: ShardBuffer<ShardLocation>;
+}
+
+/** What this node knows about the owners of one kind's shards. */
+export class ShardLocator {
+  readonly #options: ShardedKindOptions;
+  readonly #kind: LocatedKind;
+  /** The owner of each shard, as last reported by the store or another node. */
+  readonly #owners: Map<number, string> = new Map();
+  /** When each shard's owner was last reported. */
+  readonly #learnedAt: Map<number, number> = new Map();
+  /** The shards whose claim is waiting for a retry, because their owner or the store did not respond. */
+  readonly #blocked: Map<number, { readonly timer: ClockTimer; readonly why: string }> = new Map();
+  /** The shards whose owner no longer hosts the kind, and is being asked whether it still serves them. */
+  readonly #askedOwners: Set<number> = new Set();
+  /** When each shard was last handed to, or found on, its assigned node or its borrower. */
+  readonly #placed: Map<number, { readonly owner: string; readonly at: number }> = new Map();
+  /** For each shard, the reason why its presumed owner has not confirmed ownership. Used in error messages. */
+  readonly #unconfirmed: Map<number, unknown> = new Map();
+
+  constructor(options: ShardedKindOptions, kind: LocatedKind) {
+    this.#options = options;
+    this.#kind = kind;
+  }
+
+  /** Locates a shard. If it is assigned to this node but not open, starts a claim, which wakes its buffers later. */
+  find(index: number): ShardLocation | undefined {
+    // This node's own messages avoid a stray shard, or they would build up state that ends with it.
+    const elsewhere = this.#kind.strays.has(index) ? this.elsewhere(index) : undefined;
+    if (elsewhere !== undefined) return elsewhere;
+    const open = this.#kind.own.get(index);
+    if (open !== undefined || this.#kind.own.has(index) || this.#blocked.has(index)) return open;
+    const node = this.nodeOf(index);
+    if (node !== this.#options.peers.self) return node;
+    this.#kind.own.take(index).catch(ignore("The next message retries the claim"));
+    return undefined;
+  }
+
+  /** Returns the node that a shard was just handed to, so that a late message does not claim the shard back. */
+  nextOwner(index: number): string | undefined {
+    const { clock, peers } = this.#options;
+    const placed = this.#placed.get(index);
+    if (placed === undefined || this.#kind.own.has(index) || placed.owner === peers.self) return undefined;
+    return clock.now() - placed.at < RETAKE_MS ? placed.owner : undefined;
+  }
+
+  /** Why a shard's actors are unreachable now, for error messages. */
+  obstacleTo(index: number): unknown {
+    const { name, peers } = this.#options;
+    if (peers.isAlone && peers.hosts(name).size === 0) {
+      return new Error(`This process does not host "${name}", and reaches no other process without a node`);
+    }
+    if (this.#kind.assignedNodes().length === 0) return new Error(`No node hosts "${name}"`);
+    const silent = this.#blocked.get(index);
+    if (silent !== undefined) return new Error(silent.why);
+    if (this.#unconfirmed.has(index) || !this.#kind.own.isClaiming(index)) return this.#unconfirmed.get(index);
+    return new Error("This node is still claiming the actor's shard from the store or its last owner");
+  }
+
+  /** Returns a shard's known or assigned owner. */
+  nodeOf(index: number): string | undefined {
+    const { hasStore, clock } = this.#options;
+    const assigned = this.#kind.assignedNodes()[index];
+    const owner = this.#owners.get(index) ?? assigned;
+    if (hasStore || owner === assigned || !this.#kind.hosts().has(owner!)) return owner;
+    return clock.now() - this.#learnedAt.get(index)! < REDIRECT_MS ? owner : assigned;
+  }
+
+  /** Returns a shard's known or assigned owner, unless that is this node. */
+  elsewhere(index: number): string | undefined {
+    const node = this.nodeOf(index);
+    return node === this.#options.peers.self ? undefined : node;
+  }
+
+  /** Whether a shard should soon have an owner that this node can reach. */
+  expectsOwner(index: number): boolean {
+    return this.#kind.assignedNodes().length > 0 && !this.#blocked.has(index);
+  }
+
+  /** Asks a node to confirm that it owns a shard. */
+  async confirm(node: string, { index, entityId, buffer }: WaitingShard): Promise<boolean> {
+    if (!this.#unconfirmed.has(index)) {
+      const text =
+        `The node ${node} does not answer. It may be out of reach, or waiting for the store or a shard's move`;
+      this.#unconfirmed.set(index, new Error(text));
+    }
+    const timed = { timeout: LEASE_MS, signal: this.#kind.closed };
+    // Releases up to cafcb1a lack "owns", so probe them with `status`. Any reply but a redirect, even an error, is the
+    // owner's.
+    const status = operationOf(entityId, { name: "status" });
+    const request = this.knowsOwns(node) ? ownershipRequest(this.#options.name, index) : status.request;
+    const task = request === status.request ? status : { ...status, messageType: "owns" };
+    const response = await askNode(this.#kind.outgoingHost, task, { node, request, timed }).catch((error) => error);
+    if (response instanceof AskTimeoutError) return false;
+    if (response instanceof Undelivered) {
+      const { reason } = response;
+      const isUnreached = reason instanceof MessageError;
+      this.#unconfirmed.set(
+        index,
+        isUnreached ? new Error(`Cannot reach the node ${node}`, { cause: reason }) : reason,
+      );
+      return false;
+    }
+    this.#unconfirmed.delete(index);
+    buffer.bounces = typeof response === "number" ? response : undefined;
+    return true;
+  }
+
+  /** Whether a node supports the `owns` request. Releases up to cafcb1a announce no version, which counts as 0. */
+  knowsOwns(node: string): boolean {
+    return (this.#kind.hosts().get(node) ?? 0) > 0;
+  }
+
+  /** Records that the node `from` has redirected a request to `owner`, or has failed it without naming an owner. */
+  redirected(index: number, owner: string | undefined, from: string): void {
+    // Without a store, nothing would correct the answer to a request from before the last change of the hosts.
+    if (this.#options.hasStore || from === this.nodeOf(index)) this.#learn(index, owner);
+  }
+
+  /** Records that a shard is owned by `owner`, or is moving there. */
+  placed(index: number, owner: string): void {
+    this.#placed.set(index, { owner, at: this.#options.clock.now() });
+  }
+
+  /** Records the end of a claim or a move, or the loss of a shard. `elsewhere` names any other owner. */
+  settled(index: number, elsewhere: Elsewhere | undefined): void {
+    const { hasStore, peers } = this.#options;
+    const owner = elsewhere?.owner;
+    const assigned = this.#kind.assignedNodes()[index];
+    this.#unconfirmed.delete(index);
+    if (!hasStore && this.#kind.own.has(index) && assigned !== peers.self) this.#kind.strays.used(index);
+    else this.#learn(index, owner);
+    if (owner !== undefined && owner === assigned) this.placed(index, owner);
+    if (elsewhere !== undefined && !this.#owners.has(index) && assigned === peers.self) this.#block(index, owner);
+  }
+
+  /** Forgets what was true only for the previous set of hosts. */
+  hostsChanged(): void {
+    this.#placed.clear();
+    // Without a store, a former owner cannot tell that its shard has another, and would open it again when asked.
+    if (!this.#options.hasStore) this.#owners.clear();
+  }
+
+  /** Forgets the owners that are no longer hosts, and allows failed claims to be retried immediately. */
+  refresh(): void {
+    for (const [index, owner] of this.#owners) if (!this.#kind.hosts().has(owner)) this.#owners.delete(index);
+    for (const { timer } of this.#blocked.values()) timer.cancel();
+    this.#blocked.clear();
+  }
+
+  close(): void {
+    for (const { timer } of this.#blocked.values()) timer.cancel();
+  }
+
+  /** Retries a claim later. The owner or the store did not respond, and either may recover. */
+  #block(index: number, owner: string | undefined): void {
+    this.#blocked.get(index)?.timer.cancel();
+    const timer = this.#options.clock.schedule(RETAKE_MS, () => {
+      this.#blocked.delete(index);
+      this.#kind.wake(index);
+    });
+    const why = owner === undefined
+      ? "The store does not answer"
+      : `The actor is on the node ${owner}, which this node cannot reach`;
+    this.#blocked.set(index, { timer, why });
+  }
+
+  #learn(index: number, owner: string | undefined): void {
+    if (!this.#options.hasStore) this.#learnedAt.set(index, this.#options.clock.now());
+    // The owner may be this node, if the response to its claim came too late. It then claims the shard again.
+    if (owner !== undefined && this.#kind.hosts().has(owner)) return void this.#owners.set(index, owner);
+    this.#owners.delete(index);
+    if (owner !== undefined) this.#askLeavingOwner(index, owner);
+  }
+
+  /** Asks a leaving node whether it still serves a shard, as it does while that shard waits for async handlers. */
+  #askLeavingOwner(index: number, node: string): void {
+    const { name: kind, peers } = this.#options;
+    if (peers.isAlone || node === peers.self || !peers.isMember(node) || !addNew(this.#askedOwners, index)) return;
+    const about = { target: node, messageType: "owns" };
+    peers.ask(node, ownershipRequest(kind, index), { timeout: IN_FLIGHT_WAIT_MS, signal: this.#kind.closed, about })
+      .finally(() => this.#askedOwners.delete(index))
+      .then((response) => {
+        if (response.kind !== "reply") return;
+        this.#owners.set(index, node);
+        this.#blocked.get(index)?.timer.cancel();
+        this.#blocked.delete(index);
+        this.#kind.wake(index);
+      }, ignore("Messages wait for the next owner"));
+  }
+}
