@@ -1,34 +1,53 @@
 /**
- * Builds the requests of type `owns`. They share that type because older nodes do not reply to unknown types.
+ * Builds and reads the requests of type `owns`. They share that type on the wire, because no release up to a5a3f277
+ * replies to a type that it does not know.
  * @module
  */
 
-import type { PeerRequest } from "./peers.ts";
+import type { LoanMessage, PeerRequest } from "./peers.ts";
 
-/** Asks whether the receiver owns a shard, which it claims if it can. Hosts of version 0 do not support this. */
+/** What a request of type `owns` asks for. The function that builds each request describes it. */
+export type OwnsRequest =
+  | { readonly type: "ownership"; readonly kind: string; readonly index: number }
+  | { readonly type: "projection"; readonly kind: string; readonly projection: string }
+  | { readonly type: "forwarding"; readonly kind: string; readonly index: number; readonly backlog: "coming" | "sent" }
+  | { readonly type: "grace"; readonly node: string }
+  | { readonly type: "loan"; readonly loan: LoanMessage };
+
+/** Tells the requests of type `owns` apart by their optional fields. */
+export function readOwnsRequest(request: Extract<PeerRequest, { type: "owns" }>): OwnsRequest {
+  const { kind, index, spare, loan, backlog, projection } = request;
+  if (spare !== undefined) return { type: "grace", node: spare };
+  if (loan !== undefined) return { type: "loan", loan };
+  if (backlog !== undefined) return { type: "forwarding", kind, index, backlog };
+  if (projection !== undefined) return { type: "projection", kind, projection };
+  return { type: "ownership", kind, index };
+}
+
+/** Asks whether the receiver owns a shard, which it claims if it can. Releases up to cafcb1a do not support this. */
 export function ownershipRequest(kind: string, index: number): PeerRequest {
   return { type: "owns", kind, index };
 }
 
-/** Asks whether a projection runs on the receiver. Earlier releases ignore `projection`, and answer a number. */
+/** Asks whether a projection runs on the receiver. Release b955204 ignores `projection`, and answers a number. */
 export function projectionRequest(kind: string, index: number, projection: string): PeerRequest {
   return { type: "owns", kind, index, projection };
 }
 
 /**
  * Tells a shard's next owner that forwarded messages, which others must not overtake, are coming or have been sent.
- * Earlier releases ignore `backlog`.
+ * Release b955204 ignores `backlog`.
  */
 export function forwardingRequest(kind: string, index: number, backlog: "coming" | "sent"): PeerRequest {
   return { type: "owns", kind, index, backlog };
 }
 
-/** Asks the receiver not to claim the shards of `node` during a store outage. Earlier releases reply `"moved"`. */
+/** Asks the receiver not to claim the shards of `node` in a store outage. Releases up to 4003dae1 reply `"moved"`. */
 export function graceRequest(node: string): PeerRequest {
   return { type: "owns", kind: "", index: 0, spare: node };
 }
 
-/** Offers the receiver work that is waiting on the node `from`. Earlier releases ignore it, and so never borrow. */
+/** Offers the receiver work that waits on the node `from`. Releases up to 112a8697 ignore it, and so never borrow. */
 export function loanOffer(kind: string, from: string): PeerRequest {
   return { type: "owns", kind: "", index: 0, loan: { kind, from } };
 }
