@@ -1,5 +1,20 @@
 /**
  * Tracks the shards of one kind that this node owns, is claiming or is moving away.
+ *
+ * ```text
+ *            take()              claimed            giveUp()
+ * (absent) ----------> taking -----------> open -------------> leaving
+ *    ^                   |                  |                     |
+ *    |                   | another owner,   | lost()              | released,
+ *    |                   | or an error      |                     | or lost()
+ *    +-------------------+------------------+---------------------+
+ * ```
+ *
+ * Only an open shard accepts messages. While a shard is `taking` or `leaving`, this node's messages wait in its
+ * `ShardBuffer` until `settled` is called, and other nodes' requests wait for the promise of `take()`.
+ *
+ * A shard's actors can outlive its state. Durable ones then forward their remaining messages to the next owner. New
+ * messages wait behind those, for `forwarding()` on this node and for `expectedForwarding()` on the next owner.
  * @module
  */
 

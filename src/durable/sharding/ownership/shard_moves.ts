@@ -1,5 +1,9 @@
 /**
  * Moves shards of this node to other nodes.
+ *
+ * 1. With a store, the shard waits for its running steps, projections and async handlers. It still accepts messages.
+ * 2. The shard becomes `leaving` (see `own_shards.ts`), and its actors drain. New messages wait outside the mailboxes.
+ * 3. The shard is released. The waiting messages go to the next owner, which also gets the request `released`.
  * @module
  */
 

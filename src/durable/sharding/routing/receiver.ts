@@ -1,5 +1,8 @@
 /**
  * Answers the requests that other nodes send to the shards of one kind.
+ *
+ * A request waits here while this node claims its shard or moves it away, and while earlier messages are being
+ * forwarded. If the shard is then elsewhere, the request bounces: its sender is told the next owner, and resends it.
  * @module
  */
 
