@@ -3,79 +3,107 @@
  * @module
  */
 
+import { textOf } from "../../internal/data/error_text.ts";
+import { lineOf } from "../../internal/data/short_text.ts";
+import type { StopRequest } from "../../internal/life/control_requests.ts";
+import { LOGGED_CHARS_MAX } from "../../limits.ts";
+import { runtimeOf } from "../../system.ts";
 import type { Terminated } from "../../watch.ts";
 import { decode, encode } from "../value/storable.ts";
 import type { HomeContext } from "./entities_home.ts";
 import type { AnyActor, InMemoryKind } from "./in_memory_kind.ts";
 
-/** How often a state is sent. One that exceeds `frameBytesMax` would otherwise hold its key up for ever. */
-const SENDS_MAX = 5;
+/** How an actor has ended. */
+interface ActorEnd {
+  readonly end: Terminated;
+  readonly stop: StopRequest | undefined;
+  /** The instance, if a drain has handled its whole mailbox. */
+  readonly drained: AnyActor | undefined;
+}
 
-/** The states of one shard that no started actor has now, encoded, by entity id. */
+/** The encoded states of one shard that no started actor has now, by entity id. */
 export class CarriedStates {
   readonly #kind: InMemoryKind;
   readonly #context: HomeContext;
-  readonly #states: Map<string, { readonly text: string; sends: number }> = new Map();
+  readonly #texts: Map<string, string> = new Map();
+  #isClosed = false;
 
   constructor(kind: InMemoryKind, context: HomeContext) {
     this.#kind = kind;
     this.#context = context;
   }
 
-  get ids(): string[] {
-    return [...this.#states.keys()];
+  ids(): string[] {
+    return [...this.#texts.keys()];
   }
 
-  lengthOf(entityId: string): number {
-    return this.#states.get(entityId)?.text.length ?? 0;
-  }
-
-  /** Returns a state for the next owner. It stays here, because the reply may be lost. */
-  send(entityId: string): string | undefined {
-    const state = this.#states.get(entityId);
-    if (state === undefined) return undefined;
-    if (++state.sends <= SENDS_MAX) return state.text;
-    this.#logLoss(entityId, "it did not arrive. It may be larger than frameBytesMax");
-    return undefined;
+  textOf(entityId: string): string | undefined {
+    return this.#texts.get(entityId);
   }
 
   /** Adds a state that has arrived. */
   add(entityId: string, text: string): void {
-    if (this.#states.has(entityId)) this.#logLoss(entityId, "its key had two actors, as in a partition");
-    else this.#states.set(entityId, { text, sends: 0 });
+    if (this.#texts.has(entityId)) this.logLoss(entityId, "its key had two actors, as in a partition");
+    else this.#texts.set(entityId, text);
   }
 
-  /** Removes a state, so that a restart does not go back to it. Returns whether there was one. */
-  delete(entityId: string): boolean {
-    return this.#states.delete(entityId);
+  /** Removes a state that an actor or another node has taken. */
+  delete(entityId: string): void {
+    this.#texts.delete(entityId);
+  }
+
+  /** Removes a state, if there is one, and logs why it is lost. */
+  drop(entityId: string, why: string, error?: unknown): void {
+    if (this.#texts.delete(entityId)) this.logLoss(entityId, why, error);
   }
 
   /** Returns a copy of a state for its next actor. */
   read(entityId: string): unknown {
     try {
-      return decode(this.#states.get(entityId)?.text);
+      return decode(this.#texts.get(entityId));
     } catch (error) {
-      this.#logLoss(entityId, "this node cannot decode it", error);
+      this.drop(entityId, "this node cannot decode it", error);
       return undefined;
     }
   }
 
-  /** Keeps the state of an actor that has ended for a move. `drained` is undefined if it did not finish its mailbox. */
-  save(entityId: string, drained: AnyActor | undefined, { reason, error }: Terminated): void {
-    if (!this.#kind.handover) return;
-    if (drained === undefined && reason !== "stopped" && !this.#states.has(entityId)) {
-      const advice = reason === "shutdown" ? ". Await entities.close() before the system shuts down" : "";
-      this.#logLoss(entityId, `its actor ended as "${reason}" before it could move${advice}`, error);
+  /** Keeps the state of an actor that has drained for a move or a shutdown. Any other end also ends the state. */
+  actorEnded(entityId: string, { end, stop, drained }: ActorEnd): void {
+    if (stop?.hostReason === undefined && stop?.reason !== "shutdown") {
+      // The state may be why the actor cannot start, and would then block its key forever.
+      return this.drop(entityId, "its next actor did not start", end.error);
     }
-    try {
-      const text = drained && encode(this.#kind.handover(drained), "the state");
-      if (text !== undefined) this.#states.set(entityId, { text, sends: 0 });
-    } catch (error) {
-      this.#logLoss(entityId, "the handover function threw, or its result cannot be sent", error);
-    }
+    if (drained !== undefined) return this.#save(entityId, drained);
+    // A shutdown that overrules the drain leaves the reason at "stopped", which would hide the loss.
+    const reason = end.reason === "stopped" && !stop.drain ? stop.hostReason : end.reason;
+    // An actor that has never started leaves its state here, and that state moves on.
+    if (reason === "stopped" || this.#texts.has(entityId)) return;
+    const advice = reason === "shutdown" ? ". Await entities.close() before the system shuts down" : "";
+    this.logLoss(entityId, `its actor ended as "${reason}" before it could move${advice}`, end.error);
   }
 
-  #logLoss(entityId: string, why: string, error?: unknown): void {
-    this.#kind.logLoss(this.#context, entityId, why, error);
+  /** Drops all states, and logs them as lost together with those of the `running` actors. Nothing is logged later. */
+  close(why: string, running: readonly string[] = []): void {
+    for (const entityId of new Set([...this.#texts.keys(), ...running])) this.logLoss(entityId, why);
+    this.#texts.clear();
+    this.#isClosed = true;
+  }
+
+  /** Logs that a state has not reached the next actor of its key. */
+  logLoss(entityId: string, why: string, error?: unknown): void {
+    if (this.#isClosed) return;
+    // The console shows only the message, and not the error.
+    const cause = error === undefined ? "" : `: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`;
+    const message = `State of /${lineOf(entityId, LOGGED_CHARS_MAX)} was lost, because ${why}${cause}`;
+    runtimeOf(this.#context.system).reports.warn({ code: "state-lost", subject: this.#kind.name, message, error }, why);
+  }
+
+  #save(entityId: string, actor: AnyActor): void {
+    try {
+      const text = encode(this.#kind.handover!(actor), "the state");
+      if (text !== undefined) this.#texts.set(entityId, text);
+    } catch (error) {
+      this.logLoss(entityId, "the handover function threw, or its result cannot be sent", error);
+    }
   }
 }

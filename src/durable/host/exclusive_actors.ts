@@ -1,82 +1,128 @@
 /**
- * In-memory actors of which each starts only when the previous actor of its key has ended.
+ * In-memory actors of which each is created only when its _predecessor_, the previous actor of its key, has ended.
+ *
+ * An actor that has to wait is spawned with a placeholder, so it already has its mailbox. Its messages wait there.
  * @module
  */
 
 import type { Addr } from "../../addr.ts";
-import { type DurableHooks, ON_DRAINED, ON_STARTED, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
+import { AskTimeoutError } from "../../ask_timeout_error.ts";
+import type { ClockTimer } from "../../clock.ts";
+import { CLASS_NAME, ON_DRAINED, ON_STARTED, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
+import { Placeholder } from "../../internal/life/placeholder.ts";
 import { cellOf } from "../../internal/sending/sending.ts";
+import { onAbort } from "../../internal/waiting/abort_listeners.ts";
 import type { AnyMessage } from "../../message.ts";
-import { CarriedStates } from "./carried_states.ts";
+import type { CarriedStates } from "./carried_states.ts";
 import type { HomeContext } from "./entities_home.ts";
 import type { AnyActor, InMemoryKind } from "./in_memory_kind.ts";
-import { InMemoryActors } from "./living_actors.ts";
+import { type KeyHolder, KeyLocks } from "./key_locks.ts";
+import { type EntitySendOptions, InMemoryActors } from "./living_actors.ts";
+import { logWhileStuck } from "./stuck_waits.ts";
 
-/** The actors of an exclusive kind. One that has to wait already has its mailbox, so a tell never waits for a move. */
+/** How much of its timeout an ask from another node reserves for the reply that names the predecessor. */
+const REPLY_MARGIN = { share: 0.1, maxMs: 250 } as const;
+
+/** The wait of an actor for its predecessors. */
+interface Wait extends PromiseWithResolvers<void> {
+  readonly logTimer: ClockTimer;
+}
+
+/** The loaded actors of an exclusive kind. */
 export class ExclusiveActors extends InMemoryActors {
-  /** For each entity id, the end of all its actors so far, here or on earlier owners of the shard. */
-  readonly ends: Map<string, Promise<void>> = new Map();
-  readonly states: CarriedStates;
-  /** How many actors wait for their predecessors. */
-  waiting = 0;
-  /** The actors that were running when their shard began to move. */
-  #moving: ReadonlySet<unknown> | undefined;
+  readonly locks: KeyLocks = new KeyLocks();
+  readonly #kind: InMemoryKind;
+  readonly #context: HomeContext;
+  readonly #states: CarriedStates | undefined;
+  readonly #waits: Map<KeyHolder, Wait> = new Map();
 
-  constructor(kind: InMemoryKind, context: HomeContext) {
-    super(kind, context, (entityId, changed) => this.#start(kind, context, entityId, changed));
-    this.states = new CarriedStates(kind, context);
+  /** `states` is given if the states of the actors can move to another node. */
+  constructor(kind: InMemoryKind, context: HomeContext, states?: CarriedStates) {
+    super(kind, context, (entityId, changed) => this.#start(entityId, changed));
+    this.#kind = kind;
+    this.#context = context;
+    this.#states = states;
   }
 
-  /** Makes the later actors of an entity id wait for `ended`. */
-  startAfter(entityId: string, ended: Promise<unknown>): void {
-    const end: Promise<void> = Promise.all([this.ends.get(entityId), ended]).then(() => {
-      if (this.ends.get(entityId) !== end) return;
-      this.ends.delete(entityId);
-    });
-    this.ends.set(entityId, end);
+  /** Whether an actor runs here, as opposed to waiting for one of an earlier owner. */
+  get isAnyRunning(): boolean {
+    return this.locks.ids().some((entityId) => this.locks.holderOf(entityId)!.node === undefined);
   }
 
-  /** Starts the actor of a state that has arrived, so that its timers run without a message. */
-  resume(entityId: string): void {
-    try {
-      this.find(entityId);
-    } catch {
-      // The shard or the system has closed, so the state moves on as it is.
+  override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
+    const { admitted, timeout = Infinity, signal } = options ?? {};
+    const isRemote = admitted !== undefined;
+    if (!isRemote || timeout === Infinity || !this.#hasPredecessor(entityId) || signal?.aborted) {
+      return super.send(entityId, message, options);
     }
-  }
-
-  /** Makes the actors that run now leave their states when they have drained. */
-  keepStates(): void {
-    this.#moving ??= new Set(this.ids().map((entityId) => this.running(entityId)));
-  }
-
-  #start(
-    kind: InMemoryKind,
-    context: HomeContext,
-    entityId: string,
-    changed: (entityId: string) => void,
-  ): Addr<AnyMessage> {
-    let wait: Promise<void> | undefined = this.ends.get(entityId)?.then(() => {
-      wait = undefined;
-      this.waiting--;
+    // The sender's own timer would fire before a timeout here could reach it, and the sender does not know the cause.
+    const early = new AbortController();
+    const marginMs = Math.min(REPLY_MARGIN.share * timeout, REPLY_MARGIN.maxMs);
+    const reply = super.send(entityId, message, { ...options, signal: early.signal });
+    const addr = this.running(entityId);
+    const forget = signal && onAbort(signal, () => early.abort(signal.reason));
+    const timer = this.#context.clock.schedule(timeout - marginMs, () => {
+      if (!isWaiting(addr)) return;
+      const cause = new Error(`Its key waits for ${this.#describePredecessor(entityId)}`);
+      const about = { target: `/${entityId}`, messageType: message.type, timeoutMs: timeout, cause };
+      early.abort(new AskTimeoutError({ ...about, started: false, queued: undefined, busyMs: undefined }));
     });
-    if (wait !== undefined) this.waiting++;
+    return reply.finally(() => {
+      timer.cancel();
+      forget?.();
+    });
+  }
+
+  #start(entityId: string, changed: (entityId: string) => void): Addr<AnyMessage> {
+    const holder: KeyHolder = { acquired: () => this.#endWait(holder) };
+    let factoryCalls = 0;
     let drained: AnyActor | undefined;
-    const hooks: DurableHooks = {
-      [STARTS_AFTER]: () => wait,
-      [ON_STARTED]: () => this.states.delete(entityId),
-      [ON_DRAINED]: (actor) => drained = actor as AnyActor,
-    };
-    const addr = kind.start(context, entityId, changed, undefined, hooks, () => this.states.read(entityId));
-    const ended = addr.closed.then((end) => {
-      // A shutdown that overrules the drain leaves the reason at "stopped", which would hide the loss.
-      const { drain, hostReason } = cellOf(addr)!.loop.stop!;
-      if (end.reason === "stopped" && !drain && hostReason === "shutdown") end = { ...end, reason: hostReason };
-      if (this.#moving?.has(addr) || end.reason === "shutdown") this.states.save(entityId, drained, end);
-      // The state may be why it cannot start, and would then block its key for ever.
-      else if (this.states.delete(entityId)) kind.logLoss(context, entityId, "its next actor did not start", end.error);
+    // A constructor may load or acquire something, so it runs only when the actor may start.
+    const create = (): AnyActor =>
+      factoryCalls++ === 0
+        ? new Placeholder(() => this.#waits.get(holder) && `its key waits for ${this.#describePredecessor(entityId)}`)
+        : this.#kind.create(entityId, this.#states?.read(entityId));
+    const addr = this.#kind.spawn(this.#context, entityId, changed, create, {
+      [CLASS_NAME]: this.#kind.className,
+      [STARTS_AFTER]: () => this.#waits.get(holder)?.promise,
+      [ON_STARTED]: () => this.#states?.delete(entityId),
+      [ON_DRAINED]: (actor) => {
+        drained = actor as AnyActor;
+      },
     });
-    this.startAfter(entityId, ended);
+    this.locks.request(entityId, holder);
+    if (this.locks.holderOf(entityId) !== holder) {
+      const logTimer = logWhileStuck(this.#context, this.#kind.name, () => this.#describePredecessor(entityId));
+      this.#waits.set(holder, { ...Promise.withResolvers<void>(), logTimer });
+    }
+    const cell = cellOf(addr)!;
+    cell.onClosed((end) => {
+      if (factoryCalls > 1) this.#states?.actorEnded(entityId, { end, stop: cell.loop.stop, drained });
+      this.#endWait(holder);
+      this.locks.release(entityId, holder);
+    });
     return addr;
   }
+
+  #endWait(holder: KeyHolder): void {
+    const wait = this.#waits.get(holder);
+    this.#waits.delete(holder);
+    wait?.logTimer.cancel();
+    wait?.resolve();
+  }
+
+  /** Whether a message that is sent to a key now has to wait for the end of an actor. */
+  #hasPredecessor(entityId: string): boolean {
+    const addr = this.running(entityId);
+    return addr === undefined ? this.locks.holderOf(entityId) !== undefined : isWaiting(addr);
+  }
+
+  #describePredecessor(entityId: string): string {
+    const node = this.locks.holderOf(entityId)?.node;
+    return `the end of a previous actor${node === undefined ? "" : ` on the node ${node}`}`;
+  }
+}
+
+function isWaiting(addr: Addr<AnyMessage> | undefined): boolean {
+  return addr !== undefined && cellOf(addr)!.options[STARTS_AFTER]?.() !== undefined;
 }

@@ -6,24 +6,12 @@
 import type { Actor } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
 import type { Clock } from "../../clock.ts";
-import { textOf } from "../../internal/data/error_text.ts";
-import { lineOf } from "../../internal/data/short_text.ts";
-import {
-  AFTER_TURN,
-  CLASS_NAME,
-  type DurableHooks,
-  IS_RESENT_TO,
-  LABEL,
-  STARTS_AFTER,
-} from "../../internal/life/durable_hooks.ts";
+import { AFTER_TURN, type DurableHooks, IS_RESENT_TO, LABEL, STARTS_AFTER } from "../../internal/life/durable_hooks.ts";
 import { classNameOf } from "../../internal/life/incarnation.ts";
-import { Unmade } from "../../internal/life/lifecycle.ts";
 import { cellOf } from "../../internal/sending/sending.ts";
 import { waitAtMost } from "../../internal/waiting/delay.ts";
-import { LOGGED_CHARS_MAX } from "../../limits.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
-import { runtimeOf } from "../../system.ts";
 import type { JsonCarries, JsonLoss } from "../../values/types.ts";
 import { checkIdleTimeout } from "../actor/hosted_kind.ts";
 import { checkKey } from "../common/kind.ts";
@@ -129,47 +117,46 @@ export class InMemoryKind {
     return this.#options.stopTimeout !== undefined;
   }
 
-  /** Logs that a state has not reached the next actor of its key. The console shows only the message, not the error. */
-  logLoss({ system }: HomeContext, entityId: string, why: string, error?: unknown): void {
-    const cause = error === undefined ? "" : `: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`;
-    const message = `State of /${lineOf(entityId, LOGGED_CHARS_MAX)} was lost, because ${why}${cause}`;
-    runtimeOf(system).reports.warn({ code: "state-lost", subject: this.name, message, error }, why);
-  }
-
-  /**
-   * Starts the actor of an entity id. `previous` is the last actor with that id, if that is still stopping. All actors
-   * share `changed`, and the caller counts their ends: closures and a promise would add a third to an actor's memory.
-   */
+  /** Starts the actor of an entity id. `previous` is the last actor with that id, if that is still stopping. */
   start(
-    { system, clock }: HomeContext,
+    context: HomeContext,
     entityId: string,
     changed: (entityId: string) => void,
     previous?: Addr<AnyMessage>,
-    hooks?: DurableHooks,
-    readState?: () => unknown,
   ): Addr<AnyMessage> {
-    const key = keyOf(entityId);
+    const create = this.create.bind(this, entityId);
+    return this.spawn(context, entityId, changed, create, previous && startAfter(previous, context.clock));
+  }
+
+  /**
+   * Spawns an actor with the kind's options. All actors share `changed`, and the caller counts their ends: closures and
+   * a promise would add a third to an actor's memory.
+   */
+  spawn(
+    { system }: HomeContext,
+    entityId: string,
+    changed: (entityId: string) => void,
+    create: () => AnyActor,
+    hooks: DurableHooks | undefined,
+  ): Addr<AnyMessage> {
     const options: SpawnOptions<AnyMessage> & DurableHooks = {
       [LABEL]: entityId,
       [IS_RESENT_TO]: true,
       [AFTER_TURN]: changed,
       ...this.#options,
-      ...this.always.includes(key) ? { idleTimeout: Infinity } : {},
-      ...previous && startAfter(previous, clock),
-      ...hooks && { ...hooks, [CLASS_NAME]: this.name },
+      ...this.always.includes(keyOf(entityId)) ? { idleTimeout: Infinity } : {},
+      ...hooks,
     };
-    const create = this.#create.bind(this, key, readState);
     // The signature of `hostInMemory` has checked the handlers.
-    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(
-      (this.isExclusive ? afterUnmade(create) : create) as never,
-      options,
-    );
+    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(create as never, options);
     this.loaded++;
     return addr;
   }
 
-  #create(key: string, readState: (() => unknown) | undefined): AnyActor {
-    const actor = this.handover === undefined ? this.#make(key) : this.#make(key, readState!());
+  /** Calls the factory, which gets a second argument only with the option `handover`. */
+  create(entityId: string, state?: unknown): AnyActor {
+    const key = keyOf(entityId);
+    const actor = this.handover === undefined ? this.#make(key) : this.#make(key, state);
     this.#className = classNameOf(actor.constructor);
     return actor;
   }
@@ -185,10 +172,4 @@ function startAfter(previous: Addr<AnyMessage>, clock: Clock): DurableHooks {
     wait = undefined;
   });
   return { [STARTS_AFTER]: () => wait };
-}
-
-/** Delays a factory by one call. A constructor may load or acquire something, so it waits for the predecessor too. */
-function afterUnmade(create: () => AnyActor): () => AnyActor {
-  let calls = 0;
-  return () => calls++ === 0 ? new Unmade() : create();
 }

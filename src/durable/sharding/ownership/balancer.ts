@@ -15,7 +15,7 @@ import { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { shardOf } from "../../store/shard_of.ts";
 import type { Claim } from "../../store/store.ts";
 import { versionOf } from "./claims.ts";
-import { ExclusiveShards } from "../in_memory/exclusive_shards.ts";
+import { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
 import type { PostponedMoves } from "./postponed_moves.ts";
 import type { ShardLoans } from "../work_stealing/shard_loans.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
@@ -98,9 +98,9 @@ export class Balancer {
     this.loans.set(hosted.name, loansOf(hosted, this.#options, this.#moves));
   }
 
+  /** Makes the shards of a kind wait for their earlier owners. */
   keepExclusive(kind: InMemoryKind): void {
-    const giveUp = (index: number) => this.#moves.giveUp(kind.name, index).catch(ignore("`leave` retries"));
-    this.exclusive.set(kind.name, new ExclusiveShards(this.#options, kind, giveUp));
+    this.exclusive.set(kind.name, new ExclusiveShards(this.#options, kind, (index) => this.giveUp(kind.name, index)));
   }
 
   takeUnasked(name: string, index: number): void {
@@ -187,10 +187,10 @@ export class Balancer {
     await this.#moves.giveUpAll();
   }
 
-  /** Sends no more heartbeats. */
+  /** Sends no more heartbeats, and answers no more questions about exclusive kinds. */
   end(): void {
     this.#timer?.cancel();
-    for (const shards of this.exclusive.values()) shards.close();
+    for (const shards of this.exclusive.values()) shards.close("entities.close() has timed out");
   }
 
   get #sharesAnyKind(): boolean {

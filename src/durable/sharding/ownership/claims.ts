@@ -20,7 +20,7 @@ import { shardOf } from "../../store/shard_of.ts";
 import type { SharedShard, SharedStore } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../store/turn.ts";
-import type { ExclusiveShards } from "../in_memory/exclusive_shards.ts";
+import type { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
 import type { Heartbeat } from "../leases/heartbeat.ts";
 import { InMemoryShard, type Tenure } from "../in_memory/in_memory_shard.ts";
 import { LazyShard } from "./lazy_shard.ts";

@@ -27,8 +27,8 @@ import { type ClassOfRejection, classOfRejection, restoreRejection } from "../..
 export type PeerResponse =
   /** The handler's reply, or the `SendResult` of a tell. With `isLive`, it may have addresses and streams. */
   | { readonly kind: "reply"; readonly value?: unknown; readonly isLive?: true }
-  /** The message was not delivered. The actor is on node `to`, if known. */
-  | { readonly kind: "moved"; readonly to?: string }
+  /** The message was not delivered. The actor is on node `to`, if known. `why` explains a shard that is not open. */
+  | { readonly kind: "moved"; readonly to?: string; readonly why?: string }
   | ErrorResponse;
 
 /** A serialized error. */
@@ -101,7 +101,14 @@ function restoreError(response: ErrorResponse, about: MessageErrorOptions, timeo
     // A handler may have let the timeout of its own ask through, long before this ask would have timed out.
     const isNested = !text.includes(` from ${about.target} within `);
     const why = isNested ? `an ask that the actor has made has timed out (${text})` : undefined;
-    return new AskTimeoutError({ ...options, timeoutMs, ...known, ...optional("why", why) });
+    const note = isNested ? undefined : cause?.text;
+    return new AskTimeoutError({
+      ...options,
+      timeoutMs,
+      ...known,
+      ...optional("why", why),
+      ...optional("~note", note),
+    });
   }
   if (Object.hasOwn(ERRORS, name)) return new ERRORS[name as keyof typeof ERRORS](text, options);
   // A newer version may send an error that this one does not know.

@@ -13,6 +13,7 @@ import type { Operation } from "../../host/routes.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import { ownershipRequest } from "./owns_requests.ts";
 import type { PeerResponse } from "./peer_response.ts";
+import type { TermService } from "./term_questions.ts";
 
 /** The node for `Entities.open`: a `ClusterNode`. The interface between the two is internal. */
 export interface EntityNode {
@@ -121,30 +122,14 @@ export interface AskOptions extends SendOptions {
   readonly about: { readonly target: string; readonly messageType: string };
 }
 
-/** A node's answer, if it serves the topic, and the other members that it takes for alive. */
-export interface HandoverReply<T = unknown> {
-  readonly living: readonly string[];
-  readonly answer?: T;
-}
-
-/** Carries the questions of `exclusive_shards.ts`. */
-export interface HandoverLine {
-  /** What answers the questions to this node. */
-  readonly topics: Map<string, (question: never) => unknown>;
-  /** The other members that have neither left nor been declared down. */
-  living(): readonly string[];
-  /** Resolves with undefined if there is no reply. */
-  ask(node: string, topic: string, question: unknown, options: SendOptions): Promise<HandoverReply | undefined>;
-}
-
 /** Messaging with the other nodes, and this node's view of the cluster's membership. */
 export interface Peers {
   /** This node's id. */
   readonly self: string;
   /** Whether this process has no cluster. A later process that takes a shard has then taken over the whole store. */
   readonly isAlone: boolean;
-  /** Undefined without a cluster. */
-  readonly line?: HandoverLine;
+  /** Carries the questions about exclusive kinds; undefined without a cluster. */
+  readonly terms?: TermService;
   /**
    * Sends a request, and waits for the reply. Without a reply, it rejects with a `MessageError` whose `outcome` says
    * whether the request may have arrived.

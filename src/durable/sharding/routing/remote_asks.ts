@@ -106,5 +106,5 @@ export async function askNode(host: OutgoingHost, task: ShardTask, attempt: Node
   if (response.kind === "reply") return response.value;
   if (response.kind !== "moved") throw errorOf(response, about, timed.wholeTimeout ?? timed.timeout);
   host.learnOwner(entityId, response.to, node);
-  return new Undelivered(new Error(`The node ${node} does not have the shard`));
+  return new Undelivered(new Error(response.why ?? `The node ${node} does not have the shard`));
 }

@@ -97,6 +97,8 @@ export class ShardLocator {
     if (this.#kind.assignedNodes().length === 0) return new Error(`No node hosts "${name}"`);
     const silent = this.#blocked.get(index);
     if (silent !== undefined) return new Error(silent.why);
+    const awaited = this.#options.claimObstacle(index);
+    if (awaited !== undefined) return new Error(awaited);
     if (this.#unconfirmed.has(index) || !this.#kind.own.isClaiming(index)) return this.#unconfirmed.get(index);
     return new Error("This node is still claiming the actor's shard from the store or its last owner");
   }

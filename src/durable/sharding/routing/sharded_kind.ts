@@ -15,7 +15,7 @@
  *
  * Only durable actors forward. With a store, the next owner's claim succeeds after the old owner's release. Without
  * one, it succeeds immediately, so a sender that knows of the move does not wait for the drain. An exclusive kind adds
- * a wait for each key's previous actor; see `in_memory/exclusive_shards.ts`.
+ * a wait for each key's previous actor; see `exclusive/exclusive_shards.ts`.
  * @module
  */
 
@@ -73,6 +73,8 @@ export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers"
   readonly isDurable: () => boolean;
   /** Claims a shard, unless another node owns it. Returns undefined if this node does not claim shards of the kind. */
   readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | Elsewhere> | undefined;
+  /** Says what the claim of an exclusive kind's shard is waiting for. */
+  readonly claimObstacle: (index: number) => string | undefined;
   /** Hands an open shard to its assigned node. */
   readonly giveUp: (index: number) => void;
 }

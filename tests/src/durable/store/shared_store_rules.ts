@@ -89,6 +89,21 @@ rule(
   },
 );
 
+rule(
+  "Each claim raises the epoch by exactly one, and neither a release nor a refused claim does",
+  async ({ store }) => {
+    const shard = store.shard("cart", 0);
+    await store.renewLease("a");
+    const first = await taken(shard, "a");
+    await shard.take("b");
+    await shard.release(first);
+    const afterRelease = await taken(shard, "a");
+    const repeated = await taken(shard, "a");
+    const takenOver = await taken(shard, "b", repeated.epoch);
+    assertEquals([afterRelease, repeated, takenOver].map(({ epoch }) => epoch - first.epoch), [1, 2, 3]);
+  },
+);
+
 rule("An empty commit reports whether the shard claim is still valid", async ({ store }) => {
   const shard = store.shard("cart", 0);
   const old = await taken(shard, "a");

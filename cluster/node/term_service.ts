@@ -6,36 +6,40 @@
 
 import type { Message } from "../../mod.ts";
 import { NoRouteError, type Protocol, protocol } from "../../remote/mod.ts";
-import type { HandoverLine, HandoverReply } from "../../src/durable/spi.ts";
+import type { TermQuestion, TermReply, TermService } from "../../src/durable/spi.ts";
 import { isAlive, type MemberRecord } from "../membership/member.ts";
 import { text } from "./entity_peers.ts";
 import type { Services } from "./services.ts";
 
-type Asked = Message<HandoverReply> & { readonly type: "handover"; readonly topic: string; readonly question: unknown };
+interface Asked extends Message<TermReply> {
+  readonly type: "handover";
+  readonly topic: string;
+  readonly question: TermQuestion;
+}
 
-const HandoverProtocol: Protocol<Asked> = protocol<Asked>({
+const TermProtocol: Protocol<Asked> = protocol<Asked>({
   handover: { name: "cinema.entity.Handover", request: text(), reply: text() },
 });
 
 /** Opens the service, which sends nothing until it is used. `members` lists the other nodes. */
-export function openHandoverLine(services: Services, members: () => readonly MemberRecord[]): HandoverLine {
-  const topics: HandoverLine["topics"] = new Map();
+export function openTermService(services: Services, members: () => readonly MemberRecord[]): TermService {
+  const topics: TermService["topics"] = new Map();
   const living = () => members().filter(isAlive).map(({ id }) => id);
   const service = services.open<Asked>({
     name: "handover",
-    protocol: HandoverProtocol,
+    protocol: TermProtocol,
     receive: async ({ topic, question }, call) => {
       call.accepted();
-      return { living: living(), answer: await topics.get(topic)?.(question as never) };
+      return { living: living(), answer: await topics.get(topic)?.(question) };
     },
   });
   return {
     topics,
     living,
     ask: (node, topic, question, options) =>
-      service.ask(node, { type: "handover", topic, question } as Asked, { ...options, key: topic }).then(
-        (reply) => reply as HandoverReply,
-        // Earlier releases lack the service.
+      service.ask(node, { type: "handover", topic, question }, { ...options, key: topic }).then(
+        (reply) => reply as TermReply,
+        // A node of an earlier release lacks the service, and so has no exclusive kind.
         (error) => error instanceof NoRouteError ? { living: [] } : undefined,
       ),
   };

@@ -1,0 +1,23 @@
+/**
+ * Logs the waits of an exclusive kind that last. No timeout ends them, so the log has to say what they wait for.
+ * @module
+ */
+
+import type { ClockTimer } from "../../clock.ts";
+import { scheduleInBackground } from "../../internal/waiting/background_timer.ts";
+import { runtimeOf } from "../../system.ts";
+import type { HomeContext } from "./entities_home.ts";
+
+/** How long a wait lasts before it counts as stuck. That is when an ask with the default timeout fails. */
+export const STUCK_MS = 5_000;
+
+/** Logs every `STUCK_MS` that the keys of a kind wait for what `awaited` returns, until the timer is cancelled. */
+export function logWhileStuck({ clock, system }: HomeContext, kind: string, awaited: () => string): ClockTimer {
+  let timer = scheduleInBackground(clock, STUCK_MS, log);
+  function log(): void {
+    const message = `Keys of "${kind}" wait for ${awaited()}`;
+    runtimeOf(system).reports.warn({ code: "shard-stuck", subject: kind, message }, message);
+    timer = scheduleInBackground(clock, STUCK_MS, log);
+  }
+  return { cancel: () => timer.cancel() };
+}

@@ -1,0 +1,133 @@
+/**
+ * Answers the later terms of a shard about a term that has begun to drain.
+ *
+ * A closed term starts no actor, so the list of its keys is fixed, and the list of those that have ended only grows. The
+ * later terms read both in pages. The first of them is the _heir_, which alone gets the states: by the time that
+ * another one asks, the keys may have run on.
+ * @module
+ */
+
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import type { CarriedStates } from "../../host/carried_states.ts";
+import type { HomeContext } from "../../host/entities_home.ts";
+import type { KeyLocks } from "../../host/key_locks.ts";
+import { TERM_POLL_MS } from "../limits.ts";
+import type { EndedKey, PageQuestion, Successor, TermAnswers } from "../protocol/term_questions.ts";
+
+/** The characters of keys and states after which a page is full. It is small, because all shards may move at once. */
+const PAGE_LENGTH = 16_384;
+
+/** How often a large state is sent. One that exceeds `frameBytesMax` would otherwise hold its shard up forever. */
+const SENDS_MAX = 5;
+
+/** Whether a later term can still get the states. They are `"outdated"` if their keys may have run without them. */
+type Offer = "open" | "done" | "outdated";
+
+export interface ClosedTermOptions {
+  readonly context: HomeContext;
+  readonly locks: KeyLocks;
+  readonly states: CarriedStates | undefined;
+  /** With a store, the epoch of the term's claim. */
+  readonly epoch: number | undefined;
+}
+
+/** The keys and states that a term leaves behind. */
+export class ClosedTerm {
+  readonly #options: ClosedTermOptions;
+  readonly #keys: readonly string[];
+  readonly #ended: string[];
+  readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
+  readonly #offerEnded: PromiseWithResolvers<void> = Promise.withResolvers();
+  #nextEnd: PromiseWithResolvers<void> | undefined;
+  #offer: Offer = "open";
+  #heir: Successor | undefined;
+  /** How many entries of `#ended` the heir has acknowledged, and how often it was sent a large state since. */
+  #acknowledged = 0;
+  #sends = 0;
+
+  constructor(options: ClosedTermOptions) {
+    const { locks, states } = options;
+    this.#options = options;
+    this.#ended = states?.ids().filter((entityId) => locks.holderOf(entityId) === undefined) ?? [];
+    this.#keys = [...this.#ended, ...locks.ids()];
+    locks.onFree = (entityId) => {
+      this.#ended.push(entityId);
+      this.#notify();
+    };
+    this.#notify();
+  }
+
+  /** Resolves when no key has an actor any more, in this term or in an earlier one. */
+  get drained(): Promise<void> {
+    return this.#drained.promise;
+  }
+
+  get heir(): Successor | undefined {
+    return this.#heir;
+  }
+
+  get offer(): Offer {
+    return this.#offer;
+  }
+
+  get offerEnded(): Promise<void> {
+    return this.#offerEnded.promise;
+  }
+
+  endOffer(result: Exclude<Offer, "open">): void {
+    if (this.#offer === "open") this.#offer = result;
+    this.#offerEnded.resolve();
+  }
+
+  /** Answers the question `"keys"`, which each later term asks first. */
+  keys({ after, from }: PageQuestion): TermAnswers["keys"] {
+    if (this.#heir === undefined && this.#offer === "open") {
+      // The keys may run in a term that takes no states, or may have run under a claim in between.
+      if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
+      else this.#heir = from;
+    }
+    return { entityIds: pageOf(this.#keys, after), total: this.#keys.length };
+  }
+
+  /** Answers the question `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
+  async ends({ after, from }: PageQuestion): Promise<EndedKey[]> {
+    const { clock, deadline } = this.#options.context;
+    const states = from !== undefined && from.id === this.#heir?.id ? this.#options.states : undefined;
+    if (states !== undefined) this.#acknowledge(after, states);
+    if (after === this.#ended.length && after < this.#keys.length) {
+      await waitAtMost(clock, TERM_POLL_MS, (this.#nextEnd ??= Promise.withResolvers()).promise);
+    }
+    const page = pageOf(this.#ended, after, states);
+    if (page.length > 0) deadline.progressed();
+    const isLarge = page.length === 1 && (states?.textOf(page[0]!)?.length ?? 0) > PAGE_LENGTH;
+    if (isLarge && ++this.#sends > SENDS_MAX) {
+      states!.drop(page[0]!, "it did not arrive. It may be larger than frameBytesMax");
+    }
+    return page.map((entityId) => ({ entityId, state: states?.textOf(entityId) }));
+  }
+
+  #acknowledge(count: number, states: CarriedStates): void {
+    if (count > this.#acknowledged) this.#sends = 0;
+    while (this.#acknowledged < count) states.delete(this.#ended[this.#acknowledged++]!);
+    if (count === this.#keys.length) this.endOffer("done");
+  }
+
+  #notify(): void {
+    this.#nextEnd?.resolve();
+    this.#nextEnd = undefined;
+    if (this.#ended.length === this.#keys.length) this.#drained.resolve();
+  }
+}
+
+/** Returns the entity ids from `start` on that fit a page with their states. A larger one gets a page of its own. */
+function pageOf(entityIds: readonly string[], start: number, states?: CarriedStates): string[] {
+  const page: string[] = [];
+  let length = 0;
+  for (let at = start; at < entityIds.length; at++) {
+    const entityId = entityIds[at]!;
+    length += entityId.length + (states?.textOf(entityId)?.length ?? 0);
+    if (length > PAGE_LENGTH && page.length > 0) break;
+    page.push(entityId);
+  }
+  return page;
+}

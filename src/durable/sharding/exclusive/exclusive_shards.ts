@@ -1,0 +1,183 @@
+/**
+ * Opens the shards of an exclusive kind. A _term_ is one node's time with one shard. Two waits keep the actors of a key
+ * apart, and no timeout ends either of them:
+ *
+ * 1. A node opens a shard once every living member has said that it does not claim it. A node claims a shard before it
+ *    asks, so of two rivals at least one sees the other. With a store, it first needs the claim there. Meanwhile,
+ *    messages wait in the `ShardBuffer` of their sender's node.
+ * 2. The shard then accepts messages, but a key's actor is created only when the earlier terms have none. Meanwhile,
+ *    messages wait in that actor's mailbox. A term waits only for terms that had closed before it began, so these waits
+ *    form no cycle. See `term.ts`.
+ * @module
+ */
+
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import type { InMemoryKind } from "../../host/in_memory_kind.ts";
+import { logWhileStuck, STUCK_MS } from "../../host/stuck_waits.ts";
+import { shardOf } from "../../store/shard_of.ts";
+import { InMemoryShard, type Tenure } from "../in_memory/in_memory_shard.ts";
+import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import type { Elsewhere, LocalShard } from "../ownership/own_shards.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+import type { Holdings, TermQuestion, TermRef } from "../protocol/term_questions.ts";
+import type { ShardedKind } from "../routing/sharded_kind.ts";
+import { Term } from "./term.ts";
+import { SILENT_MS, TermPeers } from "./term_peers.ts";
+
+/** How many unused claims a node remembers for each shard. Each has lasted for seconds, so they are rare. */
+const UNUSED_CLAIMS_MAX = 8;
+
+/** Opens this node's shards of one exclusive kind, and answers the other nodes' questions about them. */
+export class ExclusiveShards {
+  readonly #options: BalancerOptions;
+  readonly #hosting: InMemoryKind;
+  readonly #kind: ShardedKind;
+  readonly #giveUp: (index: number) => void;
+  readonly #members: TermPeers;
+  readonly #terms: Map<string, Term> = new Map();
+  /** For each shard that is being opened, what its last survey has shown that it waits for. */
+  readonly #awaited: Map<number, string> = new Map();
+  /** The epochs of `Holdings.unused`, by shard. */
+  readonly #unusedClaims: Map<number, number[]> = new Map();
+
+  constructor(options: BalancerOptions, hosting: InMemoryKind, giveUp: (index: number) => void) {
+    this.#options = options;
+    this.#hosting = hosting;
+    this.#kind = options.kinds.get(hosting.name)!;
+    this.#giveUp = giveUp;
+    this.#members = new TermPeers(options, hosting.name, (question) => this.#answer(question));
+  }
+
+  /** Opens a shard once no other node claims it, unless it is assigned to another node by then. */
+  async take(index: number, tenure: Tenure): Promise<LocalShard | Elsewhere> {
+    this.#awaited.set(index, "the answers of all members");
+    const logTimer = logWhileStuck(this.#options.context, this.#hosting.name, () => this.#awaitedBy(index));
+    try {
+      const holdings = await this.#surveyUntilFree(index);
+      // If the lease has lapsed, another node may have opened the shard since its answer.
+      if (holdings !== undefined && tenure.holds()) return await this.#open(index, tenure, holdings);
+    } finally {
+      logTimer.cancel();
+      this.#awaited.delete(index);
+    }
+    if (tenure.epoch !== undefined) {
+      this.#unusedClaims.set(index, [...this.#unusedClaims.get(index) ?? [], tenure.epoch].slice(-UNUSED_CLAIMS_MAX));
+    }
+    await tenure.release();
+    return { owner: this.#kind.assignedNodes[index] };
+  }
+
+  /** Says what a shard waits for, if it is being opened. */
+  obstacleTo(index: number): string | undefined {
+    if (!this.#awaited.has(index)) return undefined;
+    return `The actor's shard waits on the node ${this.#options.peers.self} for ${this.#awaitedBy(index)}`;
+  }
+
+  /** Returns the `response` to an ownership query or, if that takes long, tells the sender why it has to ask again. */
+  async explainDelay(index: number, response: Promise<PeerResponse>): Promise<PeerResponse> {
+    const { context: { clock }, peers } = this.#options;
+    await waitAtMost(clock, SILENT_MS, response);
+    const why = this.obstacleTo(index);
+    return why === undefined ? await response : { kind: "moved", to: peers.self, why };
+  }
+
+  /** Stops answering. No successor waits from now on, so any actors that are left are abandoned, because of `why`. */
+  close(why: string): void {
+    if (this.#members.isClosed) return;
+    for (const term of this.#terms.values()) term.abandon(why);
+    this.#members.close();
+  }
+
+  /** Returns the holdings of all hosts once none of the others claims a shard, or undefined if this node gives up. */
+  async #surveyUntilFree(index: number): Promise<Holdings[] | undefined> {
+    const { context: { clock }, peers: { self } } = this.#options;
+    const since = clock.now();
+    while (!this.#isMisplaced(index) && !this.#members.isClosed) {
+      const { assignedNodes } = this.#kind;
+      // With a store, any node may claim a shard. One that cannot open it must not keep it from its assigned node.
+      if (assignedNodes[index] !== self && clock.now() - since >= STUCK_MS) break;
+      const survey = await this.#members.survey();
+      if (survey.kind === "incomplete") this.#awaited.set(index, `an answer of the node ${survey.missing}`);
+      else {
+        const { hosts } = survey;
+        const rival = hosts.keys().find((node) => node !== self && hosts.get(node)!.claimed.includes(index));
+        // If the placement has changed, this node may have told a rival meanwhile that it does not claim the shard.
+        if (rival === undefined && assignedNodes === this.#kind.assignedNodes) return [...hosts.values()];
+        if (rival !== undefined) this.#awaited.set(index, `the node ${rival} to give the shard up`);
+      }
+      await this.#members.pause(since);
+    }
+    return undefined;
+  }
+
+  async #open(index: number, tenure: Tenure, holdings: readonly Holdings[]): Promise<LocalShard> {
+    const { context, shards } = this.#options;
+    const { epoch } = tenure;
+    const term: Term = new Term({
+      ...this.#options,
+      hosting: this.#hosting,
+      members: this.#members,
+      index,
+      epoch,
+      previousEpoch: epoch === undefined ? undefined : lastUsedEpoch(index, epoch, holdings),
+      gone: () => this.#terms.delete(term.ref.id),
+    });
+    this.#terms.set(term.ref.id, term);
+    await term.open(holdings.flatMap(({ closed }) => closed.filter((earlier) => earlier.index === index)));
+    // The balancer moves only open shards, so it has missed a change of the placement during this claim.
+    this.#kind.own.take(index).then(() => this.#isMisplaced(index) && this.#giveUp(index));
+    return new InMemoryShard(context, this.#hosting, (key) => shardOf(key, shards) === index, tenure, term);
+  }
+
+  #answer(question: TermQuestion): unknown {
+    switch (question.about) {
+      case "holdings":
+        return this.#holdings();
+      case "keys":
+        return this.#terms.get(question.id)?.closed?.keys(question);
+      case "ends":
+        return this.#terms.get(question.id)?.closed?.ends(question);
+      case "states":
+        return this.#wantsStates(question.term, question.hasHeir);
+      default:
+        // A later release may have more questions.
+        return undefined;
+    }
+  }
+
+  #holdings(): Holdings {
+    const { peers, stored } = this.#options;
+    const placement = stored === undefined ? this.#kind.assignedNodes : [];
+    const claimed = new Set(placement.keys().filter((index) => placement[index] === peers.self));
+    const closed: TermRef[] = [];
+    for (const term of this.#terms.values()) {
+      if (term.closed === undefined) claimed.add(term.ref.index);
+      else closed.push(term.ref);
+    }
+    const unused = [...this.#unusedClaims].flatMap(([index, epochs]) => epochs.map((epoch) => ({ index, epoch })));
+    return { claimed: [...claimed], closed, unused, isOffered: peers.hosts(this.#hosting.name).has(peers.self) };
+  }
+
+  #wantsStates({ id, index }: TermRef, hasHeir: boolean): boolean {
+    if (this.#terms.values().some(({ followed }) => followed.has(id))) return true;
+    // A shard that is open here has run beside that term, as in a partition. Its actors stay as they are.
+    return !hasHeir && this.#kind.own.get(index) === undefined;
+  }
+
+  #awaitedBy(index: number): string {
+    const { silent } = this.#members;
+    return silent === undefined ? this.#awaited.get(index)! : `an answer of the node ${silent}`;
+  }
+
+  #isMisplaced(index: number): boolean {
+    return this.#options.stored === undefined && this.#kind.assignedNodes[index] !== this.#options.peers.self;
+  }
+}
+
+/** Returns the last epoch before `epoch` in which a shard may have run. Each claim raises the epoch by one. */
+function lastUsedEpoch(index: number, epoch: number, holdings: readonly Holdings[]): number {
+  const unused = holdings.flatMap(({ unused }) => unused.filter((claim) => claim.index === index));
+  let last = epoch - 1;
+  while (unused.some((claim) => claim.epoch === last)) last--;
+  return last;
+}

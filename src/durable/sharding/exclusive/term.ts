@@ -1,0 +1,182 @@
+/**
+ * One node's time with one shard of an exclusive kind.
+ *
+ * ```text
+ * opening ──► open ──► draining ──► offering its states ──► gone
+ * ```
+ *
+ * While it opens, a term learns which keys the earlier terms still have. It locks each of them until that term reports
+ * the key's end. From its own drain on, it is _closed_, and `closed_term.ts` answers the later terms.
+ * @module
+ */
+
+import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { CarriedStates } from "../../host/carried_states.ts";
+import { ExclusiveActors } from "../../host/exclusive_actors.ts";
+import type { InMemoryKind } from "../../host/in_memory_kind.ts";
+import { logWhileStuck } from "../../host/stuck_waits.ts";
+import { newClaimId } from "../../store/store.ts";
+import { TERM_POLL_MS } from "../limits.ts";
+import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import type { Successor, TermRef } from "../protocol/term_questions.ts";
+import { ClosedTerm } from "./closed_term.ts";
+import type { TermPeers } from "./term_peers.ts";
+
+/** When the default stop timeout begins. A handler may await capacity at a key whose previous actor has a backlog. */
+const DRAIN_GRACE_MS = 25_000;
+
+/** How often states are offered in vain, `TERM_POLL_MS` apart, so that gossip can bring news of a host. */
+const REFUSALS_MAX = 6;
+
+export interface TermOptions extends BalancerOptions {
+  readonly hosting: InMemoryKind;
+  readonly members: TermPeers;
+  readonly index: number;
+  /** With a store, the epoch of the term's claim. */
+  readonly epoch: number | undefined;
+  readonly previousEpoch: Successor["previousEpoch"];
+  /** Called when nothing of the term is left. */
+  readonly gone: () => void;
+}
+
+/** Takes a shard's keys and states over from the earlier terms, and later passes them on. */
+export class Term {
+  readonly ref: TermRef;
+  readonly actors: ExclusiveActors;
+  /** The ids of the earlier terms that this one is still asking. */
+  readonly followed: Set<string> = new Set();
+  readonly #options: TermOptions;
+  /** Both are undefined without the option `handover`. */
+  readonly #states: CarriedStates | undefined;
+  readonly #successor: Successor | undefined;
+  #closed: ClosedTerm | undefined;
+
+  constructor(options: TermOptions) {
+    const { context, peers, hosting, index, previousEpoch } = options;
+    this.ref = { node: peers.self, id: newClaimId(), index };
+    this.#options = options;
+    this.#states = hosting.handover && new CarriedStates(hosting, context);
+    this.#successor = hosting.handover && { ...this.ref, previousEpoch };
+    this.actors = new ExclusiveActors(hosting, context, this.#states);
+  }
+
+  /** Defined once the term has begun to drain. */
+  get closed(): ClosedTerm | undefined {
+    return this.#closed;
+  }
+
+  /** Resolves when all keys of the `earlier` terms are locked, so that the shard may accept messages. */
+  async open(earlier: readonly TermRef[]): Promise<void> {
+    for (const { id } of earlier) this.followed.add(id);
+    const keys = await Promise.all(earlier.map((term) => this.#keysOf(term)));
+    earlier.forEach((term, at) => this.#follow(term, keys[at]!).finally(() => this.followed.delete(term.id)));
+  }
+
+  /** Drains the actors, and resolves when nothing of the term is left. */
+  async end(): Promise<void> {
+    const { context, stored, hosting, epoch, gone } = this.#options;
+    const closed = new ClosedTerm({ context, locks: this.actors.locks, states: this.#states, epoch });
+    this.#closed = closed;
+    // Once the lease has expired, the other nodes may start the next actors.
+    const hurries = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
+    await this.actors.close(context, hurries ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
+    await closed.drained;
+    if (this.#states?.ids().length) await this.#offerStates(closed, this.#states);
+    gone();
+  }
+
+  /**
+   * Resolves when the claim in a store may be released: immediately if all other hosts answer and wait for single keys,
+   * and otherwise when the actors have ended. A wait for whole shards stalls actors that ask each other, but nothing
+   * else holds back a host that lacks the option.
+   */
+  async releasable(): Promise<void> {
+    const { peers, stored, hosting, members } = this.#options;
+    if (stored === undefined || this.actors.locks.ids().length === 0) return;
+    const { drained } = this.#closed!;
+    const survey = await Promise.race([drained, members.survey()]);
+    const others = [...peers.hosts(hosting.name).keys()].filter((node) => node !== peers.self);
+    const isSafe = survey?.kind === "complete" && others.length > 0 && others.every((node) => survey.hosts.has(node)) &&
+      stored.heartbeat.living.isSubsetOf(new Set([peers.self, ...members.living]));
+    if (!isSafe) await drained;
+  }
+
+  /** Ends the actors without waiting for their handlers, and logs `why` their states are lost. */
+  abandon(why: string): void {
+    this.#states?.close(why, this.actors.locks.ids());
+    this.actors.abandon();
+  }
+
+  async #keysOf({ node, id }: TermRef): Promise<Set<string>> {
+    const keys = new Set<string>();
+    for (;;) {
+      const question = { about: "keys", id, after: keys.size, from: this.#successor } as const;
+      const page = await this.#options.members.insist(node, question);
+      for (const entityId of page?.entityIds ?? []) keys.add(entityId);
+      if (page === undefined || keys.size === page.total) return keys;
+    }
+  }
+
+  /** Locks the keys of an earlier term, each until its actor there has ended. */
+  async #follow({ node, id }: TermRef, locked: Set<string>): Promise<void> {
+    const { context, peers, members } = this.#options;
+    const { locks } = this.actors;
+    const holder = { node };
+    const total = locked.size;
+    const askForEnds = () =>
+      members.insist(node, { about: "ends", id, after: total - locked.size, from: this.#successor });
+    for (const entityId of locked) locks.request(entityId, holder);
+    while (locked.size > 0) {
+      const page = await askForEnds();
+      if (page === undefined) break;
+      context.deadline.progressed();
+      for (const { entityId, state } of page) {
+        if (state !== undefined) this.#states?.add(entityId, state);
+        locked.delete(entityId);
+        locks.release(entityId, holder);
+        // The actor starts without a message, so that its timers run. If it cannot, its state moves on as it is.
+        if (state !== undefined) this.actors.findUnlessClosed(entityId);
+      }
+    }
+    const isNodeGone = node !== peers.self && !members.living.includes(node);
+    for (const entityId of locked) {
+      if (isNodeGone) this.#states?.logLoss(entityId, `the node ${node} left or went down during the move`);
+      locks.release(entityId, holder);
+    }
+    // This last question is the receipt, for which a closing node waits.
+    if (total > 0 && locked.size === 0) await askForEnds();
+  }
+
+  /** Waits until the heir has all states, or no node wants them. */
+  async #offerStates(closed: ClosedTerm, states: CarriedStates): Promise<void> {
+    const { context, kinds, hosting, members, index } = this.#options;
+    const nextOwner = () => closed.heir?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
+    const logTimer = logWhileStuck(context, hosting.name, () => {
+      const node = nextOwner();
+      return `${node === undefined ? "a host" : `the node ${node}`} to take their states`;
+    });
+    let refusals = 0;
+    while (refusals < REFUSALS_MAX && closed.offer === "open" && !members.isClosed) {
+      const node = nextOwner();
+      // The survey is not awaited, so that a silent member does not prolong the offer.
+      if (node === undefined) this.#endOfferIfLastHost(closed);
+      const question = { about: "states", term: this.ref, hasHeir: closed.heir !== undefined } as const;
+      // A yes is no progress of `close()`, because that node may never be able to open the shard.
+      const isWanted = node !== undefined && await Promise.race([closed.offerEnded, members.insist(node, question)]);
+      refusals = isWanted ? 0 : refusals + 1;
+      await waitAtMost(context.clock, TERM_POLL_MS, closed.offerEnded);
+    }
+    logTimer.cancel();
+    if (closed.offer === "done") return;
+    if (closed.offer === "outdated") states.close("its shard has run without it, or on a host without handover");
+    else if (closed.heir !== undefined) states.close(`the node ${closed.heir.node} has not confirmed its receipt`);
+    else states.close("no node with the option handover has taken it, or its shard has run without it");
+  }
+
+  /** Asks the members whether all hosts are closing, because gossip may not have brought news of a new one yet. */
+  async #endOfferIfLastHost(closed: ClosedTerm): Promise<void> {
+    const survey = await this.#options.members.survey();
+    const isLast = survey.kind === "complete" && !survey.hosts.values().some(({ isOffered }) => isOffered);
+    if (isLast && closed.heir === undefined) closed.endOffer("done");
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Asks the other members about an exclusive kind, and remembers which of them do not answer.
+ * @module
+ */
+
+import { Delay } from "../../../internal/waiting/delay.ts";
+import { STUCK_MS } from "../../host/stuck_waits.ts";
+import { TERM_POLL_MS } from "../limits.ts";
+import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import type { Holdings, TermAnswers, TermQuestion, TermReply } from "../protocol/term_questions.ts";
+
+/** How long a reply may take before its question is repeated. A large state may cross a slow link. */
+const ANSWER_MS = 30_000;
+
+/** The delay before a question is repeated, until the wait is stuck. */
+const RETRY_MS = 50;
+
+/** How long a member must owe a reply in order to be named as the cause of a wait. */
+export const SILENT_MS: number = 2 * TERM_POLL_MS;
+
+/** The result of asking every member for its holdings. */
+export type Survey =
+  /** `hosts` has the nodes that host the kind as an exclusive one, including this node. */
+  | { readonly kind: "complete"; readonly hosts: ReadonlyMap<string, Holdings> }
+  /** `missing` has not answered, although this node or another one considers it alive. */
+  | { readonly kind: "incomplete"; readonly missing: string };
+
+type AnswerTo<Q extends TermQuestion> = TermAnswers[Q["about"]];
+
+/** The members of the cluster, as the shards of one exclusive kind reach them. */
+export class TermPeers {
+  readonly #options: BalancerOptions;
+  readonly #topic: string;
+  readonly #answer: (question: TermQuestion) => unknown;
+  readonly #closed: AbortController = new AbortController();
+  /** For each member that owes a reply, when it was first asked since its last one. */
+  readonly #askedAt: Map<string, number> = new Map();
+  /** The shards share the next survey and the current pause, so that they cost one question together. */
+  #nextSurvey: Promise<Survey> | undefined;
+  #pause: Delay | undefined;
+
+  /** From now on, `answer` gets the questions about `kind` to this node. */
+  constructor(options: BalancerOptions, kind: string, answer: (question: TermQuestion) => unknown) {
+    this.#options = options;
+    this.#topic = `${options.stored === undefined ? "memory" : "store"}/${kind}`;
+    this.#answer = answer;
+    options.peers.terms?.topics.set(this.#topic, answer);
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  /** The other members that have neither left nor been declared down. */
+  get living(): readonly string[] {
+    return this.#options.peers.terms?.living() ?? [];
+  }
+
+  /** A living member that has owed a reply for a while. */
+  get silent(): string | undefined {
+    const now = this.#options.context.clock.now();
+    return this.living.find((node) => now - (this.#askedAt.get(node) ?? now) >= SILENT_MS);
+  }
+
+  /** Asks all members for their holdings. The questions are sent after this call, so no answer is older than it. */
+  survey(): Promise<Survey> {
+    return this.#nextSurvey ??= Promise.resolve().then(() => {
+      this.#nextSurvey = undefined;
+      return this.#askAll();
+    });
+  }
+
+  /** Asks until a node replies. Returns undefined if the node has no answer, has left, or is declared down. */
+  async insist<Q extends TermQuestion>(node: string, question: Q): Promise<AnswerTo<Q> | undefined> {
+    const { context: { clock }, peers } = this.#options;
+    if (node === peers.self) return await this.#answer(question) as AnswerTo<Q> | undefined;
+    const since = clock.now();
+    while (this.living.includes(node) && !this.isClosed) {
+      const reply = await this.#ask(node, question);
+      if (reply !== undefined) return reply.answer;
+      await this.pause(since);
+    }
+    return undefined;
+  }
+
+  /** Waits before the next attempt of something that was first tried at the time `since`. */
+  async pause(since: number): Promise<void> {
+    if (this.isClosed) return;
+    const { clock } = this.#options.context;
+    const pause = this.#pause ??= new Delay(clock, clock.now() - since < STUCK_MS ? RETRY_MS : TERM_POLL_MS);
+    await pause.over;
+    if (this.#pause === pause) this.#pause = undefined;
+  }
+
+  /** Stops asking and answering. */
+  close(): void {
+    this.#closed.abort();
+    this.#pause?.end();
+    this.#options.peers.terms?.topics.delete(this.#topic);
+  }
+
+  async #askAll(): Promise<Survey> {
+    const { peers, stored } = this.#options;
+    // A node that has a lease, but is not known as a member yet, may still drain a shard that it has released.
+    const stranger = stored?.heartbeat.living.values().find((id) => !peers.isMember(id));
+    if (stranger !== undefined) return { kind: "incomplete", missing: stranger };
+    const nodes = this.living;
+    const asked = new Set([peers.self, ...nodes]);
+    for (const node of this.#askedAt.keys()) if (!asked.has(node)) this.#askedAt.delete(node);
+    const replies = await Promise.all(nodes.map((node) => this.#ask(node, { about: "holdings" })));
+    const hosts = new Map([[peers.self, this.#answer({ about: "holdings" }) as Holdings]]);
+    for (const [at, node] of nodes.entries()) {
+      const reply = replies[at];
+      const missing = reply === undefined ? node : reply.living.find((other) => !asked.has(other));
+      if (missing !== undefined) return { kind: "incomplete", missing };
+      if (reply?.answer !== undefined) hosts.set(node, reply.answer);
+    }
+    return { kind: "complete", hosts };
+  }
+
+  async #ask<Q extends TermQuestion>(node: string, question: Q): Promise<TermReply<AnswerTo<Q>> | undefined> {
+    const { context: { clock }, peers } = this.#options;
+    if (!this.#askedAt.has(node)) this.#askedAt.set(node, clock.now());
+    const options = { timeout: ANSWER_MS, signal: this.#closed.signal };
+    const reply = await peers.terms!.ask(node, this.#topic, question, options);
+    if (reply !== undefined) this.#askedAt.delete(node);
+    return reply as TermReply<AnswerTo<Q>> | undefined;
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The questions that nodes ask each other about an exclusive kind, and their answers. A _term_ is one node's time with
+ * one shard. Each question is safe to repeat. A node answers nothing if it does not know the kind, term or question.
+ * @module
+ */
+
+import type { SendOptions } from "../../../addr.ts";
+
+/** Identifies a term to other nodes. */
+export interface TermRef {
+  readonly node: string;
+  readonly id: string;
+  /** The index of the shard. */
+  readonly index: number;
+}
+
+/** A later term that asks for the states of a closed one. */
+export interface Successor extends TermRef {
+  /** With a store, the epoch of the last claim before its own under which the shard may have run. */
+  readonly previousEpoch?: number | undefined;
+}
+
+/** Asks for a page of a closed term's list. `after` counts the entries that have arrived, and acknowledges them. */
+export interface PageQuestion {
+  readonly id: string;
+  readonly after: number;
+  /** Set if the asker has the option `handover`. */
+  readonly from?: Successor | undefined;
+}
+
+export type TermQuestion =
+  /** Which shards does the receiver claim, and which of its terms still drain? */
+  | { readonly about: "holdings" }
+  /** Which keys had an actor or a state when a term closed? */
+  | { readonly about: "keys" } & PageQuestion
+  /** Which of those keys have no actor any more? The answer waits a moment for the first. */
+  | { readonly about: "ends" } & PageQuestion
+  /** Does the receiver collect the states of the asker's closed term, or will it? */
+  | { readonly about: "states"; readonly term: TermRef; readonly hasHeir: boolean };
+
+/** The answer to each question. */
+export interface TermAnswers {
+  readonly holdings: Holdings;
+  readonly keys: { readonly entityIds: readonly string[]; readonly total: number };
+  readonly ends: readonly EndedKey[];
+  readonly states: boolean;
+}
+
+/** What a node has of a kind. */
+export interface Holdings {
+  /** The indexes of the shards that the node has open or, without a store, assigns to itself. */
+  readonly claimed: readonly number[];
+  readonly closed: readonly TermRef[];
+  /** The node's latest claims in the store that it has released without opening their shards. */
+  readonly unused: readonly { readonly index: number; readonly epoch: number }[];
+  /** Whether the node still offers the kind. A host that is closing answers too. */
+  readonly isOffered: boolean;
+}
+
+/** A key whose actors in a term have ended. Only the term's heir gets the encoded state. */
+export interface EndedKey {
+  readonly entityId: string;
+  readonly state?: string | undefined;
+}
+
+/** A node's answer, and the other members that it considers alive. */
+export interface TermReply<T = unknown> {
+  readonly living: readonly string[];
+  readonly answer?: T;
+}
+
+/** Carries the questions between nodes. A _topic_ names a kind. */
+export interface TermService {
+  /** The functions that answer the questions to this node, by topic. */
+  readonly topics: Map<string, (question: TermQuestion) => unknown>;
+  /** The other members that have neither left nor been declared down. */
+  living(): readonly string[];
+  /** Resolves with undefined if there is no reply. */
+  ask(node: string, topic: string, question: TermQuestion, options: SendOptions): Promise<TermReply | undefined>;
+}
