@@ -51,6 +51,15 @@ test("checkConfig() names a setting that is not a number, is negative or is a ze
   assertEquals(checkConfig({ ...base, healthMax: 0, indirectProbes: 0 }).healthMax, 0);
 });
 
+test("checkConfig() accepts a portClosedMs from 0 to Infinity, and names any other", () => {
+  for (const portClosedMs of [0, 500, Infinity]) {
+    assertEquals(checkConfig({ ...PRESETS.lan, portClosedMs }).portClosedMs, portClosedMs);
+  }
+  for (const portClosedMs of [NaN, -1, "5", null]) {
+    assertThrows(() => checkConfig({ ...PRESETS.lan, portClosedMs } as MembershipConfig), RangeError, "portClosedMs");
+  }
+});
+
 test("checkConfig() throws if probeTimeoutMs exceeds probeIntervalMs", () => {
   assertThrows(
     () => checkConfig({ ...PRESETS.lan, probeTimeoutMs: 1_001 }),

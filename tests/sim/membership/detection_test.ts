@@ -49,6 +49,15 @@ test("a killed process is suspect everywhere within 100 ms and down within 1 s, 
   }
 });
 
+test("a killed process is down only after portClosedMs, or after its whole suspicion with Infinity", () => {
+  for (const nodes of [2, 3, 5]) {
+    const delayed = all("down", nodes, 6, true, { portClosedMs: 1_000 });
+    assertLessOrEqual(1_000, Math.min(...delayed), `${nodes} nodes`);
+    assertLess(Math.max(...delayed), 4_000, `${nodes} nodes`);
+    assertLessOrEqual(4_000, Math.min(...all("down", nodes, 6, true, { portClosedMs: Infinity })), `${nodes} nodes`);
+  }
+});
+
 test("a hung peer changes nobody else's detection time by more than a tenth", () => {
   for (const nodes of [3, 4, 5, 10]) {
     const [without, withIt] = [0, 1].map((hung) => quantile(all("down", nodes, 100, false, {}, hung), 0.5));
