@@ -99,6 +99,7 @@ export const HEAVY: readonly string[] = [
   "tests/examples/actor_faults_",
   "tests/examples/bad_days_",
   "tests/examples/quota_",
+  "tests/examples/sharding/",
   "tests/examples/singleton_",
   "tests/remote/wire/fuzz_",
   "tests/restarts/",

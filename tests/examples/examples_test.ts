@@ -56,7 +56,7 @@ const SCENES: readonly Scene[] = [
 ];
 
 /** The examples that a test of their own starts, with `commandOf`. */
-const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts", "tenants/main.ts"];
+const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts", "tenants/main.ts", "sharding/demo.ts", "sharding/main.ts"];
 /** The files that no page starts, and that no example imports. */
 const NOT_ON_A_PAGE = [
   "tracing/shop.ts",
@@ -65,6 +65,7 @@ const NOT_ON_A_PAGE = [
   "service/service_test.ts",
   "node/echo.ts",
   "node/shell.ts",
+  "sharding/claim.ts",
 ];
 /** The files that a suite of `deno task test:slow` runs. */
 const IN_SLOW_SUITES = Object.values({

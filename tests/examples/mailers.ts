@@ -1,10 +1,9 @@
-// Simulated nodes that run the recipe for a singleton without a database.
+// Simulated nodes that run the singleton of the page "Cluster sharding".
 
 import { assertStringIncludes } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
 import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
 import { ActorSystem, MethodActor, SupervisorStrategy } from "../../mod.ts";
-import { protocol } from "../../remote/mod.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { blockOf } from "./recipes.ts";
@@ -20,13 +19,13 @@ export const WITHOUT_STRATEGY: Edit = ["strategy: SupervisorStrategy.resume,", "
 
 /** Compiles the part of the recipe that follows its setup. The function takes the names that this part uses. */
 export async function compile(...edits: readonly Edit[]): Promise<(scope: object) => void> {
-  const block = await blockOf("recipes/actors", "sendNextMail");
+  const block = await blockOf("actors/cluster_sharding", "sendNextMail");
   let code = block.slice(block.indexOf("class Mailer"));
   for (const [text, replacement] of edits) {
     assertStringIncludes(code, text);
     code = code.replace(text, replacement);
   }
-  const names = "MethodActor, SupervisorStrategy, protocol, entity, node, entities, sendNextMail";
+  const names = "MethodActor, SupervisorStrategy, entity, entities, sendNextMail";
   const module = `export default ({ ${names} }) => { ${code} }`;
   return (await import(`data:application/typescript,${encodeURIComponent(module)}`)).default;
 }
@@ -34,13 +33,14 @@ export async function compile(...edits: readonly Edit[]): Promise<(scope: object
 /** Nodes that run the recipe, and the outbox that they share. */
 export class Mailers implements Disposable {
   readonly sim: Simulation;
-  readonly nodes: Map<string, ClusterNode> = new Map();
   /** The number of each mail that was sent, with its node and time. */
   readonly sent: { readonly mail: number; readonly host: string; readonly at: number }[] = [];
   /** What the next job does instead of sending a mail. */
   fault: (() => Promise<void>) | undefined;
   /** How long it takes to send a mail. */
   jobMs: number = JOB_MS;
+  /** The `timeout` of `entities.close()`. */
+  closeMs = 10_000;
   readonly #recipe: (scope: object) => void;
   readonly #stops: Map<string, () => Promise<void>> = new Map();
   readonly #log: Disposable = recordLog();
@@ -70,7 +70,7 @@ export class Mailers implements Disposable {
 
   /** Shuts a node down, as the recipe says. */
   async stop(host: string): Promise<void> {
-    await this.sim.run(this.#stops.get(host)!());
+    await this.sim.run(this.#stops.get(host)!(), 2 * this.closeMs);
     this.sim.crash(host);
   }
 
@@ -95,9 +95,11 @@ export class Mailers implements Disposable {
       this.sent.push({ mail, host, at: this.sim.now });
       this.#oldestUnsent = mail + 1;
     };
-    this.#recipe({ MethodActor, SupervisorStrategy, protocol, entity, node, entities, sendNextMail });
-    this.nodes.set(host, node);
-    this.#stops.set(host, () => entities.close().then(() => node.leave()).then(() => system.shutdown()));
+    this.#recipe({ MethodActor, SupervisorStrategy, entity, entities, sendNextMail });
+    this.#stops.set(
+      host,
+      () => entities.close({ timeout: this.closeMs }).then(() => node.leave()).then(() => system.shutdown()),
+    );
   }
 
   [Symbol.dispose](): void {

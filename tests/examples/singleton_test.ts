@@ -1,18 +1,14 @@
-// The recipe for a singleton without a database, in virtual time. `tests/runtimes/singleton.ts` runs it in real
+// The singleton of the page "Cluster sharding", in virtual time. `tests/runtimes/singleton.ts` runs it in real
 // processes and threads.
 
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
-import { ClusterNode } from "../../cluster/mod.ts";
 import { sampleOf } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 import { compile, type Edit, HOSTS, JOB_MS, Mailers, WITHOUT_STRATEGY } from "./mailers.ts";
 
 needs("read");
 
-const WITHOUT_NAME: Edit = ["else if (owner === node.id) await", "await"];
-const WITHOUT_WAIT: Edit = ["else if (owner === node.id)", 'if (node.lookupActor("mailer")?.node === node.id)'];
-/** Gives each node a kind of its own, so that all have an instance, as they can during a move. */
-const ON_EACH_NODE: Edit = ['entity<Mailer>("mailer")', "entity<Mailer>(node.id)"];
+const WITHOUT_EXCLUSIVE: Edit = ["exclusive: true,", ""];
 const WITH_RESTARTS: Edit = ["SupervisorStrategy.resume", "SupervisorStrategy.restart(10, 60_000)"];
 
 /** Plays a story with several seeds, and returns how many mails were sent twice. */
@@ -37,7 +33,7 @@ async function startAll(mailers: Mailers, seed: number): Promise<void> {
   await mailers.sim.advance(seed * 883 % JOB_MS);
 }
 
-Deno.test("the singleton sends no mail twice while its nodes are replaced, unlike one without the name", async () => {
+Deno.test("the singleton sends no mail twice while its nodes are replaced, unlike one without exclusive", async () => {
   const deploy = async (mailers: Mailers, seed: number): Promise<void> => {
     await startAll(mailers, seed);
     for (const host of HOSTS) {
@@ -49,7 +45,7 @@ Deno.test("the singleton sends no mail twice while its nodes are replaced, unlik
     }
   };
   assertEquals(await doubledIn(deploy), 0);
-  assertGreater(await doubledIn(deploy, WITHOUT_NAME), 0);
+  assertGreater(await doubledIn(deploy, WITHOUT_EXCLUSIVE), 0);
 });
 
 Deno.test("the singleton sends no mail twice while its cluster grows from one node, and shrinks to one", async () => {
@@ -76,8 +72,6 @@ Deno.test("the singleton sends no mail twice if its nodes start together on slow
     await mailers.assertWorks();
   };
   assertEquals(await doubledIn(start), 0);
-  assertEquals(await doubledIn(start, ON_EACH_NODE), 0);
-  assertGreater(await doubledIn(start, ON_EACH_NODE, WITHOUT_WAIT), 0);
 });
 
 Deno.test("the singleton continues if a node joins and leaves again during one job", async () => {
@@ -133,34 +127,6 @@ for (const isFast of [true, false]) {
     assertEquals(doubled, 0);
   });
 }
-
-Deno.test("the singleton takes its name again after that was unregistered", async () => {
-  using mailers = new Mailers(await compile(), 1);
-  await startAll(mailers, 1);
-  assertEquals(mailers.nodes.get(mailers.worker)!.unregisterActor("mailer"), true);
-  await mailers.assertWorks();
-  assertEquals(mailers.doubled, 0);
-});
-
-Deno.test("the singleton pauses while an earlier registration has its name, and continues when that ends", async () => {
-  using mailers = new Mailers(await compile(), 1);
-  const { sim, sent } = mailers;
-  const rival = await sim.start("rival", async (process) => {
-    const node = new ClusterNode("rival", process.addr, process);
-    node.registerActor("mailer", "rival");
-    await node.join([]);
-    return node;
-  });
-  await startAll(mailers, 1);
-  await sim.run(rival.join(["one:7000"]));
-  await sim.advance(3_000 + JOB_MS);
-  const count = sent.length;
-  await sim.advance(10_000);
-  assertEquals(sent.length, count);
-  rival.unregisterActor("mailer");
-  await mailers.assertWorks();
-  assertEquals(mailers.doubled, 0);
-});
 
 Deno.test("the singleton works on each side of a partition, and on one node after that has healed", async () => {
   using mailers = new Mailers(await compile(), 1);

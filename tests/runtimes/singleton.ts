@@ -1,4 +1,4 @@
-// The recipe for a singleton without a database, in real processes and in threads.
+// The singleton of the page "Cluster sharding", in real processes and in threads.
 
 import { assertEquals, assertGreater } from "@std/assert";
 import { until } from "../support/patience.ts";
@@ -33,15 +33,13 @@ await using threads = await Threads.start(Mailers, { count: 3, strategy: Supervi
 await sendsMore();
 threads.terminate(sent().at(-1)!.split(" ")[1]!);
 await sendsMore();
-for (const fault of ["fail", "unregister"]) {
-  writeFileSync(fault, "");
-  while (existsSync(fault)) await sleep(20);
-  await sendsMore();
-}`;
+writeFileSync("fail", "");
+while (existsSync("fail")) await sleep(20);
+await sendsMore();`;
 
 /** The imports of the recipe, and its part that follows the setup of the node. */
 async function recipe(): Promise<{ imports: string; code: string }> {
-  const block = blocks(await read("examples/guide/recipes/actors.md"), "ts")
+  const block = blocks(await read("examples/guide/actors/cluster_sharding.md"), "ts")
     .find((code) => code.includes("sendNextMail"))!;
   return { imports: block.slice(0, block.indexOf("declare ")), code: block.slice(block.indexOf("class Mailer")) };
 }
@@ -61,7 +59,9 @@ export async function testSingletonInProcesses(project: Project): Promise<void> 
   const { imports, code } = await recipe();
   await project.write({
     "sent.txt": "",
-    "mailer.ts": `${imports}${OUTBOX}
+    "mailer.ts": `${imports}import { ActorSystem } from "@cinema/cinema";
+      import { ClusterNode } from "@cinema/cinema/cluster";
+      ${OUTBOX}
       const [id, ...seeds] = process.argv.slice(2);
       const sendNextMail = () => send(id);
       const system = new ActorSystem();
@@ -104,7 +104,7 @@ export async function testSingletonInProcesses(project: Project): Promise<void> 
   assertGreater(new Set((await sentIn(project)).map(({ id }) => id)).size, 1);
 }
 
-/** Starts three threads together. Then the working thread is killed, a job fails, and the name is unregistered. */
+/** Starts three threads together. Then the working thread is killed, and a job fails. */
 export async function testSingletonInThreads(project: Project): Promise<void> {
   const { imports, code } = await recipe();
   await project.write({
@@ -116,10 +116,9 @@ export async function testSingletonInThreads(project: Project): Promise<void> {
         const entities = use(await Entities.open(system, { node }));
         async function sendNextMail(): Promise<void> {
           await send(node.id);
-          const fault = ["fail", "unregister"].find((name) => existsSync(name));
-          if (fault !== undefined) rmSync(fault);
-          if (fault === "fail") throw new Error("The mail server is down");
-          if (fault === "unregister") node.unregisterActor("mailer");
+          if (!existsSync("fail")) return;
+          rmSync("fail");
+          throw new Error("The mail server is down");
         }
         ${code}
       });`,

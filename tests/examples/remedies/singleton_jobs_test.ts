@@ -22,24 +22,25 @@ Deno.test("the singleton keeps its pace if one job in twenty throws, unlike one 
   assertLess(await mailsSent(WITHOUT_STRATEGY), 0.5 * seconds);
 });
 
-Deno.test("the singleton's long jobs do not overlap in a move if both its timeouts are three times as long", async () => {
+Deno.test("the singleton's long jobs do not overlap in a move if its timeouts are three times as long", async () => {
   async function doubledWith(timeouts: string): Promise<number> {
     using mailers = new Mailers(await compile(["handlerTimeout: 5_000", timeouts]), 1);
-    mailers.jobMs = 20_000;
+    mailers.jobMs = 40_000;
+    mailers.closeMs = 120_000;
     await mailers.start(...HOSTS);
-    await mailers.assertWorks(120_000);
+    await mailers.assertWorks(240_000);
     // The singleton moves away from this node, and back when the node returns.
     const { worker } = mailers;
     await mailers.sim.advance(2_000);
     await mailers.stop(worker);
-    await mailers.assertWorks(120_000);
+    await mailers.assertWorks(240_000);
     await mailers.sim.advance(2_000);
     await mailers.start(worker);
-    await mailers.assertWorks(120_000);
+    await mailers.assertWorks(240_000);
     assertEquals(mailers.worker, worker);
     return mailers.doubled;
   }
-  assertEquals(await doubledWith("handlerTimeout: 60_000, stopTimeout: 60_000"), 0);
-  assertGreater(await doubledWith("handlerTimeout: 60_000"), 0);
+  assertEquals(await doubledWith("handlerTimeout: 120_000, stopTimeout: 120_000"), 0);
+  assertGreater(await doubledWith("handlerTimeout: 120_000"), 0);
   assertGreater(await doubledWith("handlerTimeout: 5_000"), 0);
 });
