@@ -1,5 +1,6 @@
 /**
  * Reads a price list, a page at a time: a CSV file in UTF-8 with a line `category,product,cents` for each product.
+ * A header with those three names may put the columns into another order, and add others, which are ignored.
  *
  * @module
  */
@@ -11,6 +12,9 @@ const PAGE_BYTES = 16_384;
 const NAME_LENGTH_MAX = 200;
 /** Spreadsheets choose one of these according to the user's language. */
 const SEPARATORS = [",", ";", "\t"];
+const COLUMNS: readonly string[] = ["category", "product", "cents"];
+/** Also matches a malformed price, such as "$4.50" or "4,50 EUR", whose line is skipped with its reason. */
+const PRICE_LIKE = /^\P{L}*\d\P{L}*\p{L}{0,3}$/u;
 const LF = 10;
 const CR = 13;
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
@@ -22,16 +26,18 @@ export interface Product {
   readonly cents: number;
 }
 
-/** What the first page has found out about the file, for the pages after it. */
+/** What a page has found out about the file, for the pages after it. */
 export interface Source {
   readonly version: string;
   readonly separator: string;
+  /** The names of the columns in the latest header, if there was one. */
+  readonly header?: readonly string[];
 }
 
 /** Some whole lines of the file. */
 export interface Page {
   readonly source: Source;
-  /** For each line its product, or why it has none; `undefined` if it is blank. */
+  /** For each line its product, or why it has none; `undefined` if it is blank or a header. */
   readonly lines: readonly (Product | string | undefined)[];
   /** The offset of the next page; `undefined` after the last. */
   readonly next: number | undefined;
@@ -63,8 +69,48 @@ export async function readPage(path: string, from: number, known?: Source): Prom
   const end = isLast ? length : bytes.lastIndexOf(LF) + 1 || bytes.lastIndexOf(CR) + 1;
   if (!isLast && end === 0) throw new Rejection(`${path} has a line of over ${PAGE_BYTES} bytes at offset ${from}`);
   const texts = splitLines(bytes.subarray(0, end));
-  const source = known ?? { version, separator: bestSeparator(texts) };
-  return { source, lines: texts.map((text) => parse(text, source.separator)), next: isLast ? undefined : from + end };
+  let source: Source = known ?? { version, separator: bestSeparator(texts) };
+  if (from === 0) checkHeader(path, texts, source.separator);
+  const lines: (Product | string | undefined)[] = [];
+  for (const text of texts) {
+    const names = namesIn(text, source.separator);
+    if (isHeader(names)) {
+      source = { ...source, header: names };
+      lines.push(undefined);
+    } else {
+      lines.push(parse(text, source));
+    }
+  }
+  return { source, lines, next: isLast ? undefined : from + end };
+}
+
+/** The fields of a line as names of columns: in lower case, and without empty ones at the end. */
+function namesIn(text: string | null, separator: string): string[] {
+  const names = splitFields(text?.toLowerCase() ?? "", separator) ?? [];
+  return names.slice(0, names.findLastIndex((name) => name !== "") + 1);
+}
+
+function isHeader(names: readonly string[]): boolean {
+  return COLUMNS.every((column) => hasOnce(names, column));
+}
+
+function hasOnce(names: readonly string[], column: string): boolean {
+  return names.includes(column) && names.indexOf(column) === names.lastIndexOf(column);
+}
+
+/** Refuses a file that begins with a header of other names, because the order of its columns is unknown. */
+function checkHeader(path: string, texts: readonly (string | null)[], separator: string): void {
+  const rows = texts.map((text) => namesIn(text, separator));
+  if (rows.some(isHeader)) return;
+  // Shorter lines are blank, or titles.
+  const index = rows.findIndex((names) => names.length >= COLUMNS.length);
+  const names = rows[index];
+  if (names === undefined || names.some((name) => PRICE_LIKE.test(name))) return;
+  const unmatched = COLUMNS.filter((column) => !hasOnce(names, column)).map((column) => `"${column}"`);
+  throw new Rejection(
+    `Line ${index + 1} of ${path} has no price, so it is taken for the header, but it lacks or repeats ` +
+      `${unmatched.join(", ")}: a header must name each of ${COLUMNS.join(", ")} once`,
+  );
 }
 
 /** Decodes each line by itself; `null` stands for one that is not UTF-8. */
@@ -83,21 +129,24 @@ function splitLines(bytes: Uint8Array): (string | null)[] {
   return lines;
 }
 
-/** The separator that gives the most lines their three fields. */
+/** The separator of the header, or else the one that gives the most lines their three fields. */
 function bestSeparator(texts: readonly (string | null)[]): string {
+  const ofHeader = SEPARATORS.find((separator) => texts.some((text) => isHeader(namesIn(text, separator))));
+  if (ofHeader !== undefined) return ofHeader;
   const fits = (separator: string) => texts.filter((text) => splitFields(text ?? "", separator)?.length === 3).length;
   // In a tie the comma loses, because it may be part of a name or a price.
   return SEPARATORS.reduce((best, separator) => fits(separator) >= Math.max(1, fits(best)) ? separator : best);
 }
 
-function parse(text: string | null, separator: string): Product | string | undefined {
+function parse(text: string | null, { separator, header = COLUMNS }: Source): Product | string | undefined {
   if (text === null) return 'it is not UTF-8: save the file as "CSV UTF-8"';
   const fields = splitFields(text, separator);
   if (fields === undefined) return "a quote is misplaced, or not closed on this line";
   if (fields.every((field) => field === "")) return undefined;
-  const [category = "", name = "", cents = ""] = fields;
-  if (fields.length < 3 || fields.slice(3).some((field) => field !== "")) {
-    return `expected category, product and cents, but found ${fields.length} fields`;
+  const [category = "", name = "", cents = ""] = COLUMNS.map((column) => fields[header.indexOf(column)]);
+  const lastNeeded = header.findLastIndex((column) => COLUMNS.includes(column));
+  if (fields.length <= lastNeeded || fields.slice(header.length).some((field) => field !== "")) {
+    return `expected ${header.slice(0, -1).join(", ")} and ${header.at(-1)}, but found ${fields.length} fields`;
   }
   if ([category, name].some((field) => field === "" || field.length > NAME_LENGTH_MAX)) {
     return `the category and the product must have 1 to ${NAME_LENGTH_MAX} characters`;

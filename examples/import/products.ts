@@ -38,7 +38,7 @@ class Category extends DurableMethodActor<{ prices: Record<string, number> }> {
 /** The result of an import. */
 export interface Imported {
   readonly products: number;
-  /** How many lines were skipped, not counting blank ones. */
+  /** How many lines were skipped, not counting blank ones and headers. */
   readonly wrong: number;
   /** The first of those lines, each with its number and the reason. */
   readonly problems: readonly string[];

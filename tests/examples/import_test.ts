@@ -95,6 +95,48 @@ Deno.test("import/: a file that changes during the import, is UTF-16 or has an o
   }
 });
 
+const GREEN_TEA = { category: "tea", name: "Green", cents: 450 };
+
+Deno.test("import/: the columns are read in the order of the header above them", async () => {
+  for (
+    const content of [
+      "product,category,cents\nGreen,tea,450",
+      '\ufeff"Cents"; Product ;CATEGORY;\n450;Green;tea',
+      "sku;product;category;cents;note\n7;Green;tea;450;new",
+      "category,product,cents,note\ntea,Green,450",
+      "Prices, Spring, Europe\n\nproduct,category,cents\nGreen,tea,450",
+      "tea,Green,450\nproduct,category,cents",
+      "Prices\ntea,Black,\ntea,White,4.50 EUR\ntea,Red,unknown\ntea,Green,450",
+    ]
+  ) {
+    await using list = await listWith(content);
+    const { lines } = await readPage(list.path, 0);
+    assertEquals(lines.filter((line) => typeof line === "object"), [GREEN_TEA], content);
+  }
+});
+
+Deno.test("import/: a header holds for later pages, and is not counted as a skipped line", async () => {
+  await using list = await listWith(`product,category,cents\n${"Green,tea,450\n".repeat(2_000)}`);
+  await using entities = await Entities.open();
+  hostImports(entities);
+  await entities.at(Imports, "list").start(list.path);
+  assertEquals(await entities.at(Imports, "list").result(), { products: 2_000, wrong: 0, problems: [] });
+  assertEquals(await Array.fromAsync(entities.keys(Categories)), ["tea"]);
+});
+
+Deno.test("import/: a header that lacks or repeats a column is refused with that column's name", async () => {
+  for (
+    const [header, columns] of [
+      ["product,category,price 2027", '"cents"'],
+      ["Preise\nProdukt,Kategorie,Preis", '"category", "product", "cents"'],
+      ["product,category,cents,cents", '"cents"'],
+    ]
+  ) {
+    await using list = await listWith(`${header}\nGreen,tea,450`);
+    await assertRejects(() => readPage(list.path, 0), Rejection, `lacks or repeats ${columns}:`);
+  }
+});
+
 for (const queue of [{ limit: 1 }, undefined]) {
   Deno.test(`import/: an interrupted import ${queue ? "ends before a newer one" : "without a queue still ends"}`, async () => {
     await using older = await listWith(`${`cups,${"x".repeat(190)},1\n`.repeat(2_000)}tea,green,100\n`);
