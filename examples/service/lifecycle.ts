@@ -11,6 +11,9 @@ import { Wallets } from "./wallets.ts";
 /** How long the store has to answer a health check. Give your probe a longer timeout. */
 const HEALTH_MS = 2_000;
 
+/** Under `deno task`, one Ctrl-C can arrive twice. A SIGINT this soon after the first counts as its copy. */
+const SIGINT_COPY_MS = 250;
+
 /**
  * Answers 204 if this process can use the store now, or else 503. Listing a key reads the store, and on PostgreSQL it
  * also needs this replica's lease. It involves no other replica, so the failure of one does not fail the checks of all.
@@ -28,10 +31,13 @@ export function within<T>({ system }: Entities, ms: number, work: PromiseLike<T>
 }
 
 /**
- * Resolves with the first SIGTERM or SIGINT. Later ones are ignored, because `deno task` and some platforms repeat a
- * signal. Also resolves, and sets the exit code, when nothing can be stored any more.
+ * Resolves with the first SIGTERM or SIGINT. Some platforms repeat SIGTERM, so only a second Ctrl-C ends the process
+ * immediately. Also resolves, and sets the exit code, when nothing can be stored any more.
  */
 export function untilStopped(storeLost: Promise<void>): Promise<string | undefined> {
-  const stopSignal = new Promise<string>((resolve) => process.on("SIGTERM", resolve).on("SIGINT", resolve));
+  const { promise: stopSignal, resolve } = Promise.withResolvers<string>();
+  process.on("SIGTERM", resolve).on("SIGINT", resolve);
+  // Without a listener, the signal ends the process, even if that is stuck in a loop.
+  process.once("SIGINT", () => setTimeout(() => process.off("SIGINT", resolve), SIGINT_COPY_MS));
   return Promise.race([stopSignal, storeLost.then(() => void (process.exitCode = 1))]);
 }

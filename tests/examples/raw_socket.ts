@@ -8,7 +8,8 @@ import { assertStringIncludes } from "@std/assert";
 /** Completes the handshake with a server on loopback, and returns the connection. */
 export async function openRawSocket(url: string): Promise<Deno.Conn> {
   const { port, pathname } = new URL(url);
-  const connection = await Deno.connect({ hostname: "127.0.0.1", port: Number(port) });
+  using unlessOpened = new DisposableStack();
+  const connection = unlessOpened.use(await Deno.connect({ hostname: "127.0.0.1", port: Number(port) }));
   const lines = [
     `GET ${pathname} HTTP/1.1`,
     "Host: localhost",
@@ -22,5 +23,6 @@ export async function openRawSocket(url: string): Promise<Deno.Conn> {
   const response = new Uint8Array(1_024);
   await connection.read(response);
   assertStringIncludes(new TextDecoder().decode(response), "HTTP/1.1 101");
+  unlessOpened.move();
   return connection;
 }

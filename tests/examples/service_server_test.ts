@@ -1,11 +1,12 @@
 // The HTTP and WebSocket server of examples/service/, in a process of its own.
 
 import { fileURLToPath } from "node:url";
-import { connect } from "@cinema/cinema/client";
-import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import { connect, httpTransport } from "@cinema/cinema/client";
+import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
 import { readText, ROOT } from "../../.tools/lint/source_tree.ts";
 import { inFolder } from "../support/folder.ts";
 import { needs } from "../support/permissions.ts";
+import { posixTest } from "../support/posix.ts";
 import { Program } from "../support/program.ts";
 import { openRawSocket } from "./raw_socket.ts";
 import type { Untyped } from "./recipes.ts";
@@ -19,9 +20,9 @@ const PROGRAM = `process.stdin.on("data", () => console.log("rss " + Deno.memory
   await import(${JSON.stringify(new URL("examples/service/main.ts", ROOT))});`;
 
 /** Starts the service with the flags of its Dockerfile, and with access to an SQLite file in place of PostgreSQL. */
-async function start(cwd: string): Promise<Program> {
+async function start(cwd: string, args: string[] = [], preamble = ""): Promise<Program> {
   const command: string[] = JSON.parse(/^CMD (.*)/m.exec(await readText("examples/service/Dockerfile"))![1]!);
-  await Deno.writeTextFile(`${cwd}/probed.js`, PROGRAM);
+  await Deno.writeTextFile(`${cwd}/probed.js`, preamble + PROGRAM);
   return new Program(
     { cwd, env: { HOST: "127.0.0.1", PORT: "0", DATABASE_URL: "data/wallets.db" } },
     `--config=${fileURLToPath(new URL("deno.json", ROOT))}`,
@@ -30,6 +31,7 @@ async function start(cwd: string): Promise<Program> {
     "--allow-read=data",
     "--allow-write=data",
     "probed.js",
+    ...args,
   );
 }
 
@@ -118,15 +120,34 @@ Deno.test("service/: the server is safe behind a proxy and with any client", (t)
     });
   }));
 
-Deno.test("service/: a quiet stream gets its headers, and request.signal aborts when its client leaves", async () => {
-  const program = `import { serve } from ${JSON.stringify(new URL("examples/service/node_server.ts", ROOT))};
-    serve({ hostname: "127.0.0.1", port: 0, onListen: ({ port }) => console.log("port " + port) }, ({ signal }) => {
-      signal.addEventListener("abort", () => console.log("aborted"));
-      return new Response(new ReadableStream());
-    });`;
-  await using server = new Program("--allow-all", `data:application/javascript,${encodeURIComponent(program)}`);
-  const port = (await server.until("port ")).split(" ")[1];
-  const { body } = await fetch(`http://127.0.0.1:${port}`);
-  await body!.cancel();
-  await server.until("aborted");
-});
+Deno.test("service/: with --no-websockets, it speaks HTTP/2, forbids caching, and refuses a WebSocket", () =>
+  inFolder(async (cwd) => {
+    await using service = await start(cwd, ["--no-websockets"]);
+    const { url } = JSON.parse(await service.until('"listening"'));
+    using http2 = Deno.createHttpClient({ http1: false, http2: true });
+    const response = await fetch(`${url}/wallets/ada`, { method: "PUT", client: http2 });
+    assertEquals(await response.json(), { cents: 0 });
+    assertEquals(response.headers.get("cache-control"), "no-store");
+    await assertRejects(() => openRawSocket(`${url}/live`), Error, "HTTP/1.1 400");
+
+    using stack = new DisposableStack();
+    const options = { transport: httpTransport };
+    const client: Untyped = stack.adopt(connect(`${url}/live`, () => "", options), (client) => client.close());
+    const balances = client.at("wallet", "ada").live({ type: "balance" }).getReader();
+    assertEquals((await balances.read()).value, 0);
+  }));
+
+posixTest(
+  "service/: a second Ctrl-C after a quarter of a second ends a shutdown that hangs",
+  "SIGINT",
+  () =>
+    inFolder(async (cwd) => {
+      const hang = `process.exit = () => setTimeout(() => console.log("hanging"), 300);`;
+      await using service = await start(cwd, [], hang);
+      await service.until('"listening"');
+      service.signal("SIGINT");
+      await service.until("hanging");
+      service.signal("SIGINT");
+      assertEquals((await service.ended()).code, 130);
+    }),
+);

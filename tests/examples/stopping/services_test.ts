@@ -119,6 +119,13 @@ const ROWS: Record<string, Row> = {
     socketPath: "/live",
     sample: ["a signal during the start"],
   },
+  "examples/service without WebSockets": {
+    code: () => example("service/main.ts", "hostWallets(entities"),
+    args: ["--no-websockets"],
+    limitMs: 5_000,
+    hungLimitMs: 10_000,
+    conditions: CONDITIONS.filter((condition) => condition !== "a silent WebSocket"),
+  },
   "examples/tenants": {
     code: () =>
       example(
@@ -159,5 +166,6 @@ Deno.test("every page and example listens for signals in the same way", async ()
   const taught = 'process.on("SIGTERM", resolve).on("SIGINT", resolve)';
   const listener = /addSignalListener\(|\.(on|once)\("SIG/;
   const others = [...await readExamples()].filter(([, text]) => listener.test(text.replaceAll(taught, "")));
-  assertEquals(others.map(([path]) => path), []);
+  // The template also lets a second Ctrl-C end the process.
+  assertEquals(others.map(([path]) => path), ["examples/service/lifecycle.ts"]);
 });
