@@ -5,6 +5,7 @@ await import("../cluster/cli/commands/backup_test.ts");
 await import("../cluster/cli/commands/queues_test.ts");
 await import("../cluster/cli/commands/rerun_test.ts");
 await import("../cluster/cli/commands/restore_test.ts");
+await import("../cluster/cli/process_test.ts");
 await import("../cluster/cli/targets/service_test.ts");
 await import("../cluster/cli/workflow_versions_test.ts");
 await import("../cluster/compat/peering_test.ts");
