@@ -1,95 +1,9 @@
 // Moves of in-memory actors in a cluster without a store. In virtual time.
 
 import { assertEquals, assertGreater } from "@std/assert";
-import { ClusterNode } from "../../../../../cluster/mod.ts";
-import { Simulation } from "../../../../../cluster/testing/mod.ts";
-import { ActorSystem, ask, type ContextOf, MethodActor, type SendOptions, tell } from "../../../../../mod.ts";
-import { Entities, entity } from "../../../../../src/durable/mod.ts";
+import { tell } from "../../../../../mod.ts";
 import { test } from "../../../../support/pure.ts";
-import { recordLog } from "../../../../support/recorded_log.ts";
-
-const KEYS: readonly string[] = [..."abcdefghijklmnopqrstuvwxyz"];
-
-/** A sleep that a stop does not cut short, like a call to a database. */
-function sleep({ system }: ContextOf<Room>, ms: number): Promise<void> {
-  return new Promise((resolve) => system.clock.schedule(ms, resolve));
-}
-
-/** Is listed in `fleet.running` until its `stopped` hook has ended. */
-class Room extends MethodActor {
-  readonly #fleet: Fleet;
-  readonly #node: string;
-  readonly key: string;
-  readonly #stopMs: number;
-
-  constructor(fleet: Fleet, { node, key, stopMs }: { node: string; key: string; stopMs: number }) {
-    super();
-    this.#fleet = fleet;
-    this.#node = node;
-    this.key = key;
-    this.#stopMs = stopMs;
-  }
-  override started(): void {
-    this.#fleet.running.set(this, this.#node);
-  }
-  async work({ ms }: { ms: number }, ctx: ContextOf<Room>): Promise<string> {
-    if (ms > 0) await sleep(ctx, ms);
-    this.#fleet.handled++;
-    return this.#node;
-  }
-  override async stopped(ctx: ContextOf<Room>): Promise<void> {
-    await sleep(ctx, this.#stopMs);
-    this.#fleet.running.delete(this);
-  }
-}
-const Rooms = entity<Room>("room");
-
-interface HostOptions {
-  /** How long the `stopped` hook of each room takes on this node. */
-  readonly stopMs?: number;
-  readonly always?: readonly string[];
-}
-
-/** Nodes without a store. The first one is the seed. */
-class Fleet implements Disposable {
-  readonly sim: Simulation = new Simulation({ seed: 1 });
-  /** The node of each room that has started and not ended. */
-  readonly running: Map<Room, string> = new Map();
-  handled = 0;
-  readonly #log = recordLog();
-  #seed: string | undefined;
-
-  /** Starts a node that hosts nothing. */
-  join(name: string): Promise<Entities> {
-    return this.sim.start(name, async (process) => {
-      const node = new ClusterNode(name, process.addr, process);
-      await node.join([this.#seed ??= process.addr]);
-      return await Entities.open(new ActorSystem(process), { node });
-    });
-  }
-
-  /** Starts a node that hosts the rooms. */
-  async host(node: string, { stopMs = 0, always = [] }: HostOptions = {}): Promise<Entities> {
-    const entities = await this.join(node);
-    entities.hostInMemory(Rooms, (key) => new Room(this, { node, key, stopMs }), { always });
-    return entities;
-  }
-
-  /** The keys of the running rooms, on one node or on all. A key with two actors is listed twice. */
-  keys(node?: string): string[] {
-    return [...this.running].filter(([, at]) => at === (node ?? at)).map(([{ key }]) => key).sort();
-  }
-
-  [Symbol.dispose](): void {
-    for (const host of this.sim.running) this.sim.crash(host);
-    this.#log[Symbol.dispose]();
-  }
-}
-
-/** Asks each room, and returns the nodes that have answered. */
-function askAll(from: Entities, { ms = 0, ...options }: SendOptions & { ms?: number } = {}): Promise<string[]> {
-  return Promise.all(KEYS.map((key) => ask(from.at(Rooms, key)).work({ ms }, options)));
-}
+import { askAll, Fleet, KEYS, Rooms } from "./room_fleet.ts";
 
 test("the first owner of a key calls its third owner after two moves", async () => {
   using fleet = new Fleet();
