@@ -20,16 +20,19 @@ export function watchSingletonLists(
   { name, always }: InMemoryKind,
   { kind, peers, clock }: { readonly kind: ShardedKind; readonly peers: Peers; readonly clock: Clock },
 ): ClockTimer {
-  // The name of a kind has no slash.
+  // The digest travels as the version of an offer. No kind has a slash in its name, so none is mistaken for it.
   const offer = `${name}/always`;
-  const digest = 1 + hash([...new Set(always)].sort().join("\0"));
+  const digest = hash([...new Set(always)].sort().join("\0"));
   if (always.length > 0) peers.offer(offer, digest);
   const check = (): void => {
     const digests = peers.hosts(offer);
-    // A host without a digest may run an earlier release. If it has no list instead, it is the one that warns.
+    // A host without a digest may run a5a3f277 or earlier. If its list is empty instead, that host warns.
     const differs = (node: string) => (digests.get(node) ?? digest) !== digest;
     const other = kind.stableMs < SETTLED_MS ? undefined : kind.assignedNodes.find(differs);
-    if (other === undefined) return void (timer = scheduleInBackground(clock, SETTLED_MS, check));
+    if (other === undefined) {
+      timer = scheduleInBackground(clock, SETTLED_MS, check);
+      return;
+    }
     const text = `The node ${other} hosts "${name}" with other keys in always. ` +
       "A singleton runs only if the node that owns its key lists it, so pass the same keys on every host";
     warn("singletons-differ", name, text);
