@@ -1,19 +1,33 @@
 /**
  * Ends stray shards. Without a store, a node opens any shard that it is asked for, because the sender may know of a
  * change that this node has not heard of. If it was the sender that erred, the shard's keys have second actors here.
+ *
+ * Two rules of `shard_locator.ts` let such a shard fall out of use: redirects expire, and this node's own messages go
+ * to the assigned node.
  * @module
  */
 
 import type { ClockTimer } from "../../../clock.ts";
+import { lineOf } from "../../../internal/data/short_text.ts";
 import { scheduleInBackground } from "../../../internal/waiting/background_timer.ts";
-import { STRAY } from "../limits.ts";
+import { LOGGED_CHARS_MAX } from "../../../limits.ts";
 import type { OwnShards } from "../ownership/own_shards.ts";
 import type { ShardedKindOptions } from "../routing/sharded_kind.ts";
+
+/** How long a stray shard stays open after its last request, in case the sender's view proves right. */
+const UNUSED_MS = 5_000;
+
+/** How long after its last request a stray shard may finish its work. A drain would abandon a long call. */
+const WORK_MS = 60_000;
+
+/** How often a stray shard with work is checked. It is a prime, so that the checks do not keep meeting a poller. */
+const CHECK_MS = 97;
 
 /** Gives up the shards that are open here but assigned to another node, once no other node uses them. */
 export class StrayShards {
   readonly #options: ShardedKindOptions;
   readonly #own: OwnShards;
+  /** The latest check of each shard that has been a stray since the hosts last changed. */
   readonly #timers: Map<number, ClockTimer> = new Map();
 
   constructor(options: ShardedKindOptions, own: OwnShards) {
@@ -28,9 +42,10 @@ export class StrayShards {
 
   /** Notes that a stray shard has opened or got a request. */
   used(index: number): void {
-    this.#checkAfter(STRAY.unusedMs, index, this.#options.clock.now() + STRAY.workMs);
+    this.#checkAfter(UNUSED_MS, index, this.#options.clock.now() + WORK_MS);
   }
 
+  /** Forgets all strays. After a change of the hosts, each is either assigned here, or moves like any other shard. */
   clear(): void {
     for (const timer of this.#timers.values()) timer.cancel();
     this.#timers.clear();
@@ -45,10 +60,11 @@ export class StrayShards {
     const { name, clock, peers, reports, giveUp } = this.#options;
     const actors = this.#own.get(index)?.actors;
     if (actors === undefined) return;
-    if (clock.now() < endsAt && actors.hasWorkToFinish) return this.#checkAfter(STRAY.checkMs, index, endsAt);
+    if (clock.now() < endsAt && actors.hasWorkToFinish) return this.#checkAfter(CHECK_MS, index, endsAt);
     for (const entityId of actors.ids()) {
-      const message = `/${entityId} stops on the node ${peers.self}, and loses its state. It was started there while ` +
-        "the nodes disagreed on the owner of its key, so that key may have had two actors. A store prevents this";
+      const message = `/${lineOf(entityId, LOGGED_CHARS_MAX)} stops on the node ${peers.self}, and loses its state. ` +
+        "It was started there while the nodes disagreed on the owner of its key, so that key may have had two " +
+        "actors. A store prevents this. So does the option exclusive, except in a partition";
       reports.warn({ code: "misplaced-actor", subject: name, message });
     }
     giveUp(index);

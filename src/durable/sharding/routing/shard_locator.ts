@@ -14,7 +14,7 @@ import { ignore } from "../../../internal/waiting/ignore.ts";
 import { MessageError } from "../../../message_errors.ts";
 import { LEASE_MS } from "../../common/limits.ts";
 import type { StrayShards } from "../in_memory/stray_shards.ts";
-import { IN_FLIGHT_WAIT_MS, REDIRECT_MS, RETAKE_MS } from "../limits.ts";
+import { IN_FLIGHT_WAIT_MS, RETAKE_MS } from "../limits.ts";
 import type { Elsewhere, OwnShards } from "../ownership/own_shards.ts";
 import { ownershipRequest } from "../protocol/owns_requests.ts";
 import type { OutgoingHost, ShardLocation } from "./outgoing_message.ts";
@@ -22,6 +22,9 @@ import { askNode } from "./remote_asks.ts";
 import type { ShardBuffer } from "./shard_buffer.ts";
 import { operationOf, Undelivered } from "./shard_task.ts";
 import type { ShardedKindOptions } from "./sharded_kind.ts";
+
+/** How long a redirect to another host holds without a store. It may be wrong, and that host would not say so. */
+const REDIRECT_MS = 1_000;
 
 /** What a `ShardedKind` provides to its {@linkcode ShardLocator}. */
 interface LocatedKind {

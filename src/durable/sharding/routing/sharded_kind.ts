@@ -324,7 +324,7 @@ export class ShardedKind implements Mailboxes {
     // With stable membership, a free shard that is assigned to another node can only be a loan to this node.
     const isStray = !this.own.has(index) && this.#assignedNodes[index] !== this.#options.peers.self;
     if (isStray && this.stableMs >= STABLE_MS) {
-      // Earlier releases keep a wrong route for good, and would open a stray shard again each time that it has ended.
+      // Releases up to a5a3f277 keep a wrong route for good, and would reopen a stray shard each time that it ends.
       if (wasConfirmed && !this.#options.hasStore) return { owner: this.#assignedNodes[index] };
       this.borrowed.add(index);
     }
