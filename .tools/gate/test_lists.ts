@@ -108,6 +108,7 @@ export const HEAVY: readonly string[] = [
   "tests/sim/durable_",
   "tests/sim/keyed_deployments_",
   "tests/sim/keyed_order_",
+  "tests/sim/one_actor_per_key_",
   "tests/sim/process_faults_",
   "tests/sim/scenarios_",
   "tests/sim/sharding_",
