@@ -57,7 +57,8 @@ test("Broadcast computes no state and holds no timer without readers", async () 
 test("Broadcast skips to the newest state for a slow reader", async () => {
   const { broadcast, clock } = make();
   const [slow, fast] = [broadcast.open()!.getReader(), broadcast.open()!.getReader()];
-  assertEquals([await read(slow), await read(fast)].length, 2);
+  const first = `retry: 2000\n${state(1)}`;
+  assertEquals({ slow: await read(slow), fast: await read(fast) }, { slow: first, fast: first });
   for (let n = 2; n <= 20; n++) {
     await clock.advance(1_000);
     assertEquals(await read(fast), state(n));

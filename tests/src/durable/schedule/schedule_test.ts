@@ -315,12 +315,15 @@ test("set() outlasts the death of the node that has the schedule, before or whil
     const host = (entities: Entities) => entities.host(Jobs, () => Promise.resolve());
     await nodes.start("a", host);
     const other = await nodes.start("b", host);
-    const setAll = () => Promise.all([..."abcdefgh"].map((name) => other.schedule(Jobs, name).set(hourly)));
-    await nodes.run(setAll());
-    const early = isSentFirst ? setAll() : undefined;
+    const schedules = [..."abcdefgh"].map((name) => other.schedule(Jobs, name));
+    const setAll = (cron: string) => Promise.all(schedules.map((schedule) => schedule.set({ cron })));
+    await nodes.run(setAll(hourly.cron));
+    const daily = "0 9 * * *";
+    const early = isSentFirst ? setAll(daily) : undefined;
     nodes.network.kill("a");
     nodes.stop("a");
-    await Promise.all([early ?? setAll(), nodes.clock.advance(30_000)]);
+    await Promise.all([early ?? setAll(daily), nodes.clock.advance(30_000)]);
+    for (const schedule of schedules) assertEquals((await nodes.run(schedule.status()))?.cron, daily);
   }
 });
 
