@@ -1,8 +1,4 @@
-import v8 from "node:v8";
-import vm from "node:vm";
-
-v8.setFlagsFromString("--expose-gc");
-const collect = vm.runInNewContext("gc") as () => void;
+import { collect } from "../support/garbage.ts";
 
 /** Bytes that this process keeps: objects and buffers, once what nobody needs any more is gone. */
 export async function kept(): Promise<number> {

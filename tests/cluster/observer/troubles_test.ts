@@ -1,13 +1,12 @@
 // Needs its own isolate: it measures memory.
 
 import { assert, assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { DEAD_LETTERS_MAX, FAILED_ACTORS_MAX, FAILURES_MAX } from "../../../cluster/observer/limits.ts";
 import { Troubles } from "../../../cluster/observer/troubles.ts";
 import type { AnyAddr, AnyMessage } from "../../../mod.ts";
 import { test } from "../../support/pure.ts";
 import { heavyTest } from "../../support/long.ts";
+import { collect } from "../../support/garbage.ts";
 
 const at = (id: string): AnyAddr => ({ id }) as AnyAddr;
 const unused = (): never => {
@@ -87,8 +86,6 @@ test("the observer's failure log calls its callback when the system ends", () =>
 });
 
 heavyTest("the observer's failure log does not retain the large strings that it has truncated", () => {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   const heapBytes = () => {
     collect();
     return Deno.memoryUsage().heapUsed;

@@ -6,13 +6,12 @@
 // link, the order of the loads, the sizes of the messages and chunks, and the pauses.
 
 import { assertEquals, assertLess } from "@std/assert";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { isLong } from "../../support/long.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { forSeeds, Seeded } from "../../support/seeded.ts";
 import { blockedUploads, EPISODES, guests } from "./episodes.ts";
 import { HealthyWorld } from "./world.ts";
+import { collect } from "../../support/garbage.ts";
 
 /** A seed takes about two seconds. */
 const SEEDS = isLong ? 30 : 2;
@@ -47,14 +46,12 @@ for (const kind of ["plain", "durable"]) {
 }
 
 Deno.test("a healthy cluster keeps no memory for the names that have come and gone", async () => {
-  setFlagsFromString("--expose-gc");
-  const gc = runInNewContext("gc");
   const world = await startWorld(new Seeded(1), 2, false);
   async function heapAfter(names: number): Promise<number> {
     for (let done = 0; done < names; done += 500) await guests(world, 500);
     await world.sim.advance(30_000);
     await world.check();
-    gc();
+    collect();
     return Deno.memoryUsage().heapUsed;
   }
   const before = await heapAfter(3_000);

@@ -1,13 +1,12 @@
 // Needs its own isolate: it waits for garbage collection.
 
 import { assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { Actor, ActorSystem, type Addr, type Message } from "../../../mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { forSeeds } from "../../support/seeded.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
 import { heavyTest } from "../../support/long.ts";
+import { collect } from "../../support/garbage.ts";
 
 Deno.test({
   name: "ManualClock does not move or fire timers until advance()",
@@ -182,8 +181,6 @@ Deno.test({
 });
 
 Deno.test("ManualClock lets cancelled timers be garbage-collected and fires the others", async () => {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   const clock = new ManualClock();
   const fired: number[] = [];
   /** Sets a timer that is renewed again and again, as that of a session, and tells what is left of the earlier ones. */

@@ -1,13 +1,11 @@
 // Needs its own isolate: it measures the heap.
 
 import { assert, assertEquals } from "@std/assert";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
+import { collect } from "../../../support/garbage.ts";
 
 function heapBytes(): number {
-  setFlagsFromString("--expose-gc");
-  runInNewContext("gc")();
+  collect();
   return Deno.memoryUsage().heapUsed;
 }
 

@@ -2,9 +2,8 @@
 
 import { assertEquals } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { Actor, ActorSystem, LateReply, type Message } from "../../../../mod.ts";
+import { collect } from "../../../support/garbage.ts";
 
 interface Get extends Message<string> {
   type: "get";
@@ -21,8 +20,6 @@ class Silent extends Actor<Get> {
 }
 
 Deno.test("a request's async context is garbage-collected while other asks are still pending", async () => {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   const user = new AsyncLocalStorage<object>();
   await using system = new ActorSystem();
   const store = system.spawn(() => new Store());
