@@ -3,9 +3,8 @@
  * @module
  */
 
-import type { Random } from "../../src/spi.ts";
+import { fnv1a, type Random } from "../../src/spi.ts";
 import { isAlive, type MemberRecord } from "./member.ts";
-import { fnv1a } from "./messages.ts";
 
 /** Details of a member that is down or has left. */
 export interface Gone {

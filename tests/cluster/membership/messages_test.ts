@@ -1,12 +1,8 @@
 import { assertEquals, assertGreaterOrEqual, assertLess, assertNotEquals } from "@std/assert";
-import { type Body, bytesOf, clusterTag, fnv1a, isBulk } from "../../../cluster/membership/messages.ts";
+import { type Body, bytesOf, clusterTag, isBulk } from "../../../cluster/membership/messages.ts";
 import { ClusterCodec } from "../../../cluster/wire/cluster_codec.ts";
 import { CLUSTER, memberOf, updateOf } from "../../support/members.ts";
 import { test } from "../../support/pure.ts";
-
-test("fnv1a gives the published hashes of FNV-1a with 32 bits", () => {
-  assertEquals(["", "a", "foobar"].map(fnv1a), [0x811c9dc5, 0xe40c292c, 0xbf9cf968]);
-});
 
 test("clusterTag differs between clusters, and is an unsigned 32-bit integer", () => {
   const tags = Array.from({ length: 1_000 }, (_, i) => clusterTag(`cluster-${i}`));

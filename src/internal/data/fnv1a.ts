@@ -1,0 +1,19 @@
+/**
+ * The 32-bit FNV-1a hash. Its values are sent between nodes and choose the shards of stored keys, so they must never
+ * change.
+ * @module
+ */
+
+/** The state of a hash before its first character. */
+export const FNV_OFFSET_BASIS: number = 0x811C9DC5 | 0;
+
+/** Returns the unsigned hash of a text's UTF-16 code units. */
+export function fnv1a(text: string): number {
+  return extendFnv1a(FNV_OFFSET_BASIS, text) >>> 0;
+}
+
+/** Adds a text to the state of a hash. The state is a signed integer, which V8 need not allocate. */
+export function extendFnv1a(state: number, text: string): number {
+  for (let i = 0; i < text.length; i++) state = Math.imul(state ^ text.charCodeAt(i), 0x01000193);
+  return state;
+}
