@@ -14,6 +14,7 @@ const HELPERS = [
   "examples/support/kill.ts",
   "tests/rolling/released_process.ts",
   "tests/support/check_out.ts",
+  "tests/support/numbered_messages.ts",
   "tests/support/patience.ts",
   "tests/support/releases.ts",
   "tests/support/to_lines.ts",

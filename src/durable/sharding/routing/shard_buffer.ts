@@ -57,6 +57,9 @@ const PRUNE_MIN = 64;
  * The ordered send queue for one shard. A message that _bounces_ (comes back undelivered) waits until all later
  * messages have bounced or finished. The queue is then resent, in order, to the shard's new location.
  *
+ * A lost connection also returns messages, while later ones stay in its outbox. The next connection returns those that
+ * are `isBehind` too, instead of sending them first. A closed buffer resends nothing, so its messages stay there.
+ *
  * A node gets messages only after it has confirmed ownership. A node that is still acquiring the shard could otherwise
  * bounce one message and accept the next.
  *
@@ -217,10 +220,19 @@ export class ShardBuffer<in out T> {
         this.#behind++;
       }
     }
-    // Search from the end, because most items bounce in order.
-    let at = this.#queue.length;
-    while (at > 0 && this.#queue[at - 1]!.number > item.number) at--;
-    this.#queue.splice(at, 0, item);
+    this.#queue.splice(this.#placeOf(item), 0, item);
+  }
+
+  /** Finds an item's place by binary search, because a reconnection can return thousands ahead of a long queue. */
+  #placeOf({ number }: Item<T>): number {
+    let low = 0;
+    let high = this.#queue.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#queue[middle]!.number < number) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   #prune(): void {
