@@ -147,8 +147,7 @@ export class PendingAsk extends PendingSend {
   }
 
   protected override close(): void {
-    if (this.#correlation !== 0) this.outgoing.target.askEnded();
-    this.outgoing.target.passers?.delete(this);
+    if (this.#correlation !== 0) this.outgoing.target.askEnded(this);
     super.close();
   }
 
@@ -157,10 +156,8 @@ export class PendingAsk extends PendingSend {
     if (this.isDone) return;
     const { codecs, target } = this.outgoing;
     const { streams } = target.outbox;
-    const hasPassed = target.passers?.has(this);
     this.#session = undefined;
     this.close();
-    if (hasPassed) target.outbox.resume(target.name);
     if (envelope.fault !== undefined) {
       const fault = codecs.takesOnlyJson ? withoutValues(envelope.fault) : envelope.fault;
       return this.#rejectWith(errorOf(fault, this.#about, this.outgoing.wholeTimeout ?? this.timeoutMs));

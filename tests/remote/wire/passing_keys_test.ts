@@ -40,6 +40,32 @@ Deno.test("only an open ask to another key gets its credit back before the block
   assertEquals(creditAfterLast(stage), 3);
 });
 
+/** Returns the keys that the delayed grants name, after each target has got one message for each of `keys`. */
+function namedKeys({ targets = 1, keys = ["full", "full"], bytes = 0 }): string[] {
+  const stage = new ServerStage({ messages: 2 });
+  const payload = new Uint8Array(bytes);
+  let id = 0;
+  for (let target = 0; target < targets; target++) {
+    stage.receive(...keys.map((key) => ({ ...ask(++id, key), targetActor: `${target}`, payload })));
+  }
+  stage.session.grantAll();
+  return stage.flush().map(({ key }) => key).filter((key) => key !== "");
+}
+
+Deno.test("a grant names no key if two keys of its window wait", { permissions }, () => {
+  assertEquals(namedKeys({ keys: ["full", "other"] }), []);
+});
+
+Deno.test("a grant names no key if keys wait in more than eight windows", { permissions }, () => {
+  assertEquals(namedKeys({ targets: 8 }).length, 8);
+  assertEquals(namedKeys({ targets: 9 }), []);
+});
+
+Deno.test("a grant names no key if half of the receive budget is used", { permissions }, () => {
+  assertEquals(namedKeys({ targets: 4, bytes: 60_000 }).length, 4);
+  assertEquals(namedKeys({ targets: 5, bytes: 60_000 }), []);
+});
+
 Deno.test("passing keys stay within their bounds, and no waiting message is acknowledged", { permissions }, () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = new SeededRandom(seed);
@@ -49,7 +75,9 @@ Deno.test("passing keys stay within their bounds, and no waiting message is ackn
     const window = client.session.windowOf("a");
     const waiting = server.inbound;
     for (let step = 0; step < 1_500; step++) {
-      const [action, key] = [pick(10), `${pick(3)}`];
+      const action = pick(10);
+      const key = `${pick(3)}`;
+      // The keys take turns at being full.
       const at = waiting.findIndex(({ envelope }) => envelope.key === key && key !== `${(step >> 8) % 3}`);
       if (action < 3 && client.session.canAsk(window, key)) {
         const payload = new Uint8Array(pick(20) === 0 ? 60_000 : 1);
