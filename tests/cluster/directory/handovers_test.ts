@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { type Handover, Handovers } from "../../../cluster/directory/handovers.ts";
-import { HANDOVER_NAMES_MAX } from "../../../cluster/directory/limits.ts";
+import { DROPPED_NODES_MAX, HANDOVER_NAMES_MAX, HANDOVER_NODES_MAX } from "../../../cluster/directory/limits.ts";
 import { test } from "../../support/pure.ts";
 
 function handoverOf(change: Partial<Handover> = {}): Handover {
@@ -30,4 +30,13 @@ test("Handovers drops the oldest names beyond HANDOVER_NAMES_MAX", () => {
   const names = Array.from({ length: HANDOVER_NAMES_MAX + 2 }, (_, n) => `actor-${n}`);
   for (const name of names) handovers.add(handoverOf({ name }));
   assertEquals(names.filter((name) => !handovers.has(name)), ["actor-0", "actor-1"]);
+});
+
+test("Handovers.mayHaveDropped() remembers the dropped members of a large group, up to DROPPED_NODES_MAX", () => {
+  const handovers = new Handovers();
+  const length = 1 + DROPPED_NODES_MAX + HANDOVER_NODES_MAX;
+  const members = Array.from({ length }, (_, n) => handoverOf({ node: `node-${n}` }));
+  for (const member of members) handovers.add(member);
+  assertEquals(members.filter((member) => handovers.mayHaveDropped(member)), members.slice(1, -HANDOVER_NODES_MAX));
+  assertEquals(handovers.mayHaveDropped({ ...members[1]!, reason: "stopped" }), false);
 });
