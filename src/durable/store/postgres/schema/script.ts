@@ -26,8 +26,8 @@ export interface PostgresTablesOptions {
    * The number of shards into which the actors of each kind are divided, from 1 to 4,096. A shard is the unit that
    * moves between nodes. The number is fixed when the tables are created.
    *
-   * Fewer shards commit faster, because a commit checks each shard that it touches: with 8, one node ran 1.2 times as
-   * many workflows a second as with 64. But a kind spreads over at most as many nodes as it has shards.
+   * Fewer shards commit a little faster, because a commit checks each shard that it touches. But a kind spreads over
+   * at most as many nodes as it has shards.
    *
    * @default {64}
    */
