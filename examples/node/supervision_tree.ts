@@ -1,5 +1,5 @@
 /**
- * The service of `guide/actors/supervision.md` with `node:http`, for Node.js and Bun. Copy it into a project that has
+ * The service of `guide/recipes/actors.md` with `node:http`, for Node.js and Bun. Copy it into a project that has
  * Cinema installed, and run `node supervision_tree.ts`.
  *
  * @module
@@ -31,7 +31,7 @@ class Worker extends MethodActor {
   }
   async report(): Promise<string> {
     const rows = await ask(this.#database).query().catch((error) => {
-      // With any other error, an outage would use up this worker's restarts.
+      // A Rejection does not restart this worker, which is not at fault.
       throw new Rejection(`The query failed: ${error.cause ?? error}`);
     });
     return `Found ${rows}`;

@@ -21,7 +21,7 @@ async function startService(
   { run, clock }: RecipeContext,
   connectMs: number,
 ): Promise<{ service: Untyped; listenedAt: number[] }> {
-  const block = await blockOf("actors/supervision", "class Service", "const stopSignal");
+  const block = await blockOf("recipes/actors", "class Service", "const stopSignal");
   const code = edited(block, { "sleep(500)": `sleep(${connectMs})`, "new Listener(pool(workers))": "listener()" });
   const listenedAt: number[] = [];
   const listener = (): Scripted => new Scripted({ started: () => listenedAt.push(clock.now()) });
@@ -44,7 +44,7 @@ recipeTest("the service fails if its database never connects, and a stop does no
 });
 
 recipeTest("the service survives a reconnect of 25 s under traffic", async ({ run, clock }) => {
-  const code = edited(await blockOf("actors/supervision", "class Service", "const stopSignal"), {
+  const code = edited(await blockOf("recipes/actors", "class Service", "const stopSignal"), {
     "sleep(500)": "sleep(ctx.restarts === 0 ? 0 : 25_000)",
     'return "42 rows";': "onQuery(); $&",
     "new Listener(pool(workers))": "listener(ask(pool(workers)))",
@@ -70,7 +70,7 @@ recipeTest("the service survives a reconnect of 25 s under traffic", async ({ ru
 
 /** Spawns the tree with a database whose first query hangs, and whose later connects take `reconnectMs`. */
 async function startWithHungQuery({ run, clock }: RecipeContext, reconnectMs: number) {
-  const code = edited(await blockOf("actors/supervision", "class Service", "const stopSignal"), {
+  const code = edited(await blockOf("recipes/actors", "class Service", "const stopSignal"), {
     "sleep(500)": `sleep(ctx.restarts === 0 ? 0 : ${reconnectMs})`,
     "class Database": "let queries = 0; $&",
     'return "42 rows";': "if (++queries === 1) return new Promise(() => {}); $&",

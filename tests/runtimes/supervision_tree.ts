@@ -1,4 +1,4 @@
-// The service of the page on supervision, as a real process. Node.js and Bun run its form with `node:http`.
+// The supervision tree of the recipes, as a real process. Node.js and Bun run its form with `node:http`.
 
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -39,7 +39,7 @@ interface ServiceProcess extends AsyncDisposable {
 
 async function program({ runtime }: Project): Promise<string> {
   if (runtime.name !== "Deno") return await read("examples/node/supervision_tree.ts");
-  const page = await read("examples/guide/actors/supervision.md");
+  const page = await read("examples/guide/recipes/actors.md");
   return blocks(page, "ts ignore").find((code) => code.includes("class Service"))!;
 }
 

@@ -44,7 +44,7 @@ async function example(path: string, place: string, probe = "probeSystem(entitie
 }
 
 async function tree(edits: Record<string, string> = {}): Promise<string> {
-  return edited(await blockOf("actors/supervision", "class Service"), {
+  return edited(await blockOf("recipes/actors", "class Service"), {
     "const service =": "probeSystem(system); $&",
     "// Disconnect here": 'console.log("Disconnected"); $&',
     "sleep(500)": "sleep(0)",
