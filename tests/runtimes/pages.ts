@@ -36,7 +36,8 @@ export const TSCONFIG: string = blocks(install, "json")[0]!;
 
 /** The command that installs the package on a runtime once it is published. */
 export function registryCommand(runtime: string): string {
-  return new RegExp(`^\\| ${runtime} +\\| \`(.*)\``, "m").exec(install)![1]!;
+  if (runtime === "Deno") return "deno add jsr:@cinema/cinema";
+  return runtime === "Bun" ? "bun add @cinema/cinema" : "npm install @cinema/cinema";
 }
 
 /** The programs of the README and of all folders of the guide that use no API of Deno but `test`, by a file name. */

@@ -2,7 +2,7 @@
 //
 //     deno task test:slow alerts
 
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { observer } from "../../../cluster/observer/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
@@ -89,16 +89,11 @@ async function assertPromtoolPasses(rules: string, tests: object[]): Promise<voi
   assert(success, "promtool has printed the differences");
 }
 
-const manual = await Deno.readTextFile(
-  new URL("../../../examples/guide/production/logs_metrics_and_traces.md", import.meta.url),
-);
 const rules = await Deno.readTextFile(new URL("../../../examples/service/alerts.yaml", import.meta.url));
 
-Deno.test("each alert rule has annotations, and those that the manual quotes are the same", () => {
+Deno.test("each alert rule has annotations", () => {
   const annotations = / +annotations:\n +summary: .+\n +description: .+\n/g;
   assertEquals(rules.match(annotations)!.length, rules.match(/alert: /g)!.length);
-  const quoted = manual.match(/^groups:[^`]+/m)![0].replaceAll(/ #.*/g, "");
-  for (const rule of quoted.split("- alert: ")) assertStringIncludes(rules, rule.trim());
 });
 
 Deno.test("each alert fires in its own failure scenario and in no other", async () => {

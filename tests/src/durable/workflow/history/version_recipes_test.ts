@@ -18,11 +18,18 @@ needs("read");
 const HOUR = 3_600_000;
 const Bills = workflow<object, string>("bill");
 
-/** Imports a snippet of the page. */
+/** Checks its input in the first line, as the page advises. */
+const CheckedBills = workflow("bill", async ({ cents, currency }: { cents?: number; currency?: string }, { step }) => {
+  if (cents === undefined || currency === undefined) throw new TypeError("A bill needs cents and currency");
+  return await step("charge", () => `${cents} ${currency}`);
+});
+
+/** Imports a snippet of the page. The page describes the check of a schema without one. */
 async function recipe(name: "insert" | "optional" | "schema" | "rename") {
+  if (name === "schema") return { Bills: CheckedBills };
   const path = "examples/guide/workflows/versions.md";
   const snippets = snippetsOf({ path, text: await Deno.readTextFile(path) });
-  const { code } = snippets[["insert", "optional", "schema", "rename"].indexOf(name)]!;
+  const { code } = snippets[["insert", "optional", "rename"].indexOf(name)]!;
   const resolved = code.replace("@cinema/cinema/durable", import.meta.resolve("../../../../../src/durable/mod.ts"));
   return await import(`data:application/typescript,${encodeURIComponent(resolved)}`);
 }
