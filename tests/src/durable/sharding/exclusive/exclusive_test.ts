@@ -1,0 +1,269 @@
+// The option `exclusive`: a key's next actor is created only when the previous one has ended. In virtual time.
+
+import { assertEquals, assertGreater, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
+import { ActorSystem, ask, AskTimeoutError, MailboxClosedError, SupervisorStrategy, tell } from "../../../../../mod.ts";
+import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
+import { test } from "../../../../support/pure.ts";
+import { Fleet, HANDOVER, KEYS, Lists, type Member, testBoth, testWithoutStore, testWithStore } from "./fleet.ts";
+
+const EXCLUSIVE = { exclusive: true };
+const SINGLETONS = { exclusive: true, always: KEYS, stopMs: 1_500 };
+
+function assertOneOfEach({ overlaps, running }: Fleet): void {
+  assertEquals({ overlaps, running: running.map(({ key }) => key).sort() }, { overlaps: [], running: [...KEYS] });
+}
+
+function timeoutOf({ sim }: Fleet, { entities }: Member): Promise<AskTimeoutError> {
+  return sim.run(assertRejects(() => ask(entities.at(Lists, "a")).read(), AskTimeoutError));
+}
+
+testBoth("exclusive singletons never overlap in a rolling deployment, which logs no wait", async (fleet) => {
+  const members = [await fleet.start("a", SINGLETONS), await fleet.start("b", SINGLETONS)];
+  for (const name of ["c", "d"]) {
+    await fleet.sim.advance(1_000);
+    members.push(await fleet.start(name, SINGLETONS));
+    await fleet.stop(members.shift()!);
+  }
+  await fleet.sim.advance(15_000);
+  assertOneOfEach(fleet);
+  assertEquals(fleet.logged("shard-stuck"), "");
+});
+
+testBoth("new hosts wait for exclusive actors on a node that they have never seen as a host", async (fleet) => {
+  const old = await fleet.start("old", SINGLETONS);
+  await fleet.sim.advance(1_000);
+  old.entities.close();
+  await fleet.start("b", SINGLETONS);
+  await fleet.start("c", SINGLETONS);
+  await fleet.sim.advance(15_000);
+  assertOneOfEach(fleet);
+});
+
+testWithoutStore("two new hosts that only their seed connects start no exclusive actor twice", async (fleet) => {
+  await fleet.start("seed");
+  const cut = fleet.sim.partition(["a"], ["b"]);
+  const a = await fleet.start("a");
+  fleet.sim.setDelay([300, 300], ["seed"], ["a"]);
+  await fleet.start("b", SINGLETONS);
+  fleet.host(a, SINGLETONS);
+  await fleet.sim.advance(2_000);
+  assertEquals(fleet.lives, []);
+  cut.heal();
+  await fleet.sim.advance(20_000);
+  assertOneOfEach(fleet);
+});
+
+testWithoutStore("a sender that hears late of a join starts no second exclusive actor", async (fleet) => {
+  await fleet.start("a", SINGLETONS);
+  const web = await fleet.start("web");
+  await fleet.sim.advance(1_000);
+  fleet.sim.setDelay([300, 300], ["web"], ["a", "b"]);
+  const asked = Promise.all(KEYS.map((key) => ask(web.entities.at(Lists, key)).read({}, { timeout: 20_000 })));
+  await fleet.start("b", SINGLETONS);
+  await fleet.sim.run(asked);
+  await fleet.sim.advance(5_000);
+  assertOneOfEach(fleet);
+});
+
+testBoth("messages to a moving exclusive key are handled after the backlog of its previous actor", async (fleet) => {
+  const old = await fleet.start("old", HANDOVER);
+  const web = await fleet.start("web");
+  const items = Array.from({ length: 30 }, (_, n) => `${n}`);
+  const send = (item: string) => tell(web.entities.at(Lists, "a")).add({ item, ms: 100 });
+  await fleet.sim.run(Promise.all(items.slice(0, 20).map(send)));
+  await fleet.start("new", HANDOVER);
+  old.entities.close();
+  await fleet.sim.run(Promise.all(items.slice(20).map(send)));
+  assertEquals(await fleet.read(web, ["a"]), [items.join()]);
+});
+
+testWithStore("an exclusive key does not wait for a slow actor of its shard", async (fleet) => {
+  const old = await fleet.start("old", HANDOVER);
+  await fleet.add(old, "x");
+  tell(old.entities.at(Lists, "slow")).add({ item: "x", ms: 20_000 });
+  const next = await fleet.start("new", HANDOVER);
+  await fleet.sim.advance(2_000);
+  const closed = old.entities.close();
+  await fleet.sim.advance(100);
+  assertEquals(await fleet.read(next), ["x"]);
+  await fleet.sim.run(closed);
+  assertEquals(await fleet.read(next, ["slow"]), ["x"]);
+}, 1);
+
+for (const end of ["quit", "fail"] as const) {
+  testWithoutStore(`after ${end}(), the next exclusive actor waits for the stopped hook`, async (fleet) => {
+    const host = await fleet.start("a", { ...EXCLUSIVE, stopMs: 2_000 });
+    await fleet.sim.run(Promise.allSettled([ask(host.entities.at(Lists, "a"))[end]()]));
+    await fleet.sim.advance(10);
+    await fleet.add(host, "x", ["a"]);
+    assertEquals({ lives: fleet.lives.length, overlaps: fleet.overlaps }, { lives: 2, overlaps: [] });
+  });
+}
+
+test("without a cluster, an exclusive actor waits for its predecessor, and a shutdown logs no lost state", async () => {
+  using fleet = new Fleet();
+  const member = await fleet.sim.start("a", async (process) => {
+    const system = new ActorSystem(process);
+    return { node: { id: "a" }, system, entities: await Entities.open(system, { store: new MemoryStore() }) } as Member;
+  });
+  fleet.host(member, { ...HANDOVER, stopMs: 2_000 });
+  await fleet.sim.run(ask(member.entities.at(Lists, "a")).quit());
+  await fleet.add(member, "x", ["a"]);
+  await fleet.sim.run(member.system.shutdown());
+  assertEquals({ overlaps: fleet.overlaps, lost: fleet.logged("state-lost") }, { overlaps: [], lost: "" });
+});
+
+testWithoutStore("a restart limit ends an exclusive actor with its queued messages", async (fleet) => {
+  const strategy = SupervisorStrategy.restart(2, 60_000, { backoff: 100 });
+  const { entities } = await fleet.start("a", { ...EXCLUSIVE, strategy });
+  for (let n = 0; n < 20; n++) tell(entities.at(Lists, "a")).fail();
+  await fleet.sim.advance(5_000);
+  assertEquals(fleet.lives.map(({ stopReason }) => stopReason), ["restart", "restart", "restart-limit"]);
+});
+
+testWithoutStore("an ask behind a message that stops the next exclusive actor is not delivered", async (fleet) => {
+  const { entities } = await fleet.start("a", { ...EXCLUSIVE, stopMs: 50 });
+  const list = ask(entities.at(Lists, "a"));
+  await fleet.sim.run(list.quit());
+  const [, error] = await fleet.sim.run(
+    Promise.all([list.quit(), assertRejects(() => list.read(), MailboxClosedError)]),
+  );
+  assertEquals(error.outcome, "not-delivered");
+  assertEquals(await fleet.sim.run(list.read()), "");
+});
+
+testWithoutStore("an exclusive actor that ends by a short idleTimeout answers every ask", async (fleet) => {
+  const { entities } = await fleet.start("a", { ...EXCLUSIVE, idleTimeout: 1, stopMs: 50 });
+  const asks = [];
+  for (let n = 0; n < 30; n++) {
+    asks.push(ask(entities.at(Lists, "a")).read());
+    await fleet.sim.advance(10);
+  }
+  await fleet.sim.run(Promise.all(asks));
+  assertGreater(fleet.lives.length, 2);
+  assertEquals(fleet.overlaps, []);
+});
+
+/** Moves the key "a" from the node "old", whose actor is busy for 20 s, to the node "new". */
+async function moveBusyKey(fleet: Fleet): Promise<{ web: Member; next: Member }> {
+  const old = await fleet.start("old", EXCLUSIVE);
+  const web = await fleet.start("web");
+  await fleet.sim.run(tell(old.entities.at(Lists, "a")).add({ item: "x", ms: 20_000 }));
+  const next = await fleet.start("new", EXCLUSIVE);
+  await fleet.sim.advance(2_000);
+  old.entities.close();
+  await fleet.sim.advance(500);
+  return { web, next };
+}
+
+testBoth("the log and the timeout of an ask name the node of a slow predecessor", async (fleet) => {
+  const { web, next } = await moveBusyKey(fleet);
+  for (const sender of [web, next]) {
+    const { message, outcome } = await timeoutOf(fleet, sender);
+    assertStringIncludes(message, "key waits for the end of a previous actor on the node old");
+    assertEquals(outcome, "not-delivered");
+  }
+  assertStringIncludes(fleet.logged("shard-stuck"), "wait for the end of a previous actor on the node old");
+});
+
+testWithoutStore("an ask whose predecessor has ended keeps its whole timeout", async (fleet) => {
+  await fleet.start("a", { ...EXCLUSIVE, stopMs: 1_000 });
+  const web = await fleet.start("web");
+  const list = ask(web.entities.at(Lists, "a"));
+  await fleet.sim.run(list.quit());
+  await fleet.sim.run(list.add({ item: "x", ms: 3_900 }));
+  assertEquals(await fleet.read(web, ["a"]), ["x"]);
+});
+
+testWithoutStore("an ask that is aborted while it waits for a predecessor is not handled", async (fleet) => {
+  const { web } = await moveBusyKey(fleet);
+  const caller = new AbortController();
+  const options = { signal: caller.signal, timeout: 60_000 };
+  const rejected = assertRejects(() => ask(web.entities.at(Lists, "a")).add({ item: "y" }, options));
+  await fleet.sim.advance(1_000);
+  caller.abort();
+  await fleet.sim.run(rejected);
+  await fleet.sim.advance(20_000);
+  assertEquals(await fleet.read(web, ["a"]), [""]);
+});
+
+testWithoutStore("system.shutdown() does not wait for a predecessor on another node", async (fleet) => {
+  const { next } = await moveBusyKey(fleet);
+  await fleet.sim.run(tell(next.entities.at(Lists, "a")).read());
+  await fleet.sim.run(next.system.shutdown(), 1_000);
+  assertEquals(fleet.lives.map(({ node }) => node), ["old"]);
+});
+
+testBoth("the log and the timeout of an ask name a member that does not answer", async (fleet) => {
+  const web = await fleet.start("web");
+  await fleet.start("hidden");
+  fleet.sim.partition(["hidden"], ["host"]);
+  const host = await fleet.start("host", EXCLUSIVE);
+  for (const sender of [web, host]) {
+    assertStringIncludes((await timeoutOf(fleet, sender)).message, "on the node host for an answer of the node hidden");
+  }
+  assertStringIncludes(fleet.logged("shard-stuck"), 'Keys of "list" wait for an answer of the node hidden');
+  await fleet.sim.run(host.entities.close(), 45_000);
+});
+
+testWithoutStore("a kind without the option moves at once beside a paused member", async (fleet) => {
+  const old = await fleet.start("old", { stopMs: 4_000 });
+  await fleet.start("web");
+  await fleet.add(old, "x");
+  const next = await fleet.start("new");
+  fleet.sim.pause("web", 8_000);
+  const began = fleet.sim.now;
+  fleet.host(next, {});
+  await fleet.read(next);
+  assertLess(fleet.sim.now - began, 1_000);
+});
+
+for (const exclusive of [true, false]) {
+  const effect = exclusive ? "abandons an exclusive actor" : "lets an ordinary actor by key drain";
+  testWithoutStore(`a leave that times out ${effect}`, async (fleet) => {
+    const old = await fleet.start("old", { exclusive });
+    for (let n = 0; n < 20; n++) tell(old.entities.at(Lists, "a")).add({ item: "x", ms: 1_000 });
+    await fleet.start("new", { exclusive });
+    await fleet.sim.run(old.node.leave());
+    const { items } = fleet.lives[0]!;
+    const atLeave = items.length;
+    await fleet.sim.advance(30_000);
+    if (exclusive) assertLess(items.length, atLeave + 2);
+    else assertEquals(items.length, 20);
+  });
+}
+
+for (const startsFirst of [true, false]) {
+  const when = startsFirst ? "before" : "during";
+  testWithStore(`a host without the option that starts ${when} a close overlaps with nothing`, async (fleet) => {
+    const last = await fleet.start("last", { ...SINGLETONS, stopMs: 4_000 });
+    await fleet.sim.advance(2_000);
+    if (!startsFirst) last.entities.close();
+    await fleet.start("rollback", { always: KEYS });
+    await fleet.sim.advance(500);
+    await fleet.stop(last);
+    await fleet.sim.advance(5_000);
+    assertOneOfEach(fleet);
+  });
+}
+
+testWithStore("exclusive singletons do not overlap with a host that reaches only the store", async (fleet) => {
+  const options = { ...SINGLETONS, stopMs: 4_000 };
+  const a = await fleet.start("a", options);
+  await fleet.start("b", options);
+  await fleet.start("c", options);
+  await fleet.sim.advance(20_000);
+  fleet.sim.partition(["a", "b"], ["c"]);
+  await fleet.sim.advance(30_000);
+  await fleet.sim.run(a.entities.close());
+  await fleet.sim.advance(15_000);
+  assertOneOfEach(fleet);
+}, 16);
+
+testWithStore("a hung handler gets no extra time when its node's lease expires", async (fleet) => {
+  const old = await fleet.start("old", HANDOVER);
+  await fleet.sim.run(tell(old.entities.at(Lists, "a")).add({ item: "x", ms: 100_000 }));
+  fleet.sim.partition(["old"], ["store"]);
+  await fleet.sim.advance(20_000);
+  assertStringIncludes(fleet.logged("state-lost"), '/list/a was lost, because its actor ended as "abandoned"');
+});

@@ -1,0 +1,136 @@
+// Pins the wire of exclusive kinds, with a member whose service is written out here. In virtual time.
+
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import { ClusterNode, engineOf } from "../../../../../cluster/node/cluster_node.ts";
+import { ActorSystem, type Message } from "../../../../../mod.ts";
+import { type Codec, protocol } from "../../../../../remote/mod.ts";
+import { Entities } from "../../../../../src/durable/mod.ts";
+import { type Fleet, HANDOVER, KEYS, testWithoutStore, testWithStore } from "./fleet.ts";
+
+// deno-lint-ignore no-explicit-any -- The library's types would follow a change of the wire.
+type Json = any;
+type Asked = Message<Json> & { type: "handover"; topic: string; question: Json };
+
+const text: Codec<Json> = {
+  encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
+  decode: (bytes) => JSON.parse(new TextDecoder().decode(bytes)),
+};
+const Wire = protocol<Asked>({ handover: { name: "cinema.entity.Handover", request: text, reply: text } });
+const NOTHING = { claimed: [], closed: [], unused: [], isOffered: true };
+
+/** Starts the node "peer", whose own service is replaced by one that replies with `reply`. */
+async function startPeer(fleet: Fleet, reply: (question: Json) => Json) {
+  const { node } = await fleet.start("peer");
+  const received: Asked[] = [];
+  const { services } = engineOf(node);
+  (services.find("\u2063@handover#0") as Json).close();
+  const service = services.open<Asked>({
+    name: "handover",
+    protocol: Wire,
+    receive: (message, call) => {
+      call.accepted();
+      received.push(message);
+      return reply(message.question);
+    },
+  });
+  const topic = fleet.store === undefined ? "memory/list" : "store/list";
+  const ask = (question: Json): Promise<Json> =>
+    fleet.sim.run(service.ask("host", { type: "handover", topic, question }, { key: topic }));
+  return { received, ask, service };
+}
+
+testWithStore("a host asks an earlier term for its holdings, keys and ends, and sends a receipt", async (fleet) => {
+  const { received } = await startPeer(fleet, ({ about, after }) => {
+    const answers: Json = {
+      holdings: { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] },
+      keys: { entityIds: ["list/a"], total: 1 },
+      ends: [{ entityId: "list/a", state: '["x"]' }].slice(after),
+    };
+    return { living: ["host"], answer: answers[about] };
+  });
+  assertEquals(await fleet.read(await fleet.start("host", HANDOVER), ["a"]), ["x"]);
+  await fleet.sim.advance(100);
+  const from = { node: "host", id: received[1]!.question.from.id, index: 0, previousEpoch: 0 };
+  const questions = [
+    { about: "holdings" },
+    { about: "keys", id: "earlier", after: 0, from },
+    { about: "ends", id: "earlier", after: 0, from },
+    { about: "ends", id: "earlier", after: 1, from },
+  ];
+  assertEquals(received, questions.map((question): Asked => ({ type: "handover", topic: "store/list", question })));
+}, 1);
+
+testWithStore("a closing host answers each question, and gives its states only to the first heir", async (fleet) => {
+  const { ask, received } = await startPeer(
+    fleet,
+    ({ about }) => ({ living: [], answer: about === "states" || NOTHING }),
+  );
+  const host = await fleet.start("host", HANDOVER);
+  await fleet.add(host, "x", ["a"]);
+  assertEquals(await ask({ about: "holdings" }), { living: ["peer"], answer: { ...NOTHING, claimed: [0] } });
+  assertEquals(await ask({ about: "weather" }), { living: ["peer"] });
+  const closed = host.entities.close();
+  await fleet.sim.advance(100);
+  const { id } = (await ask({ about: "holdings" })).answer.closed[0];
+  const from = { node: "peer", id: "heir", index: 0, previousEpoch: 1 };
+  const rival = { ...from, id: "rival" };
+  assertEquals((await ask({ about: "keys", id, after: 0, from })).answer, { entityIds: ["list/a"], total: 1 });
+  await ask({ about: "keys", id, after: 0, from: rival });
+  assertEquals((await ask({ about: "ends", id, after: 0, from: rival })).answer, [{ entityId: "list/a" }]);
+  // A reply may be lost any number of times.
+  for (let n = 0; n < 10; n++) {
+    assertEquals((await ask({ about: "ends", id, after: 0, from })).answer, [{ entityId: "list/a", state: '["x"]' }]);
+  }
+  await fleet.sim.advance(1_000);
+  assertEquals(received.at(-1)!.question, { about: "states", term: { node: "host", id, index: 0 }, hasHeir: true });
+  await ask({ about: "ends", id, after: 1, from });
+  await fleet.sim.run(closed, 1_000);
+  assertEquals(fleet.logged("state-lost"), "");
+}, 1);
+
+testWithoutStore("a member without the service holds no shard up", async (fleet) => {
+  (await startPeer(fleet, () => {})).service.close();
+  assertEquals(await fleet.read(await fleet.start("host", HANDOVER)), [""]);
+});
+
+const OBSTACLES = {
+  "an answer of the node ghost": { living: ["ghost"] },
+  "the node peer to give the shard up": { living: [], answer: { ...NOTHING, claimed: [...Array(256).keys()] } },
+};
+for (const [awaited, reply] of Object.entries(OBSTACLES)) {
+  testWithoutStore(`shards that wait for ${awaited} ask together, and less often once stuck`, async (fleet) => {
+    const { received } = await startPeer(fleet, () => reply);
+    await fleet.start("host", { exclusive: true, always: KEYS });
+    await fleet.sim.advance(5_000);
+    assertGreater(received.splice(0).length, 50);
+    await fleet.sim.advance(5_000);
+    assertLess(received.length, 15);
+    assertEquals(fleet.lives, []);
+    assertEquals(fleet.logged("shard-stuck").split("\n")[0], `Keys of "list" wait for ${awaited}`);
+  });
+}
+
+testWithoutStore("a host asks again if the placement has changed during its survey", async (fleet) => {
+  const first = Promise.withResolvers();
+  let questions = 0;
+  await startPeer(fleet, () => questions++ === 0 ? first.promise : { living: ["ghost"] });
+  await fleet.start("host", { exclusive: true, always: KEYS });
+  await fleet.start("other", {});
+  await fleet.sim.advance(1_000);
+  first.resolve({ living: [] });
+  await fleet.sim.advance(1_000);
+  assertEquals(fleet.lives, []);
+});
+
+testWithStore("a host opens no shard while a node that is no member has a lease", async (fleet) => {
+  await fleet.sim.start("stranger", async (process) => {
+    const node = new ClusterNode("stranger", process.addr, process);
+    await node.join([]);
+    await Entities.open(new ActorSystem(process), { node, store: process.reach(fleet.store!) });
+  });
+  fleet.sim.crash("stranger");
+  await fleet.start("host", { exclusive: true, always: ["a"] });
+  await fleet.sim.advance(5_000);
+  assertEquals(fleet.lives, []);
+  await fleet.sim.until(() => fleet.lives.length === 1);
+});
