@@ -23,7 +23,7 @@ test("a close that gives up says that messages may be lost", async () => {
   assertStringIncludes(fleet.logged("close-gave-up")[0]!, "other messages may be lost");
 });
 
-test('a lost trySend() is logged as a message, and its event has the source "doSend"', async () => {
+test('the event of a lost trySend() has the source "doSend"', async () => {
   using fleet = new Fleet();
   const sender = await sendToPausedHost(fleet);
   const events = Array.fromAsync(sender.events);
@@ -31,5 +31,11 @@ test('a lost trySend() is logged as a message, and its event has the source "doS
   await fleet.sim.run(sender.close());
   const sources = (await events).flatMap((event) => event.kind === "delivery-failed" ? event.source : []);
   assertEquals(new Set(sources), new Set(["doSend"]));
+});
+
+test("a lost trySend() is logged as a message, and not as a doSend", async () => {
+  using fleet = new Fleet();
+  await sendToPausedHost(fleet);
+  await fleet.sim.advance(20_000);
   assertMatch(fleet.logged("entities.delivery-failed")[0]!, /The message "work" failed, and will not be retried/);
 });
