@@ -22,7 +22,7 @@ const VECTOR = 0;
 const MISSING = 1;
 const UPDATE = 2;
 
-/** WebSockets have no back-pressure, so what waits in each direction needs a limit. */
+/** WebSockets have no backpressure, so what waits in each direction needs a limit. */
 const WAITING_BYTES_MAX = 8 * 2 ** 20;
 const WAITING_FRAMES_MAX = 500;
 

@@ -53,7 +53,7 @@ export type Envelope = EncodedReply;
  * The address of an actor in another process. Pass it to `ask` or `tell`, like any {@linkcode ActorRef}. The address
  * stays valid across reconnects and restarts.
  *
- * Back-pressure works across the connection: only a limited number of messages may be in flight to one actor, so
+ * Backpressure works across the connection: only a limited number of messages may be in flight to one actor, so
  * senders wait when its mailbox is full. `"sent"` means that the message is in flight. If the connection is lost before
  * the server acknowledges the message, the client's `events` report a dead letter. When `send` fails, the error's
  * `outcome` says what happened to the message.

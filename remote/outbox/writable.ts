@@ -1,5 +1,5 @@
 /**
- * A stream whose chunks are sent to an actor of another process, with back-pressure.
+ * A stream whose chunks are sent to an actor of another process, with backpressure.
  * @module
  */
 

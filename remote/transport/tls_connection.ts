@@ -100,7 +100,7 @@ export function carrierOf(connection: Connection): Duplex {
 
 /**
  * Adapts a connection to the Node stream that TLS runs over. Deno's TLS buffers without limit however slow its reader
- * is, so back-pressure is applied here, through {@linkcode AdapterCarrier.isWanted}.
+ * is, so backpressure is applied here, through {@linkcode AdapterCarrier.isWanted}.
  */
 class AdapterCarrier extends Duplex {
   /** Whether more data may be read. After it has returned false, call `readOn` to resume. */

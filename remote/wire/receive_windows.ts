@@ -70,7 +70,7 @@ export class ReceiveWindows {
     const { size } = this.#windows;
     if (this.isExhausted || size < WINDOWS_KEPT || ended - this.#searchedAt < size / 2) return undefined;
     this.#searchedAt = ended;
-    // Unknown names within the limit stay, because a default route may serve them for ever.
+    // Unknown names within the limit stay, because a default route may serve them forever.
     const keepsUnknown = this.#unknown.size <= UNKNOWN_NAMES_MAX;
     const windows = this.#windows.values().filter((window) =>
       window.isSettled && !window.isEndAnnounced && !this.#options.isOffered(window.target) &&

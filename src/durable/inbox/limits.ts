@@ -12,6 +12,6 @@ export const INBOX_PACE = {
   stepInMs: 2_000,
   /** How long a hosted kind's rows may stay in the inbox before that is reported: longer than a handler may take. */
   stuckMs: 40_000,
-  /** The back-off while the receivers have not caught up. */
+  /** The backoff while the receivers have not caught up. */
   waitForRoom: { minMs: 5, maxMs: 250 },
 } as const;

@@ -2,7 +2,7 @@
  * Postpones the release of a batch of tells during a restart; see `restart_waits.ts`.
  *
  * A receiver that is not restarting itself may send to an actor that is. A large batch of concurrent tells to that
- * receiver keeps its back-pressure until the receiver has taken no message for 100 ms, or until a stopping sender has
+ * receiver keeps its backpressure until the receiver has taken no message for 100 ms, or until a stopping sender has
  * used half of its `stopTimeout`. The restart waits meanwhile.
  * @module
  */
@@ -13,7 +13,7 @@ import { Deadline } from "../waiting/deadlines.ts";
 import type { Waiter } from "./waiter.ts";
 
 /**
- * A batch of tells that keeps its back-pressure for as long as its receiver keeps taking messages. It is released when
+ * A batch of tells that keeps its backpressure for as long as its receiver keeps taking messages. It is released when
  * the receiver stalls, or when a stopping sender has used half of its stop timeout, which leaves it time for its hook.
  */
 export class HeldBatch {

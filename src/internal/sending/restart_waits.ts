@@ -9,7 +9,7 @@
  * senders. So the order of messages stays, and the mailbox keeps its bound for all other senders.
  *
  * A receiver only seems to wait if it does not await its own send. It then keeps taking messages, and a batch of tells
- * to it must keep its back-pressure. So `held_batch.ts` postpones the release of such a batch.
+ * to it must keep its backpressure. So `held_batch.ts` postpones the release of such a batch.
  * @module
  */
 

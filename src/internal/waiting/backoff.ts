@@ -1,5 +1,5 @@
 /**
- * Exponential back-off.
+ * Exponential backoff.
  * @module
  */
 

@@ -10,7 +10,7 @@ import { nameOfTell, type TellOrigin } from "./delivery.ts";
 /** A delivery that has taken this long may time out before its reply reaches a sender on another node. */
 const LATE_MS = DELIVERY_TIMEOUT_MS / 2;
 
-/** How long a duplicate may take to come: the rest of the timeout, the longest back-off, and its own delivery. */
+/** How long a duplicate may take to come: the rest of the timeout, the longest backoff, and its own delivery. */
 const KEPT_MS = 2 * DELIVERY_TIMEOUT_MS + RETRY.maxMs;
 
 /**

@@ -70,7 +70,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
   /** Set if an earlier attempt may have been handled. */
   #ownerLost: OwnerLostError | undefined;
 
-  /** Starts the time-out. The caller puts the message into its shard's buffer. */
+  /** Starts the timeout. The caller puts the message into its shard's buffer. */
   constructor(task: ShardTask, host: OutgoingHost, { timeout = Infinity, signal }: SendOptions) {
     this.#task = task;
     this.#host = host;
@@ -115,7 +115,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     return "done";
   }
 
-  /** Arms the time-out and the signal while the message is queued in its buffer. */
+  /** Arms the timeout and the signal while the message is queued in its buffer. */
   wait(): void {
     if (this.#isUnderWay || this.isOver) return;
     this.#hasWaited = true;

@@ -112,7 +112,7 @@ export class ShardBuffer<in out T> {
     if (this.#queue.length >= this.#pruneAt) this.#prune();
   }
 
-  /** Retries without back-off, because the shard's location may have changed. */
+  /** Retries without backoff, because the shard's location may have changed. */
   wake(): void {
     this.#pause?.cancel();
     this.#pause = undefined;
@@ -172,7 +172,7 @@ export class ShardBuffer<in out T> {
     this.#current = to;
   }
 
-  /** Resends the queue once no later item is in flight, with back-off after repeated attempts. */
+  /** Resends the queue once no later item is in flight, with backoff after repeated attempts. */
   #retry(): void {
     if (this.#queue.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
     if (this.#attempts < QUICK_ATTEMPTS) return this.#sendQueue();

@@ -42,7 +42,7 @@ const IDLE = "I";
 /** Leaves every value as the server has sent it, whatever parsers the program has set. */
 const AS_TEXT = { getTypeParser: () => (text: string): string => text };
 
-/** The longest time-out that a timer can have. */
+/** The longest timeout that a timer can have. */
 const NEVER_MS = 2 ** 31 - 1;
 
 /** Takes connections from a pool of `npm:pg`. */

@@ -1,5 +1,5 @@
 /**
- * Indexes the retry times of a workflow's stored back-offs. Every history change needs their count and the earliest
+ * Indexes the retry times of a workflow's stored backoffs. Every history change needs their count and the earliest
  * time, so scanning would be quadratic when all steps of a wide fan-out fail.
  *
  * @module
@@ -30,7 +30,7 @@ function indexOf(backoffs: Backoffs): Index {
   return index;
 }
 
-/** Sets the end of a task's back-off, or removes it. */
+/** Sets the end of a task's backoff, or removes it. */
 export function setBackoff(backoffs: Backoffs, key: string, retryAt: number | undefined): void {
   const { added, removed } = indexOf(backoffs);
   if (backoffs[key] !== undefined) removed.push(backoffs[key]);
