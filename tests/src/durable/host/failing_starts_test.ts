@@ -1,10 +1,18 @@
 // An ask by key passes on to the key's next actor, but has one deadline, and starts at most ten. In virtual time.
 
 import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
-import { ask, AskTimeoutError, type ContextOf, MailboxClosedError, MethodActor } from "../../../../mod.ts";
+import {
+  ask,
+  AskTimeoutError,
+  type ContextOf,
+  MailboxClosedError,
+  MessageError,
+  MethodActor,
+} from "../../../../mod.ts";
 import { Entities, entity } from "../../../../src/durable/mod.ts";
 import { test } from "../../../support/pure.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
+import { Fleet } from "../sharding/in_memory/room_fleet.ts";
 
 type Start = (ctx: ContextOf<Job>) => void | Promise<void>;
 
@@ -76,6 +84,17 @@ test("an ask keeps its deadline when it passes on to the next actor, and its err
   const [first, second, third] = await results;
   assertInstanceOf(third, AskTimeoutError);
   assertEquals({ first, second, timeoutMs: third.timeoutMs }, { first: 1, second: 2, timeoutMs: 600 });
+});
+
+test("an ask is not passed on if its timeout has run out while the event loop was blocked", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  const entities = await fleet.join("host");
+  entities.hostInMemory(Jobs, () => new Job(() => sim.compute("host", 700)));
+  const job = ask(entities.at(Jobs, "one"));
+  const replies = Promise.all([job.run({ n: 1 }), job.run({ n: 2 }, { timeout: 600 })]);
+  const error = await assertRejects(() => sim.run(replies), MessageError);
+  assertEquals(error.outcome, "not-delivered");
 });
 
 test("waiting asks fail within their timeout while each start fails slowly in a busy system", async () => {

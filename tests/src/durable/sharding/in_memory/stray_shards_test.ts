@@ -5,6 +5,7 @@ import { ask, type ContextOf, LateReply, MethodActor, replyStream, tell } from "
 import { type Entities, entity } from "../../../../../src/durable/mod.ts";
 import { SHARDS_IN_MEMORY } from "../../../../../src/durable/sharding/limits.ts";
 import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
+import { heavyTest } from "../../../../support/long.ts";
 import { test } from "../../../../support/pure.ts";
 import { askAll, Fleet, KEYS, sleep } from "./room_fleet.ts";
 
@@ -86,23 +87,47 @@ test("a sender ignores a redirect from before the last change of the hosts", asy
   await sim.run(closed);
 });
 
-test("a sender stops following the redirects of a host that had an outdated view", async () => {
+heavyTest("all nodes reach the same actors after a partition has healed under traffic", async () => {
   using fleet = new Fleet();
   const { sim } = fleet;
-  const web = await fleet.join("web");
-  await fleet.host("one", { stopMs: 300 });
-  const two = await fleet.host("two");
-  await sim.advance(6_000);
-  const cut = sim.partition(["web", "one"], ["two"]);
-  await sim.advance(40_000);
+  const nodes: Entities[] = [];
+  for (const name of ["one", "two", "three", "four"]) nodes.push(await fleet.host(name));
+  sim.setDelay([2, 20]);
+  await sim.advance(5_000);
+  const cut = sim.partition(["one", "two"], ["three", "four"]);
+  await sim.advance(38_000);
   cut.heal();
   for (let round = 0; round < 20; round++) {
-    Promise.allSettled([askAll(web), askAll(two)]);
+    Promise.allSettled(nodes.map((from) => askAll(from)));
     await sim.advance(10);
   }
-  await sim.advance(30_000);
-  assertEquals(await sim.run(askAll(web)), await sim.run(askAll(two)));
+  // Steady calls would keep a misplaced actor alive, if their senders kept following a wrong redirect.
+  for (let round = 0; round < 8; round++) {
+    await sim.advance(3_000);
+    await sim.run(Promise.allSettled(nodes.map((from) => askAll(from))));
+  }
   assertEquals(fleet.keys(), KEYS);
+  const [first, ...others] = await sim.run(Promise.all(nodes.map((from) => askAll(from))));
+  for (const owners of others) assertEquals(owners, first);
+});
+
+test("a misplaced actor stays for 5 s after the last message of a late sender, and not the first", async () => {
+  using fleet = new Fleet();
+  const { sim } = fleet;
+  await fleet.host("one");
+  const web = await fleet.join("web");
+  await sim.advance(1_000);
+  const blocked = sim.blockConnections(["web"], ["two"]);
+  await fleet.host("two");
+  for (let round = 0; round < 2; round++) {
+    await sim.advance(600);
+    assertEquals(new Set(await sim.run(askAll(web))), new Set(["one"]));
+  }
+  blocked.heal();
+  await sim.advance(4_800);
+  assertEquals(fleet.keys("one"), KEYS);
+  await sim.advance(400);
+  assertGreater(KEYS.length, fleet.keys("one").length);
 });
 
 test("all nodes reach the same actors after one was busy while another returned from a pause", async () => {
