@@ -91,7 +91,7 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/directory/directory_exchange_",
   "tests/cluster/guarantees_",
   "tests/cluster/membership/swim_faults_",
-  "tests/cluster/name_handover_",
+  "tests/cluster/name_transfer_",
   "tests/cluster/node/registration_after_restart_",
   "tests/cluster/telemetry/troubles_",
   "tests/cluster/testing/simulated_entities_",

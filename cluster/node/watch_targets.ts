@@ -6,7 +6,7 @@
 
 import { isSameActor, type Location } from "../directory/entry.ts";
 import type { Wanted } from "../directory/fetches.ts";
-import type { Handover, Handovers } from "../directory/handovers.ts";
+import type { NameAnnouncement, NameAnnouncements } from "../directory/name_announcements.ts";
 import type { NameLookups } from "./name_lookups.ts";
 
 /** The registration that a watch refers to. */
@@ -19,7 +19,7 @@ export interface WatchTarget {
 
 export interface WatchTargetsOptions {
   readonly lookups: NameLookups;
-  readonly handovers: Handovers;
+  readonly announcements: NameAnnouncements;
   /** The entries for a name, with all members of a group. */
   readonly hosts: (name: string) => readonly Location[];
   /** Which of some entries gets the messages for a name and key. */
@@ -90,19 +90,19 @@ export class WatchTargets {
 
   /** Whether a live member has announced a registration of the name that this node has not fetched yet. */
   isAnnounced(name: string): boolean {
-    const { handovers, isKnown, isAlive } = this.#options;
-    return handovers.of(name).some((one) => one.reason === "" && !isKnown(wantedFor(one)) && isAlive(one));
+    const { announcements, isKnown, isAlive } = this.#options;
+    return announcements.of(name).some((one) => one.reason === "" && !isKnown(wantedFor(one)) && isAlive(one));
   }
 
   #begin(name: string, key: string): Search {
-    const { handovers, hosts, choose, ahead, isKnown, lookups } = this.#options;
+    const { announcements, hosts, choose, ahead, isKnown, lookups } = this.#options;
     const entries = hosts(name);
     const names = new Set([name, ...entries.map((entry) => entry.name)]);
-    const announced = [...names].flatMap((one) => handovers.of(one)).filter((one) => !isKnown(wantedFor(one)));
-    const all = [...entries, ...announced.map((handover) => ({ ...handover, actorType: "" }))];
+    const announced = [...names].flatMap((one) => announcements.of(one)).filter((one) => !isKnown(wantedFor(one)));
+    const all = [...entries, ...announced.map((announcement) => ({ ...announcement, actorType: "" }))];
     const lasts = (location: Omit<Location, "actorType">) => {
-      const handover = handovers.about(location);
-      return handover === undefined || (handover.addedIn === location.addedIn && handover.reason === "");
+      const announcement = announcements.about(location);
+      return announcement === undefined || (announcement.addedIn === location.addedIn && announcement.reason === "");
     };
     return {
       name,
@@ -142,14 +142,14 @@ export class WatchTargets {
   /** Whether an announced registration is missing, but has not ended. A later page may bring it with a new type. */
   #isUnconfirmed({ location, reason }: WatchTarget): boolean {
     if (location === undefined || reason === undefined || !this.#options.isAlive(location)) return false;
-    const handover = this.#options.handovers.about(location);
-    return handover?.reason === "" && handover.addedIn === location.addedIn;
+    const announcement = this.#options.announcements.about(location);
+    return announcement?.reason === "" && announcement.addedIn === location.addedIn;
   }
 
   #reasonOf({ removed }: Search, ended: Location): string {
     const removal = removed.findLast(({ location }) => isSameActor(location, ended));
-    const { handovers, isAlive } = this.#options;
-    const told = removal?.reason ?? handovers.about(ended)?.reason;
+    const { announcements, isAlive } = this.#options;
+    const told = removal?.reason ?? announcements.about(ended)?.reason;
     return told || (isAlive(ended) ? "stopped" : "node-down");
   }
 }
@@ -160,7 +160,7 @@ function wasHolder({ known, missing }: Search, location: Location): boolean {
     missing.some((one) => one.id === node && one.uid === uid && addedIn <= one.version);
 }
 
-function wantedFor({ node, uid, addedIn }: Handover): Wanted {
+function wantedFor({ node, uid, addedIn }: NameAnnouncement): Wanted {
   return { id: node, uid, version: addedIn };
 }
 

@@ -15,7 +15,7 @@ export class ShardsView implements Disposable {
   readonly #stores: DurableStores;
   readonly #clock: Clock;
   readonly #listening: Disposable;
-  /** By kind, who had each shard last. During a hand-over a shard has no owner for a moment. */
+  /** By kind, who had each shard last. During a move a shard has no owner for a moment. */
   #lastOwners: Map<string, ShardOwners["owners"]> = new Map();
   #state: ShardsState = { at: 0, error: null, kinds: [], kindsOmitted: 0, moves: [] };
   #isReading = false;

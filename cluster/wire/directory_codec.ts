@@ -6,7 +6,7 @@
 import type { cinema } from "../../proto/gen/cluster.js";
 import { malformed } from "../../remote/wire/spi.ts";
 import type { DirectoryChange, DirectoryPage, DirectoryRequest } from "../directory/entry.ts";
-import type { Handover } from "../directory/handovers.ts";
+import type { NameAnnouncement } from "../directory/name_announcements.ts";
 import type { MemberRecord } from "../membership/member.ts";
 import { CHANGES_MAX } from "./limits.ts";
 import { atMost } from "./reader.ts";
@@ -18,11 +18,11 @@ export interface DirectoryMessage {
   readonly cluster: number;
   /** The record of the sender. */
   readonly sender: MemberRecord;
-  /** A request for the changes since a version, a page of those changes, or the handovers of a preamble. */
+  /** A request for the changes since a version, a page of those changes, or announcements ("handovers" on the wire). */
   readonly body:
     | { readonly kind: "request" } & DirectoryRequest
     | { readonly kind: "page"; readonly page: DirectoryPage }
-    | { readonly kind: "handovers"; readonly handovers: readonly Handover[] };
+    | { readonly kind: "handovers"; readonly handovers: readonly NameAnnouncement[] };
 }
 
 /** The fields of a message. */
@@ -34,13 +34,13 @@ export function directoryFieldsOf({ cluster, sender, body }: DirectoryMessage): 
   return { ...head, page: { ...body.page, changes } };
 }
 
-/** An upper bound on the bytes of a handover. */
-export function handoverBytesOf({ name, node, reason }: Handover): number {
-  return HANDOVER_BYTES + UTF8.encode(name + node + reason).length;
+/** An upper bound on the bytes of an announcement. */
+export function announcementBytesOf({ name, node, reason }: NameAnnouncement): number {
+  return ANNOUNCEMENT_BYTES + UTF8.encode(name + node + reason).length;
 }
 
 /** Tags, lengths and three numbers. */
-const HANDOVER_BYTES = 40;
+const ANNOUNCEMENT_BYTES = 40;
 
 const UTF8 = new TextEncoder();
 
@@ -63,11 +63,11 @@ function bodyOf({ request, page, handovers }: cinema.DirectoryMessage): Director
     return { kind: "page", page: { ...page, uid, since, version, changes, compacted } };
   }
   if (!handovers) return undefined;
-  return { kind: "handovers", handovers: atMost(CHANGES_MAX, "handovers", handovers.handovers).map(handoverOf) };
+  return { kind: "handovers", handovers: atMost(CHANGES_MAX, "handovers", handovers.handovers).map(announcementOf) };
 }
 
-function handoverOf({ name, node, uid, entryUid, addedIn, reason }: cinema.Handover): Handover {
-  return { name, node, uid, entryUid, addedIn, reason } satisfies Required<Handover>;
+function announcementOf({ name, node, uid, entryUid, addedIn, reason }: cinema.Handover): NameAnnouncement {
+  return { name, node, uid, entryUid, addedIn, reason } satisfies Required<NameAnnouncement>;
 }
 
 function changeOf(fields: cinema.DirectoryChange): DirectoryChange {

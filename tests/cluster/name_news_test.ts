@@ -1,7 +1,7 @@
 // The changes of names that travel ahead of messages, in clusters with more names than a node remembers as news.
 
 import { assertEquals, assertLess } from "@std/assert";
-import { HANDOVER_NAMES_MAX } from "../../cluster/directory/limits.ts";
+import { ANNOUNCED_NAMES_MAX } from "../../cluster/directory/limits.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../mod.ts";
@@ -181,7 +181,7 @@ heavyTest(
 
 heavyTest("after more names have moved than travel with a reply, a retry at NoRouteError reaches each", async () => {
   const { sim, hosts: [caller, former, heir] } = await startCluster();
-  const names = namesOf("room", 4 * HANDOVER_NAMES_MAX);
+  const names = namesOf("room", 4 * ANNOUNCED_NAMES_MAX);
   former.register(...names);
   await sim.advance(3_000);
   const moved = caller.runAt(heir, async () => {

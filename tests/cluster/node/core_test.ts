@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { type CoreEffect, type CoreEvent, NodeStateMachine } from "../../../cluster/node/core.ts";
 import { CATCH_UP_MAX_MS } from "../../../cluster/directory/fetches.ts";
-import type { Handover } from "../../../cluster/directory/handovers.ts";
-import { GONE_SPREAD_MS, HANDOVER_NAMES_MAX } from "../../../cluster/directory/limits.ts";
+import type { NameAnnouncement } from "../../../cluster/directory/name_announcements.ts";
+import { ANNOUNCED_NAMES_MAX, GONE_SPREAD_MS } from "../../../cluster/directory/limits.ts";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { clusterTag } from "../../../cluster/membership/messages.ts";
 import { ClusterCodec, type ClusterMessage } from "../../../cluster/wire/cluster_codec.ts";
@@ -513,41 +513,43 @@ test("Core forgets members that have been gone for forgetAfterMs, on all nodes a
   assertEquals(["a", "b"].map((id) => nodes.get(id).members.map((member) => member.id)), [["b"], ["a"]]);
 });
 
-/** Three nodes that know the name "room" of "b", and the handover that announces it. */
-function nodesWithRoom(): { nodes: Nodes; room: Handover } {
+/** Three nodes that know the name "room" of "b", and the announcement that announces it. */
+function nodesWithRoom(): { nodes: Nodes; room: NameAnnouncement } {
   const nodes = new Nodes("a", "b", "c");
   nodes.join();
   nodes.do("b", (core) => core.register("room", "Room", false, nodes.now));
   nodes.pass(1_000);
-  return { nodes, room: nodes.get("b").handovers.of("room")[0]! };
+  return { nodes, room: nodes.get("b").announcements.of("room")[0]! };
 }
 
-/** Whether "a" records a handover that `sender` tells it, and so will pass it on. */
-function isNews(nodes: Nodes, handover: Handover, sender = "c"): boolean {
+/** Whether "a" records an announcement that `sender` tells it, and so will pass it on. */
+function isNews(nodes: Nodes, announcement: NameAnnouncement, sender = "c"): boolean {
   const core = nodes.get("a");
-  const before = core.handovers.last;
-  const body = { kind: "handovers", handovers: [handover] } as const;
+  const before = core.announcements.last;
+  const body = { kind: "handovers", handovers: [announcement] } as const;
   const message = { cluster: clusterTag("test"), sender: nodes.get(sender).self, body };
   core.receive({ kind: "directory", message }, nodes.now);
-  return core.handovers.last > before;
+  return core.announcements.last > before;
 }
 
-/** Like `isNews`, after "a" has recorded the handover and dropped it for newer ones. */
-function isNewsAgain(nodes: Nodes, handover: Handover, sender?: string): boolean {
-  const { handovers } = nodes.get("a");
-  handovers.add(handover);
-  for (let n = 0; n < HANDOVER_NAMES_MAX; n++) handovers.add({ ...handover, node: "c", name: `${handovers.last}` });
-  return isNews(nodes, handover, sender);
+/** Like `isNews`, after "a" has recorded the announcement and dropped it for newer ones. */
+function isNewsAgain(nodes: Nodes, announcement: NameAnnouncement, sender?: string): boolean {
+  const { announcements } = nodes.get("a");
+  announcements.add(announcement);
+  for (let n = 0; n < ANNOUNCED_NAMES_MAX; n++) {
+    announcements.add({ ...announcement, node: "c", name: `${announcements.last}` });
+  }
+  return isNews(nodes, announcement, sender);
 }
 
-test("Core ignores a dropped handover that its directory shows, unless the name's own node sends it", () => {
+test("Core ignores a dropped announcement that its directory shows, unless the name's own node sends it", () => {
   const { nodes, room } = nodesWithRoom();
   assertEquals(isNews(nodes, room), true);
   assertEquals(isNewsAgain(nodes, room), false);
   assertEquals(isNewsAgain(nodes, room, "b"), true);
 });
 
-test("Core takes a dropped handover for news until its directory shows the change", () => {
+test("Core takes a dropped announcement for news until its directory shows the change", () => {
   const { nodes, room } = nodesWithRoom();
   const ended = { ...room, reason: "stopped" };
   assertEquals(isNewsAgain(nodes, { ...room, name: "hall", addedIn: room.addedIn + 1 }), true);
@@ -560,7 +562,7 @@ test("Core takes a dropped handover for news until its directory shows the chang
   assertEquals(isNewsAgain(nodes, ended), false);
 });
 
-test("Core takes a dropped handover of a node that has left for news only while the leave spreads", () => {
+test("Core takes a dropped announcement of a node that has left for news only while the leave spreads", () => {
   const { nodes, room } = nodesWithRoom();
   const ended = { ...room, reason: "stopped" };
   nodes.do("b", (core) => core.leave(nodes.now));

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MethodActor, tell } from "../../../mod.ts";
-import { HANDOVER_NAMES_MAX } from "../../../cluster/directory/limits.ts";
+import { ANNOUNCED_NAMES_MAX } from "../../../cluster/directory/limits.ts";
 import { ClusterClient, ClusterNode, NoActorError } from "../../../cluster/mod.ts";
 import { engineOf } from "../../../cluster/node/cluster_node.ts";
 import { GroupVersions } from "../../../cluster/node/group_versions.ts";
@@ -45,7 +45,7 @@ async function startGroup() {
     const ids = await sim.run(Promise.all(Array.from({ length: 6 }, () => pool.who())));
     return [...new Set(ids)].sort();
   };
-  // The first replies bring the handovers of the group, which count as changes.
+  // The first replies bring the announcements of the group, which count as changes.
   await reached();
   await reached();
   return { sim, a, b, workers, pool, reached };
@@ -91,14 +91,14 @@ test("a group's pool notices a member that joins, is replaced or is stopping", a
   await sim.run(stopped);
 });
 
-test("a group's pool skips a member for as long as a handover says that it has gone", async () => {
+test("a group's pool skips a member for as long as an announcement says that it has gone", async () => {
   const { a, b, reached } = await startGroup();
   const { core } = engineOf(b.node);
-  // The handover travels ahead of the next reply, and the directory stays as it is.
-  core.handovers.ended(core.hosts("workers").find(({ node }) => node === "b")!, "stopped");
+  // The announcement travels ahead of the next reply, and the directory stays as it is.
+  core.announcements.ended(core.hosts("workers").find(({ node }) => node === "b")!, "stopped");
   await reached();
   assertEquals(await reached(), ["/a1", "/b2"]);
-  for (let n = 0; n < HANDOVER_NAMES_MAX; n++) a.add(`session-${n}`, `session-${n}`);
+  for (let n = 0; n < ANNOUNCED_NAMES_MAX; n++) a.add(`session-${n}`, `session-${n}`);
   assertEquals(await reached(), ["/a1", "/b1", "/b2"]);
 });
 

@@ -111,10 +111,10 @@ async function trial(seed: number): Promise<void> {
   await cluster.clock.advance(3_000);
   assertEquals(early, 0, "no notice comes before the end");
   assertEquals(all.map(({ notices }) => notices), all.map(({ isWatched }) => Number(isWatched)));
-  assert(nodes.every(({ id }) => cluster.eventsOf(id, "name-lost").length === 0), "a handover is no conflict");
+  assert(nodes.every(({ id }) => cluster.eventsOf(id, "name-lost").length === 0), "a transfer is no conflict");
 }
 
-Deno.test("during name handovers, messages reach the current holder and each watched holder's end is reported", async () => {
+Deno.test("during name transfers, messages reach the current holder and each watched holder's end is reported", async () => {
   for (let seed = 1; seed <= (isLong ? 300 : 12); seed++) {
     await trial(seed).catch((cause) => Promise.reject(new Error(`Seed ${seed} has failed`, { cause })));
   }
