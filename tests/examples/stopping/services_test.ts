@@ -167,5 +167,5 @@ Deno.test("every page and example listens for signals in the same way", async ()
   const listener = /addSignalListener\(|\.(on|once)\("SIG/;
   const others = [...await readExamples()].filter(([, text]) => listener.test(text.replaceAll(taught, "")));
   // The template also lets a second Ctrl-C end the process.
-  assertEquals(others.map(([path]) => path), ["examples/service/lifecycle.ts"]);
+  assertEquals(others.map(([path]) => path), ["service/lifecycle.ts"]);
 });
