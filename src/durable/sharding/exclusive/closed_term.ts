@@ -1,8 +1,8 @@
 /**
  * Answers the later terms of a shard about a term that has begun to drain.
  *
- * A closed term starts no actor, so the list of its keys is fixed, and the list of those that have ended only grows. The
- * later terms read both in pages. The first of them is the _heir_, which alone gets the states: by the time that
+ * A closed term starts no actor, so the list of its keys is fixed, and the list of those that have ended only grows.
+ * The later terms read both in pages. The first of them is the _heir_, which alone gets the states: by the time that
  * another one asks, the keys may have run on.
  * @module
  */

@@ -267,3 +267,19 @@ testWithStore("a hung handler gets no extra time when its node's lease expires",
   await fleet.sim.advance(20_000);
   assertStringIncludes(fleet.logged("state-lost"), '/list/a was lost, because its actor ended as "abandoned"');
 });
+
+testWithStore("a host keeps its claim through its drain while a node that is down has a lease", async (fleet) => {
+  const old = await fleet.start("old", HANDOVER);
+  const next = await fleet.start("new");
+  await fleet.start("cut-off");
+  fleet.sim.partition(["old", "new"], ["cut-off"]);
+  await fleet.sim.advance(30_000);
+  await fleet.add(old, "x", ["quick"]);
+  tell(old.entities.at(Lists, "slow")).add({ item: "x", ms: 10_000 });
+  fleet.host(next, HANDOVER);
+  await fleet.sim.advance(2_000);
+  old.entities.close();
+  await fleet.sim.advance(5_000);
+  assertEquals(fleet.running.map(({ key }) => key), ["slow"]);
+  assertEquals(await fleet.read(next, ["quick", "slow"]), ["x"]);
+}, 1);

@@ -285,3 +285,47 @@ testWithStore("a host that was paused beyond its lease brings no old state back"
   await fleet.sim.advance(40_000);
   assertEquals(await fleet.read(old), [""]);
 });
+
+testWithoutStore("the timeout of close() shortens the time that a hung handler gets", async (fleet) => {
+  const old = await startOld(fleet, {}, ["a"]);
+  tell(old.entities.at(Lists, "a")).add({ item: "y", ms: 100_000 });
+  await fleet.sim.run(old.entities.close({ timeout: 1_000 }), 7_000);
+  assertStringIncludes(fleet.logged("state-lost"), '"abandoned"');
+});
+
+testWithStore("a close() goes on beyond its timeout while states leave its node", async (fleet) => {
+  const old = await fleet.start("old", HANDOVER);
+  await fleet.add(old, "x".repeat(50_000));
+  const next = await fleet.start("new", HANDOVER);
+  await fleet.sim.advance(2_000);
+  fleet.sim.setBandwidth(1_000_000);
+  await fleet.sim.run(old.entities.close({ timeout: 500 }));
+  assertEquals((await fleet.read(next)).map(({ length }) => length), [50_000]);
+}, 1);
+
+testWithoutStore(
+  "a host that closes goes on beyond its timeout while it waits for a live predecessor",
+  async (fleet) => {
+    const old = await startOld(fleet, { stopMs: 4_900 });
+    const middle = await fleet.start("middle", HANDOVER);
+    old.entities.close();
+    await fleet.sim.advance(500);
+    await fleet.sim.run(tell(middle.entities.at(Lists, "a")).read());
+    await fleet.sim.run(middle.system.shutdown());
+    const last = await fleet.start("last", HANDOVER);
+    await fleet.sim.run(middle.entities.close({ timeout: 100 }));
+    await assertAllKept(fleet, last);
+  },
+);
+
+testWithoutStore("a state moves on if its actor fails to start on a host that is closing", async (fleet) => {
+  const old = await startOld(fleet, { stopMs: 4_000 }, ["a"]);
+  const onStart = () => {
+    throw new Error("This host is not ready");
+  };
+  const middle = await fleet.start("middle", { ...HANDOVER, onStart });
+  old.entities.close();
+  await fleet.sim.advance(500);
+  await fleet.sim.run(tell(middle.entities.at(Lists, "a")).read());
+  await assertAllKept(fleet, await replace(fleet, middle), ["a"]);
+});

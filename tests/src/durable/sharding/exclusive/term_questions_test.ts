@@ -134,3 +134,44 @@ testWithStore("a host opens no shard while a node that is no member has a lease"
   assertEquals(fleet.lives, []);
   await fleet.sim.until(() => fleet.lives.length === 1);
 });
+
+testWithoutStore(
+  "a host claims its assigned shards while it waits, and wants only states without an heir",
+  async (fleet) => {
+    const { ask } = await startPeer(fleet, () => ({ living: ["ghost"] }));
+    await fleet.start("host", HANDOVER);
+    assertEquals((await ask({ about: "holdings" })).answer.claimed.length, 256);
+    const term = { node: "peer", id: "earlier", index: 0 };
+    for (const hasHeir of [false, true]) assertEquals((await ask({ about: "states", term, hasHeir })).answer, !hasHeir);
+  },
+);
+
+testWithoutStore(
+  "a host gives up a shard that was assigned elsewhere while it read the earlier keys",
+  async (fleet) => {
+    const keys = Promise.withResolvers();
+    const closed = Array.from({ length: 256 }, (_, index) => ({ node: "peer", id: `${index}`, index }));
+    const holdings = { living: [], answer: { ...NOTHING, closed } };
+    await startPeer(fleet, ({ about }) => about === "keys" ? keys.promise : holdings);
+    await fleet.start("host", HANDOVER);
+    await fleet.sim.advance(100);
+    const other = await fleet.start("other", HANDOVER);
+    await fleet.sim.advance(3_000);
+    keys.resolve({ living: [] });
+    const began = fleet.sim.now;
+    await fleet.read(other);
+    assertLess(fleet.sim.now - began, 1_000);
+  },
+);
+
+testWithStore("a host whose lease has lapsed during its survey takes no states", async (fleet) => {
+  const holdings = Promise.withResolvers();
+  const { received } = await startPeer(fleet, () => holdings.promise);
+  await fleet.start("host", { ...HANDOVER, always: ["a"] });
+  await fleet.sim.until(() => received.length > 0);
+  fleet.sim.partition(["host"], ["store"]);
+  await fleet.sim.advance(15_000);
+  holdings.resolve({ living: [], answer: { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] } });
+  await fleet.sim.advance(1_000);
+  assertEquals(received.map(({ question }) => question.about), ["holdings"]);
+}, 1);
