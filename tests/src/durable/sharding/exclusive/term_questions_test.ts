@@ -170,8 +170,8 @@ testWithStore("a host whose lease has lapsed during its survey takes no states",
   await fleet.start("host", { ...HANDOVER, always: ["a"] });
   await fleet.sim.until(() => received.length > 0);
   fleet.sim.partition(["host"], ["store"]);
-  await fleet.sim.advance(15_000);
+  fleet.sim.pause("host", 11_000);
   holdings.resolve({ living: [], answer: { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] } });
-  await fleet.sim.advance(1_000);
+  await fleet.sim.advance(12_000);
   assertEquals(received.map(({ question }) => question.about), ["holdings"]);
 }, 1);
