@@ -36,6 +36,10 @@ export const BENCHMARKS: Choices = {
     description: "A request to a group of 5 and of 500 members, while other names come and go; in ten seconds",
     commands: ["run bench/network/group_growth.ts"],
   },
+  "by-key": {
+    description: "The messages, the start and the heap of in-memory actors by key, beside ordinary actors; in a minute",
+    commands: ["run --v8-flags=--expose-gc --allow-net=127.0.0.1 bench/actors/by_key.ts"],
+  },
   "keys": {
     description: "The cost of listing 20,000 and 200,000 in-memory actors, and its longest pause; in a minute",
     commands: ["run bench/durable/keys_growth.ts"],
