@@ -11,9 +11,10 @@ import { Carts, OFFER_KEY, Offers } from "./shop.ts";
 /** The lengths are limited, because `entities.at` throws for a very long key, and a state must stay small. */
 const CART_PATH = /^\/carts\/([\w-]{1,100})(?:\/([\w-]{1,100}))?$/;
 
-/** Answers `GET /offer`, `GET /carts/USER` and `POST /carts/USER/ITEM`. */
+/** Answers `GET /offer`, `GET /carts/USER` and `POST /carts/USER/ITEM`, and a readiness probe at `/`. */
 export async function respond(entities: Entities, { method, url }: Request): Promise<Response> {
   const { pathname } = new URL(url);
+  if (pathname === "/") return new Response(null, { status: 204 });
   const [, user, item] = CART_PATH.exec(pathname) ?? [];
   try {
     if (method === "GET" && pathname === "/offer") {

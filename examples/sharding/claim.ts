@@ -91,7 +91,8 @@ export class NameClaims {
   #register<M extends AnyMessage>(name: string, addr: ActorRef<NoInfer<M>>, protocol: Protocol<M>): boolean {
     try {
       this.#node.register(name, addr, protocol);
-      return true;
+      // An actor that has ended during its claim loses the name immediately.
+      return addr.isAlive;
     } catch (error) {
       if (error instanceof TypeError && this.#statusOf(name) === "taken") return false;
       throw error;

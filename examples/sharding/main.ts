@@ -6,7 +6,7 @@
 
 import process from "node:process";
 import { ActorSystem } from "@cinema/cinema";
-import { ClusterNode } from "@cinema/cinema/cluster";
+import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
 import { respond } from "./api.ts";
 import { keepQuorum, QUORUM_TUNING, startVoter } from "./quorum.ts";
@@ -24,7 +24,14 @@ const node = new ClusterNode(NODE_ID, `${HOST}:${CLUSTER_PORT}`, {
 });
 
 async function join(): Promise<void> {
-  await node.join(SEEDS ? SEEDS.split(",") : []);
+  try {
+    await node.join(SEEDS ? SEEDS.split(",") : []);
+  } catch (error) {
+    if (!(error instanceof JoinError) || error.code !== "unreachable") throw error;
+    // The members cannot connect to ADVERTISE yet, as when DNS lags behind a new pod.
+    console.warn(error.message);
+    return await join();
+  }
   if (!QUORUM) return;
   console.log(`${NODE_ID} waits for a quorum of ${QUORUM} at ${node.addr}`);
   startVoter(system, node);

@@ -141,3 +141,9 @@ claimTest("claim() rejects an invalid name, and on a node that has left", async 
   await sim.run(a.node.leave());
   await assertRejects(() => sim.run(a.claim()), Error, "this node has left");
 });
+
+claimTest("claim() answers no for an actor that ends during its claim", async (sim, [a, b]) => {
+  const session = a.spawn();
+  const [hasName] = await sim.run(Promise.all([a.claim(session), a.system.stop(session)]));
+  assertEquals({ hasName, rivalWins: await sim.run(b.claim()) }, { hasName: false, rivalWins: true });
+});

@@ -22,6 +22,7 @@ posixTest("main.ts hands a cart over at Ctrl-C, and refuses a long key", "signal
   await (await fetch(`${firstUrl}/carts/ada/tea`, { method: "POST" })).json();
   await using second = await startNode({ NODE_ID: "second", SEEDS: seed });
   const { url } = await addressesOf(second);
+  assertEquals((await fetch(url)).status, 204);
   first.signal("SIGINT");
   assertEquals((await first.ended()).code, 0);
   assertEquals(await (await fetch(`${url}/carts/ada`)).json(), { items: ["tea"], node: "second" });

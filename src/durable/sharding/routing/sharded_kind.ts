@@ -10,10 +10,13 @@
  * | reaches the old owner during the drain    | `receiver.ts` on that node  | the same moment; it then bounces        |
  * | has bounced, or follows one that has      | its sender's `ShardBuffer`  | the next owner confirms its ownership   |
  * | is sent on the next owner during a claim  | that node's `ShardBuffer`   | the claim has ended                     |
- * | is forwarded by the old owner             | that node's forward buffer  | the next owner confirms its ownership   |
- * | would overtake forwarded messages         | `receiver.ts`, or a buffer  | the old owner has forwarded all of them |
+ * | reaches the next owner during a claim     | `receiver.ts` on that node  | the same moment                         |
+ * | is forwarded by the old owner             | a separate `ShardBuffer`    | the next owner confirms its ownership   |
+ * | would overtake forwarded messages         | `receiver.ts` if remote     | the old owner has forwarded all of them |
  *
- * Only durable actors forward. With a store, the next owner's claim succeeds after the old owner's release. Without
+ * Only durable actors forward. A local message that would overtake theirs waits in its `ShardBuffer`.
+ *
+ * With a store, the next owner's claim succeeds after the old owner's release. Without
  * one, it succeeds immediately, so a sender that knows of the move does not wait for the drain. An exclusive kind adds
  * a wait for each key's previous actor; see `exclusive/exclusive_shards.ts`.
  * @module
