@@ -11,7 +11,7 @@
  * @module
  */
 
-import { type ActorRef, type ActorSystem, type AnyMessage, ask, type Clock, MethodActor } from "@cinema/cinema";
+import { type ActorSystem, type Addr, type AnyMessage, ask, type Clock, MethodActor } from "@cinema/cinema";
 import { ClusterClient, type ClusterNode } from "@cinema/cinema/cluster";
 import { type Protocol, protocol } from "@cinema/cinema/remote";
 
@@ -60,7 +60,7 @@ export class NameClaims {
    * @returns Whether this actor has the name.
    * @throws {Error} If the node has left, or the claim is still undecided after 30 s. Nothing is registered then.
    */
-  async claim<M extends AnyMessage>(name: string, addr: ActorRef<NoInfer<M>>, protocol: Protocol<M>): Promise<boolean> {
+  async claim<M extends AnyMessage>(name: string, addr: Addr<NoInfer<M>>, protocol: Protocol<M>): Promise<boolean> {
     const deadline = this.#clock.now() + CLAIM_TIMEOUT_MS;
     let obstacles = [this.#node.id];
     for (let waitMs = BACKOFF_MIN_MS; this.#clock.now() < deadline; waitMs = Math.min(4 * waitMs, BACKOFF_MAX_MS)) {
@@ -88,7 +88,7 @@ export class NameClaims {
   }
 
   /** On the owner's node, `register` decides: it accepts the owner again, and throws for another actor. */
-  #register<M extends AnyMessage>(name: string, addr: ActorRef<NoInfer<M>>, protocol: Protocol<M>): boolean {
+  #register<M extends AnyMessage>(name: string, addr: Addr<NoInfer<M>>, protocol: Protocol<M>): boolean {
     try {
       this.#node.register(name, addr, protocol);
       // An actor that has ended during its claim loses the name immediately.
