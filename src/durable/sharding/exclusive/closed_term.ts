@@ -66,6 +66,11 @@ export class ClosedTerm {
     return this.#heir;
   }
 
+  /** Whether an heir has yet to acknowledge the end of a key. */
+  get awaitsReceipt(): boolean {
+    return this.#heir !== undefined && this.#acknowledged < this.#keys.length;
+  }
+
   get offer(): Offer {
     return this.#offer;
   }
@@ -86,13 +91,13 @@ export class ClosedTerm {
       if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
       else this.#heir = from;
     }
-    return { entityIds: pageOf(this.#keys, after), total: this.#keys.length };
+    return { entityIds: pageOf(this.#keys, after), total: this.#keys.length, isHeir: this.#isHeir(from) };
   }
 
   /** Answers the question `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
   async ends({ after, from }: PageQuestion): Promise<EndedKey[]> {
     const { clock, deadline } = this.#options.context;
-    const states = from !== undefined && from.id === this.#heir?.id ? this.#options.states : undefined;
+    const states = this.#isHeir(from) ? this.#options.states : undefined;
     if (states !== undefined) this.#acknowledge(after, states);
     if (after === this.#ended.length && after < this.#keys.length) {
       await waitAtMost(clock, TERM_POLL_MS, (this.#nextEnd ??= Promise.withResolvers()).promise);
@@ -104,6 +109,10 @@ export class ClosedTerm {
       states!.drop(page[0]!, "it did not arrive. It may be larger than frameBytesMax");
     }
     return page.map((entityId) => ({ entityId, state: states?.textOf(entityId) }));
+  }
+
+  #isHeir(term: Successor | undefined): boolean {
+    return term !== undefined && term.id === this.#heir?.id;
   }
 
   #acknowledge(count: number, states: CarriedStates): void {

@@ -39,6 +39,12 @@ export interface TermOptions extends BalancerOptions {
   readonly gone: () => void;
 }
 
+/** The keys of an earlier term that have not ended yet, and whether this term gets their states. */
+interface EarlierKeys {
+  readonly locked: Set<string>;
+  readonly isHeir: boolean;
+}
+
 /** Takes a shard's keys and states over from the earlier terms, and later passes them on. */
 export class Term {
   readonly ref: TermRef;
@@ -81,7 +87,11 @@ export class Term {
     const hurries = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
     await this.actors.close(context, hurries ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
     await closed.drained;
-    if (this.#states?.ids().length) await this.#offerStates(closed, this.#states);
+    // An heir takes a term that is gone before its receipt for a loss, so even a term without states waits for that.
+    const states = this.#states;
+    if (states !== undefined && (states.ids().length > 0 || closed.awaitsReceipt)) {
+      await this.#offerStates(closed, states);
+    }
     gone();
   }
 
@@ -107,19 +117,22 @@ export class Term {
     this.actors.abandon();
   }
 
-  async #keysOf({ node, id }: TermRef): Promise<Set<string>> {
-    const keys = new Set<string>();
+  async #keysOf({ node, id }: TermRef): Promise<EarlierKeys> {
+    const locked = new Set<string>();
+    let isHeir = false;
     for (;;) {
-      const question = { about: "keys", id, after: keys.size, from: this.#successor } as const;
+      const question = { about: "keys", id, after: locked.size, from: this.#successor } as const;
       const page = await this.#options.members.insist(node, question);
-      for (const entityId of page?.entityIds ?? []) keys.add(entityId);
-      if (page === undefined || keys.size === page.total) return keys;
+      if (page === undefined) return { locked, isHeir };
+      isHeir = page.isHeir;
+      for (const entityId of page.entityIds) locked.add(entityId);
+      if (locked.size === page.total) return { locked, isHeir };
     }
   }
 
   /** Locks the keys of an earlier term, each until its actor there has ended. */
-  async #follow({ node, id }: TermRef, locked: Set<string>): Promise<void> {
-    const { context, peers, members } = this.#options;
+  async #follow({ node, id }: TermRef, { locked, isHeir }: EarlierKeys): Promise<void> {
+    const { context, members } = this.#options;
     const { locks } = this.actors;
     const holder = { node };
     const total = locked.size;
@@ -138,9 +151,8 @@ export class Term {
         if (state !== undefined) this.actors.findUnlessClosed(entityId);
       }
     }
-    const isNodeGone = node !== peers.self && !members.living.includes(node);
     for (const entityId of locked) {
-      if (isNodeGone) this.#states?.logLoss(entityId, `the node ${node} left or went down during the move`);
+      if (isHeir) this.#states?.logLoss(entityId, `the node ${node} left, went down or gave up during the move`);
       locks.release(entityId, holder);
     }
     // This last question is the receipt, for which a closing node waits.

@@ -9,7 +9,7 @@ import { TERM_POLL_MS } from "../limits.ts";
 import type { BalancerOptions } from "../ownership/balancer_options.ts";
 import type { Holdings, TermAnswers, TermQuestion, TermReply } from "../protocol/term_questions.ts";
 
-/** How long a reply may take before its question is repeated. A large state may cross a slow link. */
+/** How long a reply may take before its question is repeated. */
 const ANSWER_MS = 30_000;
 
 /** The delay before a question is repeated, until the wait is stuck. */
@@ -121,7 +121,9 @@ export class TermPeers {
   async #ask<Q extends TermQuestion>(node: string, question: Q): Promise<TermReply<AnswerTo<Q>> | undefined> {
     const { context: { clock }, peers } = this.#options;
     if (!this.#askedAt.has(node)) this.#askedAt.set(node, clock.now());
-    const options = { timeout: ANSWER_MS, signal: this.#closed.signal };
+    // States may queue on a slow link for any time, and a repeat would only lengthen that queue. The ask still fails if
+    // the connection is lost, or the node is declared down.
+    const options = { timeout: question.about === "ends" ? Infinity : ANSWER_MS, signal: this.#closed.signal };
     const reply = await peers.terms!.ask(node, this.#topic, question, options);
     if (reply !== undefined) this.#askedAt.delete(node);
     return reply as TermReply<AnswerTo<Q>> | undefined;

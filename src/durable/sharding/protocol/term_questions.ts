@@ -41,7 +41,7 @@ export type TermQuestion =
 /** The answer to each question. */
 export interface TermAnswers {
   readonly holdings: Holdings;
-  readonly keys: { readonly entityIds: readonly string[]; readonly total: number };
+  readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
   readonly ends: readonly EndedKey[];
   readonly states: boolean;
 }

@@ -227,15 +227,36 @@ testWithoutStore("a close ends if its heir crashes, and the restarted node gets 
   assertStringIncludes(fleet.logged("state-lost"), "the node new has not confirmed its receipt");
 });
 
-testWithoutStore("the next host logs the states of a node that is killed during their move", async (fleet) => {
-  const old = await startOld(fleet, { stopMs: 4_000 }, ["a"]);
-  const next = await fleet.start("new", HANDOVER);
-  old.entities.close();
+const FAULTS: Record<string, (fleet: Fleet) => unknown> = {
+  "is killed": ({ sim }) => sim.crash("old"),
+  "is cut off": ({ sim }) => sim.partition(["old"], ["new"]),
+  "is paused": ({ sim }) => sim.pause("old", 100_000),
+  "restarts": (fleet) => {
+    fleet.sim.crash("old");
+    return fleet.start("old");
+  },
+};
+for (const [what, fault] of Object.entries(FAULTS)) {
+  testWithoutStore(`the next host logs the states of a node that ${what} during their move`, async (fleet) => {
+    const old = await startOld(fleet, { stopMs: 4_000 }, ["a"]);
+    const next = await fleet.start("new", HANDOVER);
+    old.entities.close();
+    await fleet.sim.advance(1_000);
+    await fault(fleet);
+    await fleet.sim.advance(20_000);
+    assertEquals(await fleet.read(next, ["a"]), [""]);
+    assertStringIncludes(fleet.logged("state-lost"), "/list/a was lost, because the node old left, went down");
+  });
+}
+
+testWithoutStore("keys without a state that end one after another are not logged as lost", async (fleet) => {
+  const keys = Array.from({ length: 100 }, (_, n) => `${n}`);
+  const old = await startOld(fleet, { handover: () => undefined }, keys);
+  for (const key of keys) tell(old.entities.at(Lists, key)).add({ item: "y", ms: 2_000 + Number(key) });
+  fleet.sim.setDelay([50, 50]);
+  await replace(fleet, old);
   await fleet.sim.advance(1_000);
-  fleet.sim.crash("old");
-  await fleet.sim.advance(20_000);
-  assertEquals(await fleet.read(next, ["a"]), [""]);
-  assertStringIncludes(fleet.logged("state-lost"), "/list/a was lost, because the node old left or went down");
+  assertEquals(fleet.logged("state-lost"), "");
 });
 
 testBoth("close() keeps its timeout if the next host cannot open its shards", async (fleet) => {

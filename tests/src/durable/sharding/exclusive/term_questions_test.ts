@@ -43,7 +43,7 @@ testWithStore("a host asks an earlier term for its holdings, keys and ends, and 
   const { received } = await startPeer(fleet, ({ about, after }) => {
     const answers: Json = {
       holdings: { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] },
-      keys: { entityIds: ["list/a"], total: 1 },
+      keys: { entityIds: ["list/a"], total: 1, isHeir: true },
       ends: [{ entityId: "list/a", state: '["x"]' }].slice(after),
     };
     return { living: ["host"], answer: answers[about] };
@@ -74,7 +74,11 @@ testWithStore("a closing host answers each question, and gives its states only t
   const { id } = (await ask({ about: "holdings" })).answer.closed[0];
   const from = { node: "peer", id: "heir", index: 0, previousEpoch: 1 };
   const rival = { ...from, id: "rival" };
-  assertEquals((await ask({ about: "keys", id, after: 0, from })).answer, { entityIds: ["list/a"], total: 1 });
+  assertEquals((await ask({ about: "keys", id, after: 0, from })).answer, {
+    entityIds: ["list/a"],
+    total: 1,
+    isHeir: true,
+  });
   await ask({ about: "keys", id, after: 0, from: rival });
   assertEquals((await ask({ about: "ends", id, after: 0, from: rival })).answer, [{ entityId: "list/a" }]);
   // A reply may be lost any number of times.
@@ -174,4 +178,24 @@ testWithStore("a host whose lease has lapsed during its survey takes no states",
   holdings.resolve({ living: [], answer: { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] } });
   await fleet.sim.advance(12_000);
   assertEquals(received.map(({ question }) => question.about), ["holdings"]);
+}, 1);
+
+/** Replies for a closed term with the key "a". */
+function earlierTerm(isHeir: boolean, ends: () => unknown): (question: Json) => Json {
+  const holdings = { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] };
+  const answers: Json = { holdings, keys: { entityIds: ["list/a"], total: 1, isHeir } };
+  return async ({ about }) => ({ living: [], answer: answers[about] ?? await ends() });
+}
+
+testWithStore("a term that is not the heir logs no loss when the earlier term is gone", async (fleet) => {
+  await startPeer(fleet, earlierTerm(false, () => undefined));
+  await fleet.read(await fleet.start("host", HANDOVER), ["a"]);
+  assertEquals(fleet.logged("state-lost"), "");
+}, 1);
+
+testWithStore("a host does not ask again for states that take minutes to arrive", async (fleet) => {
+  const { received } = await startPeer(fleet, earlierTerm(true, () => new Promise(() => {})));
+  await fleet.start("host", { ...HANDOVER, always: ["a"] });
+  await fleet.sim.advance(120_000);
+  assertEquals(received.map(({ question }) => question.about), ["holdings", "keys", "ends"]);
 }, 1);
