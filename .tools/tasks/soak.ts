@@ -42,6 +42,11 @@ export const SOAKS: Choices = {
       "Clusters of durable actors in virtual time, from one seed to another, with a judge for their histories",
     commands: ["run --quiet tests/soak/entities.ts"],
   },
+  "exclusive": {
+    description:
+      "In-memory actors with exclusive and handover on a simulated cluster with faults; the arguments are the number of seeds and the first one",
+    commands: ["run tests/soak/exclusive.ts"],
+  },
   "following": {
     description:
       "Readers of actors and workflows on a simulated cluster with faults; the arguments are the number of seeds and the first one",

@@ -23,6 +23,7 @@ await import("../examples/web_recipes_test.ts");
 await import("../package/consumer_test.ts");
 await import("../package/entry_points_test.ts");
 await import("../process/durable_kill_test.ts");
+await import("../process/handover/deployment_test.ts");
 await import("../process/kill_test.ts");
 await import("../process/workflow_kill_test.ts");
 await import("../security/downgrade_test.ts");

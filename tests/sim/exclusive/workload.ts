@@ -1,0 +1,147 @@
+/**
+ * The application of a history: append-only lists by key, and the random traffic that each node sends to them.
+ * @module
+ */
+
+import { ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "../../../mod.ts";
+import { type Entities, entity } from "../../../src/durable/mod.ts";
+import { type Life, type ListState, Lives } from "./lives.ts";
+import type { Incarnation, Scene } from "./scene.ts";
+import { Writes } from "./writes.ts";
+
+const IDLE_TIMEOUT_MS = 6_000;
+const STRATEGIES = [SupervisorStrategy.stop, SupervisorStrategy.restart(1_000, 1_000, { backoff: 20 })];
+
+const SINGLETON = "singleton";
+const STEADY_KEYS = [...numbered("steady", 7), SINGLETON];
+/** The keys whose actors are also asked to stop themselves or to fail. */
+const UNSTABLE_KEYS = numbered("unstable", 4);
+/** The keys that get so few messages that their actors become idle. */
+const RARE_KEYS = numbered("rare", 6);
+const WEIGHTED_KEYS = [STEADY_KEYS, STEADY_KEYS, STEADY_KEYS, UNSTABLE_KEYS, UNSTABLE_KEYS, RARE_KEYS];
+
+function numbered(prefix: string, length: number): string[] {
+  return Array.from({ length }, (_, index) => `${prefix}-${index}`);
+}
+
+/** A list of the ids of writes. Its hooks take a random time. */
+class List extends MethodActor {
+  readonly life: Life;
+  readonly #workload: Workload;
+  #usedAtMs: number;
+
+  constructor(workload: Workload, life: Life) {
+    super();
+    this.life = life;
+    this.#workload = workload;
+    this.#usedAtMs = workload.scene.sim.now;
+  }
+
+  override async started(): Promise<void> {
+    const { scene } = this.#workload;
+    if (scene.chance(0.3)) await this.life.host.sleep(scene.random.pick([5, 150]));
+  }
+
+  async append({ id, workMs }: { id: number; workMs: number }): Promise<void> {
+    this.#usedAtMs = this.#workload.scene.sim.now;
+    if (workMs > 0) await this.life.host.sleep(workMs);
+    this.#workload.writes.recordHandled(id);
+    this.life.list.push(id);
+  }
+
+  identify(): number {
+    this.#usedAtMs = this.#workload.scene.sim.now;
+    return this.life.id;
+  }
+
+  quit(_: object, ctx: ContextOf<List>): void {
+    this.life.cause = "quit";
+    ctx.stop();
+  }
+
+  fail(): void {
+    this.life.cause = "failed";
+    throw new Error("This failure is intended");
+  }
+
+  override async stopped(): Promise<void> {
+    const { scene, lives } = this.#workload;
+    // The test does not read `ctx.stopReason`, because a wrong reason would then excuse a lost state.
+    const isIdle = Math.ceil(scene.sim.now - this.#usedAtMs) >= IDLE_TIMEOUT_MS && this.life.key !== SINGLETON;
+    if (isIdle) this.life.cause ??= "idle";
+    if (scene.chance(0.7)) await this.life.host.sleep(scene.random.pick([2, 40, 300, 1_400]));
+    lives.end(this.life);
+  }
+}
+
+const Lists = entity<List>("list");
+
+function handover({ life }: List): ListState {
+  return { lifeId: life.id, list: life.list };
+}
+
+/** The code that the nodes of a history run, and its records. */
+export class Workload {
+  readonly scene: Scene;
+  readonly lives: Lives;
+  readonly writes: Writes;
+  isSending = true;
+  readonly #strategy: SupervisorStrategy;
+
+  constructor(scene: Scene) {
+    this.scene = scene;
+    this.lives = new Lives(scene);
+    this.writes = new Writes(scene);
+    this.#strategy = scene.random.pick(STRATEGIES);
+  }
+
+  host(host: Incarnation, entities: Entities): void {
+    entities.hostInMemory(Lists, (key, state?: ListState) => new List(this, this.lives.start(key, host, state)), {
+      idleTimeout: IDLE_TIMEOUT_MS,
+      always: [SINGLETON],
+      strategy: this.#strategy,
+      ...this.scene.option === "handover" ? { handover } : { exclusive: true },
+    });
+  }
+
+  /** Sends bursts of messages to random keys while the sender is up, without waiting for their results. */
+  async send(sender: Incarnation, entities: Entities): Promise<void> {
+    const { random } = this.scene;
+    while (this.isSending && sender.stage === "up") {
+      const key = random.pick(random.pick(WEIGHTED_KEYS));
+      for (let left = random.pick([1, 1, 2, 5]); left > 0; left--) this.#write(sender, entities, key);
+      await sender.sleep(random.next() * 700);
+    }
+  }
+
+  /** Checks that the singleton runs, and that each key has one actor, which all `callers` reach. */
+  async checkKeys(callers: readonly Entities[]): Promise<void> {
+    if (this.lives.living(SINGLETON).length === 0) this.scene.report("The singleton does not run");
+    await Promise.all([...STEADY_KEYS, ...UNSTABLE_KEYS, ...RARE_KEYS].map(async (key) => {
+      const replies = await Promise.all(callers.map((caller) => ask(caller.at(Lists, key)).identify().catch(String)));
+      const isOneActor = replies.every((reply) => typeof reply === "number" && reply === replies[0]);
+      if (!isOneActor) this.scene.report(`The nodes do not all reach one actor of ${key}: ${replies}`);
+      if (this.lives.living(key).length > 1) this.scene.report(`${key} still has several actors`);
+    }));
+  }
+
+  checkWrites(): void {
+    this.writes.check(UNSTABLE_KEYS);
+  }
+
+  #write(sender: Incarnation, entities: Entities, key: string): void {
+    const { random } = this.scene;
+    const list = entities.at(Lists, key);
+    if (UNSTABLE_KEYS.includes(key) && this.scene.chance(0.15)) {
+      ask(list)[random.pick(["quit", "fail"] as const)]().catch(() => "Only the actor's end matters");
+    }
+    const write = this.writes.create(sender, key);
+    const message = { id: write.id, workMs: random.pick([0, 0, 0, 10, 150]) };
+    const sending: Promise<string> = this.scene.chance(0.5)
+      ? tell(list).append(message)
+      : ask(list).append(message, { timeout: random.pick([300, 5_000, 5_000]) }).then(() => "acknowledged");
+    sending.catch((error) => error.outcome ?? "failed").then((result) => {
+      write.result = result;
+    });
+  }
+}
