@@ -49,6 +49,12 @@ export class Lives {
     return this.#all.filter((life) => life.key === key && life.endedAtMs === undefined && life.host.stage !== "ended");
   }
 
+  /** Whether an actor of the same key has quit or failed on another node, and has ended after `sinceMs`. */
+  hasStoppedElsewhere({ key, host }: Life, sinceMs: number): boolean {
+    return this.#all.filter((other) => other.key === key && other.host !== host)
+      .some(({ cause, endedAtMs = 0 }) => (cause === "quit" || cause === "failed") && endedAtMs > sinceMs);
+  }
+
   recordKill(): void {
     this.#lastKillAtMs = this.#scene.sim.now;
   }

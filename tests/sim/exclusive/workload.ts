@@ -45,7 +45,7 @@ class List extends MethodActor {
   async append({ id, workMs }: { id: number; workMs: number }): Promise<void> {
     this.#usedAtMs = this.#workload.scene.sim.now;
     if (workMs > 0) await this.life.host.sleep(workMs);
-    this.#workload.writes.recordHandled(id);
+    this.#workload.writes.recordHandled(id, this.life);
     this.life.list.push(id);
   }
 
@@ -91,7 +91,7 @@ export class Workload {
   constructor(scene: Scene) {
     this.scene = scene;
     this.lives = new Lives(scene);
-    this.writes = new Writes(scene);
+    this.writes = new Writes(scene, this.lives);
     this.#strategy = scene.random.pick(STRATEGIES);
   }
 

@@ -3,11 +3,12 @@
  *
  * - No message is handled twice. An acknowledged one was handled, and a "not-delivered" one was not.
  * - Without kills and partitions, each sent tell is handled, unless its actor stops itself or fails.
- * - Until a split, each sender's messages to a key are handled in order, unless a cut link holds one back.
+ * - Until a split, each sender's messages to a key are handled in order, apart from the known limit below.
  *
  * @module
  */
 
+import type { Life, Lives } from "./lives.ts";
 import type { Incarnation, Scene } from "./scene.ts";
 
 /** A known limit: after a move, a sender waits only this long for its messages in flight to the previous owner. */
@@ -28,12 +29,14 @@ export interface Write {
 /** The records of all messages of a history. */
 export class Writes {
   readonly #scene: Scene;
+  readonly #lives: Lives;
   readonly #all: Write[] = [];
   /** For each node, when the last of its cut links to other nodes heals. */
   readonly #cutUntilMs: Map<string, number> = new Map();
 
-  constructor(scene: Scene) {
+  constructor(scene: Scene, lives: Lives) {
     this.#scene = scene;
+    this.#lives = lives;
   }
 
   recordCut(ids: readonly string[], untilMs: number): void {
@@ -46,14 +49,14 @@ export class Writes {
     return write;
   }
 
-  recordHandled(id: number): void {
+  recordHandled(id: number, receiver: Life): void {
     const write = this.#all[id]!;
     write.timesHandled++;
     const isOvertaken = this.#all.slice(id + 1)
       .some(({ key, sender, timesHandled }) => key === write.key && sender === write.sender && timesHandled > 0);
     if (!isOvertaken) return;
     this.#scene.note(`${nameOf(write)} is handled after a later one`);
-    write.isOutOfOrder = !this.#scene.hasSplit && !this.#wasHeldByCut(write);
+    write.isOutOfOrder = !this.#scene.hasSplit && !this.#wasHeldBack(write, receiver);
   }
 
   /** Compares the senders' results with what was handled. The actors of `unstableKeys` may drop their mailboxes. */
@@ -70,9 +73,11 @@ export class Writes {
     }
   }
 
-  #wasHeldByCut({ sender, sentAtMs }: Write): boolean {
+  /** Whether a cut link, or the mailbox of an actor that never handled it, may have held a write beyond the wait. */
+  #wasHeldBack({ sender, sentAtMs }: Write, receiver: Life): boolean {
+    if (this.#scene.sim.now - sentAtMs <= IN_FLIGHT_WAIT_MS) return false;
     const hasMetCut = sentAtMs < (this.#cutUntilMs.get(sender.id) ?? 0);
-    return hasMetCut && this.#scene.sim.now - sentAtMs > IN_FLIGHT_WAIT_MS;
+    return hasMetCut || this.#lives.hasStoppedElsewhere(receiver, sentAtMs);
   }
 }
 
