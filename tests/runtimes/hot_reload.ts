@@ -319,3 +319,65 @@ export async function testOwnSystem(t: Deno.TestContext, project: Project): Prom
     await until(async () => (await site.get("/").catch(String) + site.output).includes("BindError"));
   });
 }
+
+const TALLY_COUNT = 40;
+
+/** The path `/add` adds one to every tally. Any other path replies with the module's version. */
+const TALLIES = `import { ask, MethodActor } from "@cinema/cinema";
+  import { Entities, entity } from "@cinema/cinema/durable";
+  import { VERSION } from "./counter.js";
+  class Tally extends MethodActor {
+    constructor(count = 0) { super(); this.count = count; }
+    add() { return { version: VERSION, count: ++this.count }; }
+  }
+  const Tallies = entity("tally");
+  const entities = await Entities.open(process.env.WHERE);
+  entities.hostInMemory(Tallies, (_key, count) => new Tally(count), { handover: ({ count }) => count });
+  console.log("The tallies are hosted");
+  export async function answer(url) {
+    if (url !== "/add") return VERSION + " 0";
+    const asks = Array.from({ length: ${TALLY_COUNT} }, (_, key) => ask(entities.at(Tallies, String(key))).add());
+    return JSON.stringify(await Promise.all(asks));
+  }`;
+
+/** Adds one to every tally, checks that all then have the `expected` count, and returns the versions that replied. */
+async function addToTallies(site: Site, expected: number): Promise<string[]> {
+  const replies: { version: string; count: number }[] = JSON.parse(await site.get("/add"));
+  assertEquals(replies.map(({ count }) => count), Array(TALLY_COUNT).fill(expected), site.output);
+  return [...new Set(replies.map(({ version }) => version))];
+}
+
+/** Edits a module that hosts a kind with `handover`, under Vite. */
+export async function testHandover(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
+  await project.sh(`npm install ${VITE}`);
+  const files = { "vite.js": FILES["vite.js"], "cinema.js": TALLIES, ...counter("one") };
+
+  await t.step("a reload of the only host starts each key afresh with the new code, and logs no loss", async () => {
+    project.env["WHERE"] = "data/tallies.db";
+    await project.write(files);
+    await using site = new Site(project, "node vite.js");
+    for (const version of ["one", "two", "three"]) {
+      if (version !== "one") await project.write(counter(version));
+      await site.reach(version, { mayBeDown: version === "one" });
+      assertEquals(await addToTallies(site, 1), [version]);
+    }
+    assertEquals(site.output.split("\n").filter((line) => line.includes("tally")), []);
+  });
+
+  if (database === undefined) return;
+  await t.step("a reload beside another host keeps each state, and the new code receives some of them", async () => {
+    project.env["WHERE"] = `${database}?schema=test_${crypto.randomUUID().slice(0, 8)}`;
+    await project.write(files);
+    await using site = new Site(project, "node vite.js");
+    await site.reach("one", { mayBeDown: true });
+    let count = 1;
+    await addToTallies(site, count);
+    await using other = new Site(project, "node cinema.js");
+    await other.prints("The tallies are hosted");
+    for (const version of ["two", "three"]) {
+      await project.write(counter(version));
+      await site.reach(version);
+      await until(async () => (await addToTallies(site, ++count)).includes(version), "A tally runs the new code");
+    }
+  });
+}
