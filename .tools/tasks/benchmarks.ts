@@ -44,6 +44,11 @@ export const BENCHMARKS: Choices = {
     description: "The cost of listing 20,000 and 200,000 in-memory actors, and its longest pause; in a minute",
     commands: ["run bench/durable/keys_growth.ts"],
   },
+  "moving-keys": {
+    description:
+      "The longest wait of an ask and the CPU time per moved key, in a rolling deployment of 1,000, 10,000 and 100,000 in-memory actors; takes their numbers",
+    commands: ["run --allow-net --allow-run --allow-read --allow-write bench/network/moving_keys.ts"],
+  },
   "children": {
     description: "The memory of 10,000 workflows that wait for children, and the cost of a child, in two minutes",
     commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/durable/children.ts"],
