@@ -5,6 +5,7 @@
  * @module
  */
 
+import { setLogger } from "../../mod.ts";
 import { playHistory } from "../sim/exclusive/history.ts";
 
 const [count = 300, first = Math.floor(Math.random() * 1e6)] = Deno.args.map(Number);
@@ -18,5 +19,7 @@ for (let seed = first; seed < first + count; seed++) {
   for (const violation of violations.slice(0, 5)) console.log(`  ${violation}`);
   if (violations.length > 0) failedSeeds++;
 }
+// At the exit, the systems of killed nodes would log their counts of repeated failures, and bury the result.
+setLogger(() => {});
 console.log(`${count - failedSeeds} passed, ${failedSeeds} failed`);
 if (failedSeeds > 0) Deno.exit(1);
