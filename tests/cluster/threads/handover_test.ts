@@ -4,6 +4,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, SupervisorStrategy } from "../../../mod.ts";
 import { Threads } from "../../../cluster/threads/mod.ts";
 import { Entities } from "../../../src/durable/mod.ts";
+import "../../support/dirty_buffers.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { HANG_MS, until } from "../../support/patience.ts";
 import { needs } from "../../support/permissions.ts";

@@ -6,6 +6,7 @@
 import { type MessagesOf, MethodActor } from "../../../mod.ts";
 import { type ThreadModule, threadModule } from "../../../cluster/threads/mod.ts";
 import { Entities, type Entity, entity } from "../../../src/durable/mod.ts";
+import "../../support/dirty_buffers.ts";
 
 /** A count, and the thread that holds it. */
 export interface TallyReply {
