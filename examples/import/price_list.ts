@@ -1,6 +1,6 @@
 /**
  * Reads a price list, a page at a time: a CSV file in UTF-8 with a line `category,product,cents` for each product.
- * A header with those three names may put the columns into another order, and add others, which are ignored.
+ * A header with those three names may put the columns into another order.
  *
  * @module
  */
@@ -70,13 +70,15 @@ export async function readPage(path: string, from: number, known?: Source): Prom
   if (!isLast && end === 0) throw new Rejection(`${path} has a line of over ${PAGE_BYTES} bytes at offset ${from}`);
   const texts = splitLines(bytes.subarray(0, end));
   let source: Source = known ?? { version, separator: bestSeparator(texts) };
-  if (from === 0) checkHeader(path, texts, source.separator);
+  if (from === 0) refuseUnknownHeader(path, bytes.subarray(0, end), source.separator);
   const lines: (Product | string | undefined)[] = [];
   for (const text of texts) {
     const names = namesIn(text, source.separator);
     if (isHeader(names)) {
       source = { ...source, header: names };
       lines.push(undefined);
+    } else if (isPartialHeader(names) && !confirms(names, source)) {
+      throw headerError(path, names);
     } else {
       lines.push(parse(text, source));
     }
@@ -90,26 +92,36 @@ function namesIn(text: string | null, separator: string): string[] {
   return names.slice(0, names.findLastIndex((name) => name !== "") + 1);
 }
 
+/** Further columns are not allowed, because one could hide the rest of a price with a comma. */
 function isHeader(names: readonly string[]): boolean {
-  return COLUMNS.every((column) => hasOnce(names, column));
+  return names.length === COLUMNS.length && COLUMNS.every((column) => names.includes(column));
 }
 
-function hasOnce(names: readonly string[], column: string): boolean {
-  return names.includes(column) && names.indexOf(column) === names.lastIndexOf(column);
+function isPartialHeader(names: readonly string[]): boolean {
+  return COLUMNS.filter((column) => names.includes(column)).length >= 2;
+}
+
+/** Whether a partial header, such as `category,product,price`, has its known names where they are expected. */
+function confirms(names: readonly string[], { header = COLUMNS }: Source): boolean {
+  return names.every((name, index) => !COLUMNS.includes(name) || header[index] === name);
 }
 
 /** Refuses a file that begins with a header of other names, because the order of its columns is unknown. */
-function checkHeader(path: string, texts: readonly (string | null)[], separator: string): void {
-  const rows = texts.map((text) => namesIn(text, separator));
-  if (rows.some(isHeader)) return;
+function refuseUnknownHeader(path: string, page: Uint8Array, separator: string): void {
+  // This decoder is lenient, so that a header is recognized even if it is not UTF-8.
+  const rows = new TextDecoder().decode(page).split(/[\r\n]/).map((text) => namesIn(text, separator));
+  if (rows.some(isPartialHeader)) return;
   // Shorter lines are blank, or titles.
-  const index = rows.findIndex((names) => names.length >= COLUMNS.length);
-  const names = rows[index];
-  if (names === undefined || names.some((name) => PRICE_LIKE.test(name))) return;
-  const unmatched = COLUMNS.filter((column) => !hasOnce(names, column)).map((column) => `"${column}"`);
-  throw new Rejection(
-    `Line ${index + 1} of ${path} has no price, so it is taken for the header, but it lacks or repeats ` +
-      `${unmatched.join(", ")}: a header must name each of ${COLUMNS.join(", ")} once`,
+  const first = rows.find((names) => names.filter((name) => name !== "").length >= COLUMNS.length);
+  if (first !== undefined && !first.some((name) => PRICE_LIKE.test(name))) throw headerError(path, first);
+}
+
+function headerError(path: string, names: readonly string[]): Rejection {
+  const missing = COLUMNS.filter((column) => !names.includes(column)).map((column) => `"${column}"`);
+  const cause = missing.length > 0 ? `lacks ${missing.join(", ")}` : "has further columns";
+  return new Rejection(
+    `The header "${names.join(", ")}" of ${path} ${cause}: name exactly ${COLUMNS.join(", ")}, in any order. ` +
+      "If that line is a product, correct its price",
   );
 }
 
@@ -144,8 +156,7 @@ function parse(text: string | null, { separator, header = COLUMNS }: Source): Pr
   if (fields === undefined) return "a quote is misplaced, or not closed on this line";
   if (fields.every((field) => field === "")) return undefined;
   const [category = "", name = "", cents = ""] = COLUMNS.map((column) => fields[header.indexOf(column)]);
-  const lastNeeded = header.findLastIndex((column) => COLUMNS.includes(column));
-  if (fields.length <= lastNeeded || fields.slice(header.length).some((field) => field !== "")) {
+  if (fields.length < header.length || fields.slice(header.length).some((field) => field !== "")) {
     return `expected ${header.slice(0, -1).join(", ")} and ${header.at(-1)}, but found ${fields.length} fields`;
   }
   if ([category, name].some((field) => field === "" || field.length > NAME_LENGTH_MAX)) {

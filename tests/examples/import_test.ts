@@ -102,8 +102,8 @@ Deno.test("import/: the columns are read in the order of the header above them",
     const content of [
       "product,category,cents\nGreen,tea,450",
       '\ufeff"Cents"; Product ;CATEGORY;\n450;Green;tea',
-      "sku;product;category;cents;note\n7;Green;tea;450;new",
-      "category,product,cents,note\ntea,Green,450",
+      "category,product,price\ntea,Green,450",
+      "category,product,cents,note\ntea,Black,4,50\ntea,Green,450",
       "Prices, Spring, Europe\n\nproduct,category,cents\nGreen,tea,450",
       "tea,Green,450\nproduct,category,cents",
       "Prices\ntea,Black,\ntea,White,4.50 EUR\ntea,Red,unknown\ntea,Green,450",
@@ -124,16 +124,19 @@ Deno.test("import/: a header holds for later pages, and is not counted as a skip
   assertEquals(await Array.fromAsync(entities.keys(Categories)), ["tea"]);
 });
 
-Deno.test("import/: a header that lacks or repeats a column is refused with that column's name", async () => {
+Deno.test("import/: a header that leaves the order of the columns unclear is refused with the cause", async () => {
   for (
-    const [header, columns] of [
+    const [header, cause] of [
       ["product,category,price 2027", '"cents"'],
       ["Preise\nProdukt,Kategorie,Preis", '"category", "product", "cents"'],
-      ["product,category,cents,cents", '"cents"'],
+      ["product,category,cents,note", "has further columns"],
+      ["Price list,,2027-01-03\nProdukt,Kategorie,Preis", '"cents"'],
+      ["product,category,2027", '"cents"'],
+      ["product,category,cents\ncategory,product,price", '"cents"'],
     ]
   ) {
     await using list = await listWith(`${header}\nGreen,tea,450`);
-    await assertRejects(() => readPage(list.path, 0), Rejection, `lacks or repeats ${columns}:`);
+    await assertRejects(() => readPage(list.path, 0), Rejection, `${cause}:`);
   }
 });
 
