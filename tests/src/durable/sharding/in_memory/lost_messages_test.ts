@@ -33,9 +33,9 @@ test('the event of a lost trySend() has the source "doSend"', async () => {
   assertEquals(new Set(sources), new Set(["doSend"]));
 });
 
-test("a lost trySend() is logged as a message, and not as a doSend", async () => {
+test("the report of a lost trySend names trySend", async () => {
   using fleet = new Fleet();
   await sendToPausedHost(fleet);
   await fleet.sim.advance(20_000);
-  assertMatch(fleet.logged("entities.delivery-failed")[0]!, /The message "work" failed, and will not be retried/);
+  assertMatch(fleet.logged("entities.delivery-failed")[0]!, /The doSend "work" failed.*sent with trySend/);
 });
