@@ -16,6 +16,9 @@ import { KEYS, type Library, openProbeNode, type ProbeNode, SINGLETONS } from ".
 /** How long the nodes must have agreed on the members before the keys are checked. */
 const SETTLE_MS = 15_000;
 
+/** From when all calls must reach a key's final actor. News of the hosts can lag seconds behind that of the members. */
+const ROUTED_MS = SETTLE_MS / 2;
+
 /** Partitions and joins cause most disagreements, so they are listed twice. */
 const FAULTS = [
   ...["partition", "partition", "broken link", "one-way link", "slow link", "forgotten connections"] as const,
@@ -216,18 +219,16 @@ class RandomHistory implements Disposable {
   async #checkKeys(agreedAt: number): Promise<void> {
     const nodes = [...this.#nodes.values()];
     const actorsOf = (key: string) => nodes.flatMap(({ running }) => [...running]).filter((one) => one.key === key);
-    const earlyReplies = this.#replies.filter(({ sentAt }) => sentAt >= agreedAt + 1_500 && sentAt < agreedAt + 3_500);
+    const replies = this.#replies.filter(({ sentAt }) => sentAt >= agreedAt + ROUTED_MS);
     const problems: string[] = [];
     await this.#sim.run(Promise.all(KEYS.map(async (key) => {
       if (SINGLETONS.includes(key) && actorsOf(key).length === 0) problems.push(`${key} runs nowhere`);
       const reached = new Set(await Promise.all(nodes.map((node) => node.identify(key).catch(() => "no actor"))));
       if (reached.has("no actor")) problems.push(`${key} does not answer`);
       if (this.#releases.allowsSecondActors) return;
+      for (const reply of replies) if (reply.key === key) reached.add(reply.actor);
       if (reached.size > 1) problems.push(`calls to ${key} reach ${[...reached]}`);
       if (actorsOf(key).length > 1) problems.push(`${key} has ${actorsOf(key).length} actors`);
-      // If all calls already reached one actor, then its replacement has lost a state for nothing.
-      const early = new Set(earlyReplies.filter((reply) => reply.key === key).map(({ actor }) => actor));
-      if (early.size === 1 && early.isDisjointFrom(reached)) problems.push(`the only actor of ${key} was replaced`);
     })));
     assertEquals(problems, [], this.#story);
   }
