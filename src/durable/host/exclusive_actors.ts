@@ -96,7 +96,10 @@ export class ExclusiveActors extends InMemoryActors {
       this.#waits.set(holder, { ...Promise.withResolvers<void>(), logTimer });
     }
     const cell = cellOf(addr)!;
-    cell.onClosed((end) => {
+    cell.onClosed(async (end) => {
+      // Large states take long to encode, and all actors of a node may end at once.
+      const slice = drained && this.#states && this.#context.eventLoop.slices.moves.wait(this.#kind.name);
+      if (slice !== undefined) await slice;
       if (factoryCalls > 1) this.#states?.actorEnded(entityId, { end, stop: cell.loop.stop, drained });
       this.#endWait(holder);
       this.locks.release(entityId, holder);

@@ -74,6 +74,8 @@ export class Term {
   /** Resolves when all keys of the `earlier` terms are locked, so that the shard may accept messages. */
   async open(earlier: readonly TermRef[]): Promise<void> {
     for (const { id } of earlier) this.followed.add(id);
+    // All shards of all kinds may open at once.
+    await this.#options.context.eventLoop.slices.moves.wait(this.#options.hosting.name);
     const keys = await Promise.all(earlier.map((term) => this.#keysOf(term)));
     earlier.forEach((term, at) => this.#follow(term, keys[at]!).finally(() => this.followed.delete(term.id)));
   }

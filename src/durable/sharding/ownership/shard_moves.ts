@@ -10,6 +10,7 @@
 import { waitAtMost } from "../../../internal/waiting/delay.ts";
 import { ignore } from "../../../internal/waiting/ignore.ts";
 import { Semaphore } from "../../../internal/waiting/semaphore.ts";
+import { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { LAST_BATCH_MS, MOVING_SHARE, UNASKED_MOVES_MAX } from "../limits.ts";
 import { PostponedMoves } from "./postponed_moves.ts";
 import { isTiedToWorker, mayReturn } from "../work_stealing/loan_rule.ts";
@@ -122,7 +123,7 @@ export class ShardMoves {
     const kind = kinds.get(name)!;
     const shard = kind.own.get(index);
     if (shard === undefined) return;
-    const paused = this.#pause(name, index);
+    const paused = this.#pause(name, index) ?? this.#timeSlice(name);
     if (paused !== undefined) await paused;
     if (kind.own.get(index) !== shard) return;
     const to = borrower ?? kind.assignedNodes[index];
@@ -148,6 +149,13 @@ export class ShardMoves {
     const paused = assignedNodes[index] === undefined ? undefined : runningShard(shard)?.asyncTurns.pause();
     if (paused !== undefined) this.#moving.add(shard);
     return paused?.then(() => this.#moving.delete(shard));
+  }
+
+  /** An exclusive kind has all its shards open, and a node that blocks for closing thousands is declared down. */
+  #timeSlice(name: string): Promise<void> | undefined {
+    const { context: { eventLoop }, hosted } = this.#options;
+    const hosting = hosted.get(name);
+    return hosting instanceof InMemoryKind && hosting.isExclusive ? eventLoop.slices.moves.wait(name) : undefined;
   }
 
   #keepsBorrowed(name: string, index: number): boolean {
