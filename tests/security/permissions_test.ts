@@ -130,7 +130,7 @@ Deno.test("threads do not prompt with the flags of the manual", async () => {
 
 for (
   const [path, after] of [
-    ["README.md", "With a `postgres://` URL"],
+    ["README.md", "open a `postgres://` URL"],
     ["examples/guide/production/replicas.md"],
     ["examples/guide/production/stores.md", "| a `postgres://` URL"],
     ["examples/agent/deno.json"],
