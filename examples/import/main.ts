@@ -1,7 +1,8 @@
 /**
  * Imports a price list, and shows its progress. Kill it and run it again: it resumes, and no line is imported twice.
  * The list is a CSV file in UTF-8 with a line `category,product,cents` for each product. A header with those three
- * names may put the columns into another order. A file whose header leaves their order unclear is refused.
+ * names may put the columns into another order. Use exactly those names: most other headers are refused, but one with
+ * a number in it can pass for a product.
  *
  * Imports run in order, so a new one stays at 0 % until an interrupted one has ended. To abandon that one, move its
  * file away. In both cases, `--allow-read` must still cover that file's path.
