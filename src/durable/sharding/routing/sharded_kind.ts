@@ -9,16 +9,17 @@
  * | is sent on the old owner during the drain | that node's `ShardBuffer`   | the old owner has released the shard    |
  * | reaches the old owner during the drain    | `receiver.ts` on that node  | the same moment; it then bounces        |
  * | has bounced, or follows one that has      | its sender's `ShardBuffer`  | the next owner confirms its ownership   |
- * | is sent on the next owner during a claim  | that node's `ShardBuffer`   | the claim has ended                     |
+ * | is sent on the next owner during a claim  | that node's `ShardBuffer`   | the claim has succeeded or failed       |
  * | reaches the next owner during a claim     | `receiver.ts` on that node  | the same moment                         |
  * | is forwarded by the old owner             | a separate `ShardBuffer`    | the next owner confirms its ownership   |
  * | would overtake forwarded messages         | `receiver.ts` if remote     | the old owner has forwarded all of them |
  *
- * Only durable actors forward. A local message that would overtake theirs waits in its `ShardBuffer`.
+ * Only durable actors forward. The messages that wait on the old owner stay there until it has forwarded everything.
+ * On the next owner, a message waits at most `FORWARDED_WAIT_MS` for forwarded ones, a local one in its `ShardBuffer`.
  *
- * With a store, the next owner's claim succeeds after the old owner's release. Without
- * one, it succeeds immediately, so a sender that knows of the move does not wait for the drain. An exclusive kind adds
- * a wait for each key's previous actor; see `exclusive/exclusive_shards.ts`.
+ * With a store, the next owner's claim succeeds after the old owner's release. Without one, it succeeds immediately,
+ * so another node that knows of the move does not wait for the drain. An exclusive kind adds a wait for each key's
+ * previous actor; see `exclusive/exclusive_shards.ts`.
  * @module
  */
 

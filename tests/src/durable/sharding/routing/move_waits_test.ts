@@ -1,4 +1,4 @@
-// Tells of in-memory actors whose shards are being handed over. In virtual time.
+// Tells of in-memory actors whose shards are moving. In virtual time.
 
 import { assertEquals, assertLess } from "@std/assert";
 import { Actor, type Message, type SendResult } from "../../../../../mod.ts";
