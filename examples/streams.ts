@@ -12,7 +12,7 @@
  *     addStream: 5 plüms 🍑
  *     addStream: the end after 3 lines
  *     pipeTo: 12 pieces of fruit
- *     back-pressure: 20 lines handled, never more than 10 ahead: true
+ *     backpressure: 20 lines handled, never more than 10 ahead: true
  *
  * @module
  */
@@ -90,13 +90,13 @@ class Slow extends MethodActor {
     await new Promise((resolve) => setTimeout(resolve, 1));
     this.#mostAhead = Math.max(this.#mostAhead, read - ++this.#handled);
     if (this.#handled < 20) return;
-    console.log(`back-pressure: ${this.#handled} lines handled, never more than 10 ahead: ${this.#mostAhead <= 10}`);
+    console.log(`backpressure: ${this.#handled} lines handled, never more than 10 ahead: ${this.#mostAhead <= 10}`);
     ctx.stop();
   }
 }
 
 let read = 0;
-// The source is endless, but back-pressure keeps it from being read faster than the actor makes room.
+// The source is endless, but backpressure keeps it from being read faster than the actor makes room.
 const endless = new ReadableStream<Line>({
   pull: (controller) => controller.enqueue({ type: "line", text: `${++read} drops` }),
 });

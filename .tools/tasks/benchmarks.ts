@@ -94,7 +94,7 @@ export const BENCHMARKS: Choices = {
   },
   "concurrency": {
     description:
-      "Jobs under a concurrency beside a limit, with dead receivers, and the heap of 100,000 in a back-off; in five minutes; takes that number",
+      "Jobs under a concurrency beside a limit, with dead receivers, and the heap of 100,000 in a backoff; in five minutes; takes that number",
     commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/durable/concurrency.ts"],
   },
   "collections": {

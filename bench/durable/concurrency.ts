@@ -3,7 +3,7 @@
  * and in memory while all are. The sides alternate.
  *
  * ```sh
- * deno task bench concurrency [jobs in a back-off = 100000] [its ms = 3600000]
+ * deno task bench concurrency [jobs in a backoff = 100000] [its ms = 3600000]
  * ```
  *
  * @module
@@ -77,7 +77,7 @@ try {
     sides("healthyRate", {}, { deadEvery: 20 }),
   );
   const { heapMb } = await send({ jobs: backlog, deadEvery: 1, backoffMs: backlogBackoffMs });
-  console.log(`${backlog} jobs in a back-off: ${Math.round(heapMb)} MB of live heap`);
+  console.log(`${backlog} jobs in a backoff: ${Math.round(heapMb)} MB of live heap`);
 } finally {
   await Deno.remove(folder, { recursive: true });
 }

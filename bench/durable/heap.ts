@@ -17,7 +17,7 @@ const FAN_OUT = 20_000;
 const WAITING = 2_000;
 const VALUES = 40;
 const VALUE_CHARS = 200_000;
-/** With a much longer back-off, a workflow leaves memory until its retry is due. */
+/** With a much longer backoff, a workflow leaves memory until its retry is due. */
 const BACKOFF_MS = 60_000;
 
 /** Makes values whose JSON has about `VALUE_CHARS` characters. */

@@ -8,7 +8,7 @@ import { type ActorSystemRef, dispatch, query, type Ref, spawn, start, stop } fr
 import type { Gauge } from "./gauge.ts";
 import { type Cast, type Peer, type Stage, sum } from "./peer.ts";
 
-/** As in its guide: `dispatch` to tell, `query` with a time-out to ask, `onCrash` to supervise. */
+/** As in its guide: `dispatch` to tell, `query` with a timeout to ask, `onCrash` to supervise. */
 export const peer: Peer = {
   name: "nact",
   use: "dispatch, query",
@@ -62,7 +62,7 @@ class NactStage implements Stage {
       try {
         handled = (await Promise.all(answers)).at(-1)!;
       } catch {
-        // Even so an answer may be lost. All were handled, which one more ask proves; this round takes the time-out.
+        // Even so an answer may be lost. All were handled, which one more ask proves; this round takes the timeout.
         handled = await ask(this.#actor);
         this.#asksAgain++;
       }

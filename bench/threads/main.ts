@@ -62,7 +62,7 @@ function portWire(worker: Worker): Wire {
   return {
     ask,
     async tells() {
-      // A port has no back-pressure, so each thousandth message is an ask.
+      // A port has no backpressure, so each thousandth message is an ask.
       for (let n = 1; n <= TELLS; n++) {
         if (n % 1_000 === 0) await ask();
         else worker.postMessage(body);

@@ -1,4 +1,4 @@
-// A pipeline with back-pressure: each stage passes on the values without its bit at once, and the others at the end.
+// A pipeline with backpressure: each stage passes on the values without its bit at once, and the others at the end.
 
 import { Actor, type ActorRef, ActorSystem, type Message } from "../../../mod.ts";
 import { randomData, sumOfSorted } from "../kernels.ts";

@@ -1,4 +1,4 @@
-// A pipeline with back-pressure that grows: each stage has some primes, and passes on what none of them divides.
+// A pipeline with backpressure that grows: each stage has some primes, and passes on what none of them divides.
 
 import { Actor, type ActorRef, ActorSystem, type Context, type Message } from "../../../mod.ts";
 import { isLocallyPrime } from "../kernels.ts";
