@@ -366,18 +366,29 @@ export async function testHandover(t: Deno.TestContext, project: Project, databa
 
   if (database === undefined) return;
   await t.step("a reload beside another host keeps each state, and the new code receives some of them", async () => {
-    project.env["WHERE"] = `${database}?schema=test_${crypto.randomUUID().slice(0, 8)}`;
-    await project.write(files);
-    await using site = new Site(project, "node vite.js");
-    await site.reach("one", { mayBeDown: true });
-    let count = 1;
-    await addToTallies(site, count);
-    await using other = new Site(project, "node cinema.js");
-    await other.prints("The tallies are hosted");
-    for (const version of ["two", "three"]) {
-      await project.write(counter(version));
-      await site.reach(version);
-      await until(async () => (await addToTallies(site, ++count)).includes(version), "A tally runs the new code");
-    }
+    await until(async () => {
+      await project.write(files);
+      return await reloadBesideAnotherHost(project, database);
+    }, "The other host takes the states in time");
   });
+}
+
+/** Reloads twice and checks the states. Returns false if a reload has stopped waiting for the other host, as it may. */
+async function reloadBesideAnotherHost(project: Project, database: string): Promise<boolean> {
+  project.env["WHERE"] = `${database}?schema=test_${crypto.randomUUID().slice(0, 8)}`;
+  await using site = new Site(project, "node vite.js");
+  await site.reach("one", { mayBeDown: true });
+  let count = 1;
+  await addToTallies(site, count);
+  await using other = new Site(project, "node cinema.js");
+  await other.prints("The tallies are hosted");
+  for (const [at, version] of ["two", "three"].entries()) {
+    await project.write(counter(version));
+    await site.reach(version);
+    // The module prints this line after the reload, and so after any loss.
+    await until(() => site.output.match(/The tallies are hosted/g)!.length > at + 1);
+    if (site.output.includes("was lost, because entities.close() has timed out")) return false;
+    await until(async () => (await addToTallies(site, ++count)).includes(version), "A tally runs the new code");
+  }
+  return true;
 }

@@ -39,6 +39,17 @@ testBoth("states move twice in a row, and their actors start without a message",
   await assertAllKept(fleet, last);
 });
 
+// The next owner may claim a shard only at its next heartbeat, so the closes begin at different times between two.
+for (const offsetMs of [0, 250, 500, 750]) {
+  testWithStore(`close() with a timeout of a second keeps all states, ${offsetMs} ms into a beat`, async (fleet) => {
+    const old = await startOld(fleet);
+    const next = await fleet.start("next", HANDOVER);
+    await fleet.sim.advance(8_000 + offsetMs);
+    await fleet.sim.run(old.entities.close({ timeout: 1_000 }));
+    await assertAllKept(fleet, next);
+  });
+}
+
 testBoth("states pass through a host that closes before they have reached it", async (fleet) => {
   const old = await startOld(fleet, { stopMs: 4_000 });
   const middle = await fleet.start("middle", HANDOVER);
