@@ -9,9 +9,11 @@ let reports = 0;
 const system = new ActorSystem({ surviveUnhandledRejections: true, onUnobservedFailure: () => void reports++ });
 const onSignal = (): void => {};
 
-function forget(): Promise<unknown> {
+/** The report comes in a later macrotask, which may follow the next timer. */
+async function forget(): Promise<void> {
+  const before = reports;
   Promise.reject(new Error("Forgotten"));
-  return new Promise((resolve) => setTimeout(resolve));
+  while (reports === before) await new Promise((resolve) => setTimeout(resolve));
 }
 
 process.on("SIGTERM", onSignal);
