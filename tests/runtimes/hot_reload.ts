@@ -366,10 +366,11 @@ export async function testHandover(t: Deno.TestContext, project: Project, databa
 
   if (database === undefined) return;
   await t.step("a reload beside another host keeps each state, and the new code receives some of them", async () => {
-    await until(async () => {
+    for (let attempt = 1;; attempt++) {
       await project.write(files);
-      return await reloadBesideAnotherHost(project, database);
-    }, "The other host takes the states in time");
+      if (await reloadBesideAnotherHost(project, database)) break;
+      assert(attempt < 5, "Five reloads in a row have given up before the other host took the states");
+    }
   });
 }
 

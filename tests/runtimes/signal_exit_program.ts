@@ -13,7 +13,9 @@ const onSignal = (): void => {};
 async function forget(): Promise<void> {
   const before = reports;
   Promise.reject(new Error("Forgotten"));
-  while (reports === before) await new Promise((resolve) => setTimeout(resolve));
+  // This program ignores the SIGTERM with which the test would end a hang.
+  const end = Date.now() + 60_000;
+  while (reports === before && Date.now() < end) await new Promise((resolve) => setTimeout(resolve));
 }
 
 process.on("SIGTERM", onSignal);
