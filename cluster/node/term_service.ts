@@ -6,7 +6,7 @@
 
 import type { Message } from "../../mod.ts";
 import { NoRouteError, type Protocol, protocol } from "../../remote/mod.ts";
-import type { TermQuestion, TermReply, TermService } from "../../src/durable/spi.ts";
+import type { TermReply, TermService } from "../../src/spi.ts";
 import { isAlive, type MemberRecord } from "../membership/member.ts";
 import { text } from "./entity_peers.ts";
 import type { Services } from "./services.ts";
@@ -14,7 +14,7 @@ import type { Services } from "./services.ts";
 interface Asked extends Message<TermReply> {
   readonly type: "handover";
   readonly topic: string;
-  readonly question: TermQuestion;
+  readonly question: unknown;
 }
 
 const TermProtocol: Protocol<Asked> = protocol<Asked>({

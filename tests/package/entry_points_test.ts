@@ -1,4 +1,4 @@
-// What each entry point loads when a program imports it. Imports of types and lazy imports do not count.
+// What each entry point loads when a program imports it, and what the compiler fetches besides.
 
 import { assert, assertEquals } from "@std/assert";
 import config from "../../deno.json" with { type: "json" };
@@ -9,7 +9,14 @@ needs("read", "run");
 
 interface Module {
   readonly specifier: string;
-  readonly dependencies?: readonly { specifier: string; isDynamic?: boolean; code?: { specifier: string } }[];
+  readonly dependencies?: readonly Dependency[];
+}
+
+interface Dependency {
+  readonly specifier: string;
+  readonly isDynamic?: boolean;
+  readonly code?: { specifier: string };
+  readonly type?: { specifier: string };
 }
 
 const exports: Record<string, string> = config.exports;
@@ -23,23 +30,27 @@ async function readGraph(): Promise<Module[]> {
 }
 
 /** The files, by their paths, and the packages, by their names. */
-async function loadedBy(entry: string): Promise<string[]> {
+async function reachedFrom(entry: string, targetOf: (of: Dependency) => string | undefined): Promise<string[]> {
   const modules = new Map((await (graph ??= readGraph())).map((module) => [module.specifier, module]));
   const files = new Set([new URL(exports[entry]!, ROOT).href]);
   const packages = new Set<string>();
   for (const file of files) {
-    for (const { specifier, isDynamic, code } of modules.get(file)!.dependencies ?? []) {
-      if (code === undefined || isDynamic) continue;
-      if (code.specifier.startsWith("file:")) files.add(code.specifier);
-      else packages.add(specifier);
+    for (const dependency of modules.get(file)!.dependencies ?? []) {
+      const target = targetOf(dependency);
+      if (target?.startsWith("file:")) files.add(target);
+      else if (target !== undefined) packages.add(dependency.specifier);
     }
   }
   return [...[...files].map((file) => file.slice(ROOT.href.length)), ...packages];
 }
 
+const loadedBy = (entry: string) =>
+  reachedFrom(entry, ({ isDynamic, code }) => isDynamic ? undefined : code?.specifier);
+const fetchedFor = (entry: string) => reachedFrom(entry, ({ code, type }) => (code ?? type)?.specifier);
+
 for (const entry of [".", "./remote", "./cluster", "./telemetry", "./threads", "./client"]) {
-  Deno.test(`the entry point "${entry}" loads no durable module`, async () => {
-    assertEquals((await loadedBy(entry)).filter((path) => path.startsWith("src/durable/")), []);
+  Deno.test(`the entry point "${entry}" needs no durable module, even for its types`, async () => {
+    assertEquals((await fetchedFor(entry)).filter((path) => path.startsWith("src/durable/")), []);
   });
 }
 

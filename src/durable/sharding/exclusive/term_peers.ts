@@ -4,10 +4,11 @@
  */
 
 import { Delay } from "../../../internal/waiting/delay.ts";
+import type { TermReply } from "../../../peers.ts";
 import { STUCK_MS } from "../../host/stuck_waits.ts";
 import { TERM_POLL_MS } from "../limits.ts";
 import type { BalancerOptions } from "../ownership/balancer_options.ts";
-import type { Holdings, TermAnswers, TermQuestion, TermReply } from "../protocol/term_questions.ts";
+import type { Holdings, TermAnswers, TermQuestion } from "../protocol/term_questions.ts";
 
 /** How long a reply may take before its question is repeated. */
 const ANSWER_MS = 30_000;

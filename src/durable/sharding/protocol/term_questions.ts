@@ -4,8 +4,6 @@
  * @module
  */
 
-import type { SendOptions } from "../../../addr.ts";
-
 /** Identifies a term to other nodes. */
 export interface TermRef {
   readonly node: string;
@@ -61,20 +59,4 @@ export interface Holdings {
 export interface EndedKey {
   readonly entityId: string;
   readonly state?: string | undefined;
-}
-
-/** A node's answer, and the other members that it considers alive. */
-export interface TermReply<T = unknown> {
-  readonly living: readonly string[];
-  readonly answer?: T;
-}
-
-/** Carries the questions between nodes. A _topic_ names a kind. */
-export interface TermService {
-  /** The functions that answer the questions to this node, by topic. */
-  readonly topics: Map<string, (question: TermQuestion) => unknown>;
-  /** The other members that have neither left nor been declared down. */
-  living(): readonly string[];
-  /** Resolves with undefined if there is no reply. */
-  ask(node: string, topic: string, question: TermQuestion, options: SendOptions): Promise<TermReply | undefined>;
 }

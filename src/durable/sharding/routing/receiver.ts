@@ -8,12 +8,12 @@
 
 import { SystemClosedError } from "../../../errors.ts";
 import { reportToOwnSystem } from "../../../internal/sending/delivery.ts";
+import type { IncomingCall } from "../../../peers.ts";
 import { closedError } from "../../host/living_actors.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { asJsonResponse } from "./json_askers.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "../ownership/own_shards.ts";
 import { type PeerResponse, responseOf } from "../protocol/peer_response.ts";
-import type { IncomingCall } from "../protocol/peers.ts";
 import { allowsLiveReply, doHere, type ShardTask, Undelivered } from "./shard_task.ts";
 
 /**

@@ -4,10 +4,11 @@
  * @module
  */
 
+import type { IncomingCall } from "../../../peers.ts";
 import { textHash } from "../../actor/messages/answers.ts";
 import type { Heartbeat } from "../leases/heartbeat.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
-import type { IncomingCall, PeerRequest, Peers } from "../protocol/peers.ts";
+import type { PeerRequest, Peers } from "../protocol/peers.ts";
 
 /** Answers the requests for one address. */
 export type RelayHandler = (request: unknown) => Promise<unknown>;

@@ -6,6 +6,7 @@
 import { AskTimeoutError } from "../../../ask_timeout_error.ts";
 import type { Clock } from "../../../clock.ts";
 import { MessageError, MessageRefusedError } from "../../../message_errors.ts";
+import type { AskOptions } from "../../../peers.ts";
 import { overloadError } from "../../actor/messages/overload.ts";
 import type { LoadShedder } from "../../actor/load_shedder.ts";
 import { OwnerLostError } from "../../common/errors.ts";
@@ -13,7 +14,7 @@ import { OVERLOAD } from "../../common/limits.ts";
 import { REMOTE_ASKS_MAX } from "../limits.ts";
 import type { OutgoingHost } from "./outgoing_message.ts";
 import { errorOf, type PeerResponse } from "../protocol/peer_response.ts";
-import type { AskOptions, PeerRequest } from "../protocol/peers.ts";
+import type { PeerRequest } from "../protocol/peers.ts";
 import { type ShardTask, Undelivered } from "./shard_task.ts";
 
 /** One attempt to have a task run by another node. */

@@ -9,13 +9,14 @@ import type { RemoteAskOptions } from "../../../internal/sending/ask.ts";
 import { warnOfLateStream } from "../../../internal/sending/late_streams.ts";
 import type { AnyMessage } from "../../../message.ts";
 import { MailboxClosedError, MailboxFullError, MessageRefusedError } from "../../../message_errors.ts";
+import type { IncomingCall } from "../../../peers.ts";
 import { Delivery } from "../../actor/messages/delivery.ts";
 import { withAddresses } from "../../host/message_addresses.ts";
 import type { Operation } from "../../host/routes.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { PageAsk } from "./json_askers.ts";
 import type { LocalShard } from "../ownership/own_shards.ts";
-import type { IncomingCall, PeerRequest } from "../protocol/peers.ts";
+import type { PeerRequest } from "../protocol/peers.ts";
 
 /** A request to run on the shard's owner. */
 export interface ShardTask {
