@@ -26,6 +26,8 @@ export interface IncomingCall {
   readonly timeout: number;
   /** Aborts when the sender stops waiting for the reply. */
   readonly signal: AbortSignal;
+  /** Whether `signal` has aborted because the connection was lost, and not at the sender's wish. */
+  readonly isCutOff?: boolean;
   /** Acknowledges that the message is in the mailbox, which frees capacity for the next one. */
   readonly accepted: () => void;
   /** Whether the sender expects a reply. */

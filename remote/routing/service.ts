@@ -36,6 +36,8 @@ export class IncomingCall {
   readonly isAsk: boolean;
   /** How long the sender will wait for the reply, in ms; `Infinity` for no limit. */
   readonly timeout: number;
+  /** Whether `signal` has aborted because the connection was lost. */
+  isCutOff = false;
   readonly #accepted: () => void;
   #stop: AbortController | undefined;
   #cancelled: { readonly reason: unknown } | undefined;
@@ -66,7 +68,8 @@ export class IncomingCall {
   }
 
   /** Aborts `signal`. */
-  giveUp(reason: unknown): void {
+  giveUp(reason: unknown, isCutOff = false): void {
+    this.isCutOff = isCutOff;
     this.#cancelled = { reason };
     this.#stop?.abort(reason);
   }

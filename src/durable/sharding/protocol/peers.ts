@@ -46,6 +46,8 @@ export type PeerRequest =
     readonly readsTags?: true | "live";
     /** Whether the message has addresses. */
     readonly isLive?: true;
+    /** Set if the message has an idempotency key. Releases up to 8ca313da neither send nor read it. */
+    readonly call?: CallNumber;
     readonly bounces?: number | undefined;
   }
   /** See `Operation`. */
@@ -74,6 +76,15 @@ export type PeerRequest =
     readonly version?: number;
     readonly isLoan?: true;
   };
+
+/** Identifies a call across its attempts; see `routing/taken_calls.ts`. */
+export interface CallNumber {
+  /** A random name of the sender, which changes when it restarts. */
+  readonly from: string;
+  readonly n: number;
+  /** How many earlier attempts may have arrived. */
+  readonly attempt: number;
+}
 
 /** A work-stealing message: an offer to lend shards or, with `room` (spare step capacity), a request to borrow. */
 export interface LoanMessage {

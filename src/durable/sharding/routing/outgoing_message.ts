@@ -17,7 +17,7 @@ import { TRIED_KEPT_MS } from "../../common/limits.ts";
 import type { LossReason } from "./lost_tells.ts";
 import type { LocalShard } from "../ownership/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
-import type { Peers } from "../protocol/peers.ts";
+import type { CallNumber, PeerRequest, Peers } from "../protocol/peers.ts";
 import type { RemoteAsks } from "./remote_asks.ts";
 import type { DeliveryResult, Outgoing } from "./shard_buffer.ts";
 import { doHere, type ShardTask, Undelivered } from "./shard_task.ts";
@@ -69,6 +69,8 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
   #reason: unknown;
   /** Set if an earlier attempt may have been handled. */
   #ownerLost: OwnerLostError | undefined;
+  /** Set once a message with an idempotency key has left for another node. */
+  #call: CallNumber | undefined;
 
   /** Starts the timeout. The caller puts the message into its shard's buffer. */
   constructor(task: ShardTask, host: OutgoingHost, { timeout = Infinity, signal }: SendOptions) {
@@ -98,11 +100,18 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     const timed = { timeout, signal, onAbandoned, isBehind, wholeTimeout: this.#hasWaited ? this.#timeout : undefined };
     try {
       const value = typeof to === "string"
-        ? await this.#host.remoteAsks.run(this.#host, this.#task, { node: to, request: { ...request, bounces }, timed })
+        ? await this.#host.remoteAsks.run(this.#host, this.#task, {
+          node: to,
+          request: this.#requestFor(bounces),
+          timed,
+        })
         : await doHere(to, request, timed);
       if (value instanceof Undelivered) {
         this.#reason = value.reason;
-        if (value.reason instanceof OwnerLostError) this.#ownerLost = value.reason;
+        if (value.reason instanceof OwnerLostError) {
+          this.#ownerLost = value.reason;
+          this.#call &&= { ...this.#call, attempt: this.#call.attempt + 1 };
+        }
         this.#isUnderWay = false;
         this.wait();
         return "again";
@@ -138,6 +147,13 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     const { entityId, messageType } = this.#task;
     const text = `Cannot send "${messageType}" to /${entityId}: ${ENTITIES_CLOSED}`;
     this.#fail(new MailboxClosedError(text, { target: `/${entityId}`, messageType, cause: this.#reason }));
+  }
+
+  /** The request for another node. An in-memory actor ignores a key, so its node recognizes a resend by a number. */
+  #requestFor(bounces: number | undefined): PeerRequest {
+    const { request } = this.#task;
+    if (request.type !== "deliver" || request.origin?.kind !== "key") return { ...request, bounces };
+    return { ...request, bounces, call: this.#call ??= this.#host.remoteAsks.nextCall() };
   }
 
   /** Lets the sender go on. The tell keeps its place in the buffer, and cannot be aborted any more. */

@@ -15,6 +15,7 @@ import { asJsonResponse } from "./json_askers.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "../ownership/own_shards.ts";
 import { type PeerResponse, responseOf } from "../protocol/peer_response.ts";
 import { allowsLiveReply, doHere, type ShardTask, Undelivered } from "./shard_task.ts";
+import { isNumbered, type TakenCalls } from "./taken_calls.ts";
 
 /**
  * Claims a shard that another node has asked for, or returns the node to redirect the request to. `wasConfirmed` is set
@@ -27,10 +28,12 @@ export class ShardRequestReceiver {
   readonly #self: string;
   readonly #own: OwnShards;
   readonly #takeOrRedirect: TakeOrRedirect;
+  readonly #taken: TakenCalls;
   /** How many messages this node has returned to their senders undelivered, by shard. */
   readonly #bounces: Map<number, number> = new Map();
 
-  constructor(self: string, own: OwnShards, takeOrRedirect: TakeOrRedirect) {
+  constructor(self: string, own: OwnShards, takeOrRedirect: TakeOrRedirect, taken: TakenCalls) {
+    this.#taken = taken;
     this.#self = self;
     this.#own = own;
     this.#takeOrRedirect = takeOrRedirect;
@@ -48,21 +51,18 @@ export class ShardRequestReceiver {
     // The sender's bounce count is stale, so one of its earlier messages may have bounced. Do not overtake it.
     if ((request.bounces ?? bounces) !== bounces) return movedTo(this.#self);
     if (this.#forwardedBefore(index, request) !== undefined) return this.#bounce(index, this.#self);
-    const isForJson = shard instanceof InMemoryShard && request.type === "deliver" && !request.readsTags;
-    let response: PeerResponse;
-    try {
-      const value = await doHere(shard, request, call);
-      if (value instanceof Undelivered) return this.#bounce(index, undefined);
-      const isLive = typeof value === "object" && allowsLiveReply(shard, request);
-      response = isLive ? { kind: "reply", value, isLive } : { kind: "reply", value };
-    } catch (error) {
-      reportToOwnSystem(error);
-      // No actor could be started, but the sender would take this error for a failure of the handler. An operation, in
-      // contrast, may have taken effect in part.
-      const isUnstarted = error instanceof SystemClosedError && request.type === "deliver";
-      response = responseOf(isUnstarted ? closedError(request.stream, error.message) : error);
+    if (shard instanceof InMemoryShard && isNumbered(request)) {
+      return await this.#taken.answer(request, call, (options) =>
+        doHere(shard, request, options).then(
+          (value) => this.#responseOf(index, shard, request, value),
+          (error) => failureOf(shard, request, error),
+        ));
     }
-    return isForJson ? asJsonResponse(response) : response;
+    try {
+      return this.#responseOf(index, shard, request, await doHere(shard, request, call));
+    } catch (error) {
+      return failureOf(shard, request, error);
+    }
   }
 
   /** Handles an ownership query, claiming the shard if it is free. Replies with its bounce count, or a redirect. */
@@ -76,11 +76,32 @@ export class ShardRequestReceiver {
     return this.#own.forwarding(index) ?? (isForwarded ? undefined : this.#own.expectedForwarding(index)?.over);
   }
 
+  /** The response for a result of `doHere`. */
+  #responseOf(index: number, shard: LocalShard, request: ShardTask["request"], value: unknown): PeerResponse {
+    if (value instanceof Undelivered) return this.#bounce(index, undefined);
+    const isLive = typeof value === "object" && allowsLiveReply(shard, request);
+    return readable(shard, request, isLive ? { kind: "reply", value, isLive } : { kind: "reply", value });
+  }
+
   /** Sends a message back to its sender, which should try `owner` next. */
   #bounce(index: number, owner: string | undefined): PeerResponse {
     this.#bounces.set(index, (this.#bounces.get(index) ?? 0) + 1);
     return movedTo(owner);
   }
+}
+
+function failureOf(shard: LocalShard, request: ShardTask["request"], error: unknown): PeerResponse {
+  reportToOwnSystem(error);
+  // No actor could be started, but the sender would take this error for a failure of the handler. An operation, in
+  // contrast, may have taken effect in part.
+  const isUnstarted = error instanceof SystemClosedError && request.type === "deliver";
+  return readable(shard, request, responseOf(isUnstarted ? closedError(request.stream, error.message) : error));
+}
+
+/** Converts a response for a sender that reads only JSON. */
+function readable(shard: LocalShard, request: ShardTask["request"], response: PeerResponse): PeerResponse {
+  const isForJson = shard instanceof InMemoryShard && request.type === "deliver" && !request.readsTags;
+  return isForJson ? asJsonResponse(response) : response;
 }
 
 function movedTo(owner: string | undefined): PeerResponse {

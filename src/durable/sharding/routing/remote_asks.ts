@@ -11,10 +11,11 @@ import { overloadError } from "../../actor/messages/overload.ts";
 import type { LoadShedder } from "../../actor/load_shedder.ts";
 import { OwnerLostError } from "../../common/errors.ts";
 import { OVERLOAD } from "../../common/limits.ts";
+import { newClaimId } from "../../store/store.ts";
 import { REMOTE_ASKS_MAX } from "../limits.ts";
 import type { OutgoingHost } from "./outgoing_message.ts";
 import { errorOf, type PeerResponse } from "../protocol/peer_response.ts";
-import type { PeerRequest } from "../protocol/peers.ts";
+import type { CallNumber, PeerRequest } from "../protocol/peers.ts";
 import { type ShardTask, Undelivered } from "./shard_task.ts";
 
 /** One attempt to have a task run by another node. */
@@ -42,10 +43,18 @@ export class RemoteAsks {
   readonly #clock: Clock;
   readonly #workload: LoadShedder;
   readonly #loads: Map<string, NodeLoad> = new Map();
+  /** Its length is fixed, so that the sizes of a simulation's requests do not depend on it. */
+  readonly #name: string = newClaimId().padEnd(16, "0").slice(0, 16);
+  #calls = 0;
 
   constructor(clock: Clock, workload: LoadShedder) {
     this.#clock = clock;
     this.#workload = workload;
+  }
+
+  /** Numbers a new call that may be resent. */
+  nextCall(): CallNumber {
+    return { from: this.#name, n: ++this.#calls, attempt: 0 };
   }
 
   /** Calls `askNode` synchronously, unless the task is rejected because of overload. */

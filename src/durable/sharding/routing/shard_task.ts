@@ -11,6 +11,7 @@ import type { AnyMessage } from "../../../message.ts";
 import { MailboxClosedError, MailboxFullError, MessageRefusedError } from "../../../message_errors.ts";
 import type { IncomingCall } from "../../../peers.ts";
 import { Delivery } from "../../actor/messages/delivery.ts";
+import type { EntitySendOptions } from "../../host/living_actors.ts";
 import { withAddresses } from "../../host/message_addresses.ts";
 import type { Operation } from "../../host/routes.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
@@ -83,11 +84,14 @@ export function allowsLiveReply(shard: LocalShard, request: ShardTask["request"]
   return shard instanceof InMemoryShard && request.type === "deliver" && request.readsTags === "live";
 }
 
+/** The options of a request that runs here. One from another node has `accepted`. */
+export type RunOptions = RemoteAskOptions & Partial<Pick<IncomingCall, "accepted">> & Pick<EntitySendOptions, "opened">;
+
 /** Runs a request on a local shard. Returns `Undelivered` if the shard has just been given up or lost. */
 export async function doHere(
   shard: LocalShard,
   request: ShardTask["request"],
-  { timeout, signal, wholeTimeout, accepted: admitted }: RemoteAskOptions & Partial<Pick<IncomingCall, "accepted">>,
+  { timeout, signal, wholeTimeout, accepted: admitted, opened }: RunOptions,
 ): Promise<unknown> {
   try {
     if (request.type === "operate") {
@@ -100,7 +104,7 @@ export async function doHere(
     if (!isTell) {
       const isRemote = admitted !== undefined;
       const repliedLate = isRemote && allowsLiveReply(shard, request) ? warnOfLateStream : undefined;
-      const options = { timeout, signal, wholeTimeout, admitted, "~repliedLate": repliedLate };
+      const options = { timeout, signal, wholeTimeout, admitted, opened, "~repliedLate": repliedLate };
       return await shard.actors.send(entityId, received, options);
     }
     const result = await shard.actors.doSend(entityId, received, { timeout, signal, isResent: true });

@@ -58,6 +58,7 @@ import { assignByVersion } from "../ownership/placement.ts";
 import { ShardRequestReceiver } from "./receiver.ts";
 import { type OutgoingHost, OutgoingMessage, type ShardLocation } from "./outgoing_message.ts";
 import { operationOf, resultOf, type ShardTask, taskOf } from "./shard_task.ts";
+import type { TakenCalls } from "./taken_calls.ts";
 import { StrayShards } from "../in_memory/stray_shards.ts";
 
 export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "trouble"> {
@@ -69,6 +70,7 @@ export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers"
   /** Whether a store records the owner of each shard. Otherwise the placement alone decides. */
   readonly hasStore: boolean;
   readonly moveWaits: MoveWaits;
+  readonly takenCalls: TakenCalls;
   readonly emit: (event: DurableEvent) => void;
   readonly reports: Reports;
   /** Called when the number of nodes that host the kind rises from zero. */
@@ -131,7 +133,12 @@ export class ShardedKind implements Mailboxes {
       settled: (index, elsewhere) => this.#settled(index, elsewhere),
       unblocked: (index) => this.#wake(index),
     });
-    this.receiver = new ShardRequestReceiver(options.peers.self, this.own, this.#takeOrRedirect.bind(this));
+    this.receiver = new ShardRequestReceiver(
+      options.peers.self,
+      this.own,
+      this.#takeOrRedirect.bind(this),
+      options.takenCalls,
+    );
     this.#strays = new StrayShards(options, this.own);
     this.#locator = new ShardLocator(options, {
       own: this.own,

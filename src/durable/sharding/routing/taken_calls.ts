@@ -1,0 +1,133 @@
+/**
+ * Keeps an in-memory actor from handling a call twice when its sender's node resends it after a lost connection.
+ *
+ * The idempotency key cannot show that, because these actors handle a key that is repeated in a new call. So the sender
+ * numbers each call that has one. A resent call takes over its earlier attempt if that is still open, and gets its
+ * result if that is kept. Otherwise it is handled: a failure would break the calls that only read.
+ * @module
+ */
+
+import type { OpenAsk } from "../../../internal/sending/delivery.ts";
+import { warnOfLateStream } from "../../../internal/sending/late_streams.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
+import type { IncomingCall } from "../../../peers.ts";
+import { textOfValue } from "../../../values/encode.ts";
+import { trimmingRequests } from "../../../values/trimmed_errors.ts";
+import { decode } from "../../value/storable.ts";
+import { TAKEN_CALLS } from "../limits.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+import type { CallNumber, PeerRequest } from "../protocol/peers.ts";
+import type { RunOptions } from "./shard_task.ts";
+
+type NumberedRequest = Extract<PeerRequest, { type: "deliver" }> & { readonly call: CallNumber };
+
+/** The response to an attempt whose sender has given up its connection. */
+const UNREAD: PeerResponse = { kind: "moved" };
+
+/** Whether a request is a call that its sender may resend. */
+export function isNumbered(request: PeerRequest): request is NumberedRequest {
+  return request.type === "deliver" && request.call !== undefined;
+}
+
+/** A call that has no result yet. It belongs to its latest attempt, which alone can cancel it, and gets the result. */
+class OpenCall {
+  readonly stop: AbortController = new AbortController();
+  /** Undefined for a tell. */
+  ask: OpenAsk | undefined;
+  attempt = 0;
+  /** Resolves when the call is no longer open. */
+  ended: Promise<void> | undefined;
+  /** Set while the call waits to be resent, because the connection of its latest attempt is lost. */
+  isCutOff = false;
+  /** Answers the latest attempt, and lets go of it. */
+  answer: (response: PeerResponse) => void = () => {};
+}
+
+/** The calls with an idempotency key that this node's in-memory actors have taken from other nodes. */
+export class TakenCalls {
+  readonly #open: Map<string, OpenCall> = new Map();
+  /** The encoded responses to the latest calls. The older ones are forgotten whenever the newer reach their limit. */
+  #newer: Map<string, string> = new Map();
+  #older: Map<string, string> = new Map();
+  #newerLength = 0;
+
+  /** Calls `run` synchronously, unless another attempt of the call has been taken. `run` must not reject. */
+  answer(
+    request: NumberedRequest,
+    incoming: IncomingCall,
+    run: (options: RunOptions) => Promise<PeerResponse>,
+  ): PeerResponse | Promise<PeerResponse> {
+    const { from, n, attempt } = request.call;
+    const name = `${from} ${n}`;
+    const earlier = this.#open.get(name);
+    // A cancelled call ends within microtasks, and only then is it known whether it has reached its actor.
+    if (earlier?.stop.signal.aborted) return earlier.ended!.then(() => this.answer(request, incoming, run));
+    if (earlier !== undefined) {
+      // An attempt on a connection that the sender has given up can arrive after the next one.
+      if (attempt < earlier.attempt) return UNREAD;
+      incoming.accepted();
+      earlier.answer(UNREAD);
+      return this.#follow(earlier, request, incoming);
+    }
+    const kept = this.#newer.get(name) ?? this.#older.get(name);
+    if (kept !== undefined) return decode<PeerResponse>(kept);
+    const call = new OpenCall();
+    this.#open.set(name, call);
+    const response = this.#follow(call, request, incoming);
+    const { timeout, accepted } = incoming;
+    call.ended = run({ timeout, accepted, signal: call.stop.signal, opened: (ask) => call.ask = ask })
+      .then((response) => this.#end(name, call, request, response));
+    return response;
+  }
+
+  /** Gives a call to an attempt. A running handler outlasts that attempt's connection, but a `LateReply` does not. */
+  #follow(call: OpenCall, request: NumberedRequest, incoming: IncomingCall): Promise<PeerResponse> {
+    const { promise, resolve } = Promise.withResolvers<PeerResponse>();
+    const { signal } = incoming;
+    const cancel = () => call.stop.abort(signal.reason);
+    const forget = onAbort(signal, () => {
+      if (!incoming.isCutOff || !call.ask?.hasBegun) return cancel();
+      call.isCutOff = true;
+      // Its actor would otherwise hand a job or a lock to a process that has ended.
+      call.ask.whenHeldOpen(() => call.isCutOff && cancel());
+    });
+    call.attempt = request.call.attempt;
+    call.answer = (response) => {
+      forget();
+      call.isCutOff = false;
+      resolve(response);
+    };
+    return promise;
+  }
+
+  #end(name: string, call: OpenCall, request: NumberedRequest, response: PeerResponse): void {
+    this.#open.delete(name);
+    const isReply = response.kind === "reply";
+    const hasFailed = response.kind !== "moved" && call.ask?.hasBegun && !call.stop.signal.aborted;
+    if (isReply ? !request.isTell || response.value === "sent" : hasFailed) this.#keep(name, response);
+    if (!call.isCutOff) return call.answer(response);
+    // As after any lost connection, the streams of a reply that nobody awaits are left alone.
+    if (isReply && response.isLive) warnOfLateStream(request.message.type, response.value);
+    call.answer(UNREAD);
+  }
+
+  /** Keeps the text of a response, because the actor may change the objects of its reply. */
+  #keep(name: string, response: PeerResponse): void {
+    const { replyLength: lengthMax, allRepliesLength, entryLength } = TAKEN_CALLS;
+    // Only the original can carry a stream, an address, or an object of a class that is not registered.
+    let isWhole = true;
+    const options = { ...trimmingRequests(() => void (isWhole = false)), lengthMax };
+    try {
+      const text = textOfValue(response, options)!;
+      if (!isWhole || text.length > lengthMax) return;
+      this.#newer.set(name, text);
+      this.#newerLength += text.length + entryLength;
+    } catch {
+      // The reply is too long, or cannot be sent at all.
+    }
+    if (this.#newerLength < allRepliesLength) return;
+    this.#older = this.#newer;
+    this.#newer = new Map();
+    this.#newerLength = 0;
+  }
+}

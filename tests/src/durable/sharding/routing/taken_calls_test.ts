@@ -1,0 +1,179 @@
+// Calls with an idempotency key to in-memory actors, which their sender's node resends after a lost connection.
+
+import { assertEquals } from "@std/assert";
+import { ask, type ContextOf, LateReply, MethodActor, replyStream, tell } from "@cinema/cinema";
+import { entity } from "@cinema/cinema/durable";
+import { TAKEN_CALLS } from "../../../../../src/durable/sharding/limits.ts";
+import type { PeerResponse } from "../../../../../src/durable/sharding/protocol/peer_response.ts";
+import type { RunOptions } from "../../../../../src/durable/sharding/routing/shard_task.ts";
+import { TakenCalls } from "../../../../../src/durable/sharding/routing/taken_calls.ts";
+import { ignore } from "../../../../../src/internal/waiting/ignore.ts";
+import { test } from "../../../../support/pure.ts";
+import { range, senderAndHost } from "./sender_and_host.ts";
+
+class Till extends MethodActor {
+  readonly sums = { total: 0 };
+  readonly polls: LateReply<number>[] = [];
+
+  async add({ ms = 0 }: { ms?: number }, ctx: ContextOf<Till>): Promise<{ total: number }> {
+    this.sums.total++;
+    if (ms > 0) await ctx.sleep(ms);
+    return this.sums;
+  }
+
+  print({ length }: { length: number }): string {
+    this.sums.total++;
+    return "x".repeat(length);
+  }
+
+  async list({ ms }: { ms: number }, ctx: ContextOf<Till>): Promise<ReadableStream<number>> {
+    await this.add({ ms }, ctx);
+    return replyStream(ctx, () => [1, 2, 3]);
+  }
+
+  poll(): LateReply<number> {
+    this.polls.push(new LateReply());
+    return this.polls.at(-1)!;
+  }
+
+  async pollLater(_: object, ctx: ContextOf<Till>): Promise<LateReply<number>> {
+    await ctx.sleep(200);
+    return this.poll();
+  }
+}
+const Tills = entity<Till>("till");
+
+/** A till on another node. `loseReplies` lets the next requests arrive, and then breaks the connection. */
+async function connected() {
+  const { sim, sender, host, dialled } = await senderAndHost();
+  const till = new Till();
+  host.hostInMemory(Tills, () => till);
+  await sim.advance(2_000);
+  await sim.run(ask(sender.at(Tills, "a")).print({ length: 0 }));
+  till.sums.total = 0;
+  const reset = () => dialled.at(-1)!.close();
+  const loseReplies = async (send: () => void) => {
+    const fault = sim.partition(["host"], ["sender"], { isOneWay: true });
+    send();
+    await sim.advance(50);
+    reset();
+    fault.heal();
+  };
+  const keyed = sender.at(Tills, "a", { idempotencyKey: "one" });
+  return { sim, till, keyed, plain: sender.at(Tills, "a"), local: host.at(Tills, "a"), reset, loseReplies };
+}
+
+test("a resent call gets the reply of a handler that is still running, even a stream", async () => {
+  const { sim, till, keyed, reset } = await connected();
+  const reply = ask(keyed).list({ ms: 3_000 }, { timeout: 10_000 });
+  await sim.advance(50);
+  reset();
+  assertEquals(await sim.run(reply.then((stream) => Array.fromAsync(stream))), [1, 2, 3]);
+  assertEquals(till.sums.total, 1);
+});
+
+test("a resent call gets the lost reply as it was, and a resent tell is not handled again", async () => {
+  const { sim, till, keyed, loseReplies } = await connected();
+  let results: Promise<unknown>;
+  await loseReplies(() => results = Promise.all([tell(keyed).add({}), ask(keyed).add({})]));
+  till.sums.total += 100;
+  assertEquals(await sim.run(results!), ["sent", { total: 2 }]);
+  await sim.advance(1_000);
+  assertEquals(till.sums.total, 102);
+});
+
+test("a resent call is handled again if its lost reply was large, or had a stream", async () => {
+  const { sim, till, keyed, loseReplies } = await connected();
+  let calls: Promise<unknown>[] = [];
+  await loseReplies(() => {
+    const items = ask(keyed).list({ ms: 0 }).then((stream) => Array.fromAsync(stream));
+    calls = [ask(keyed).print({ length: TAKEN_CALLS.replyLength }).then(({ length }) => length), items];
+  });
+  assertEquals(await sim.run(Promise.all(calls)), [TAKEN_CALLS.replyLength, [1, 2, 3]]);
+  assertEquals(till.sums.total, 4);
+});
+
+test("a resent call is handled if its first attempt was dropped from the mailbox", async () => {
+  const { sim, till, keyed, local, reset } = await connected();
+  await sim.run(tell(local).add({ ms: 500 }));
+  const reply = ask(keyed).add({});
+  await sim.advance(50);
+  reset();
+  assertEquals(await sim.run(reply), { total: 2 });
+  await sim.advance(1_000);
+  assertEquals(till.sums.total, 2);
+});
+
+test("a key that is repeated in a new call is handled again", async () => {
+  const { sim, keyed } = await connected();
+  for (const total of [1, 2]) assertEquals(await sim.run(ask(keyed).add({})), { total });
+});
+
+test("a late reply learns at once of a cancelled call, and of a sender that is gone", async () => {
+  const { sim, till, keyed, plain } = await connected();
+  const stop = new AbortController();
+  for (const [actor, signal] of [[keyed, stop.signal], [keyed, undefined], [plain, undefined]] as const) {
+    ask(actor).poll({}, { timeout: Infinity, ...signal && { signal } }).catch(ignore("Only the actor is observed"));
+  }
+  const wanted = async (ms: number) => (await sim.advance(ms), till.polls.map(({ isWanted }) => isWanted));
+  assertEquals(await wanted(50), [true, true, true]);
+  stop.abort();
+  assertEquals(await wanted(50), [false, true, true]);
+  sim.crash("sender");
+  assertEquals(await wanted(50), [false, false, false]);
+});
+
+test("a late reply that a handler returns after its sender has gone is not wanted", async () => {
+  const { sim, till, keyed } = await connected();
+  ask(keyed).pollLater({}, { timeout: Infinity }).catch(ignore("Only the actor is observed"));
+  await sim.advance(50);
+  sim.crash("sender");
+  await sim.advance(500);
+  assertEquals(till.polls.map(({ isWanted }) => isWanted), [false]);
+});
+
+test("a long poll is handled again after a lost connection", async () => {
+  const { sim, till, keyed, reset } = await connected();
+  const reply = ask(keyed).poll({}, { timeout: 10_000 });
+  await sim.advance(50);
+  reset();
+  await sim.advance(1_000);
+  assertEquals(till.polls.map(({ isWanted }) => isWanted), [false, true]);
+  till.polls[1]!.resolve(7);
+  assertEquals(await sim.run(reply), 7);
+});
+
+/** Returns a function that sends an attempt. Each run replies with its own number. */
+function scripted() {
+  const taken = new TakenCalls();
+  let runs = 0;
+  const run = ({ opened }: RunOptions): Promise<PeerResponse> => {
+    opened!({ hasBegun: true, whenHeldOpen: () => {}, cancel: () => {} });
+    return Promise.resolve({ kind: "reply", value: ++runs });
+  };
+  const incoming = { timeout: 1_000, signal: new AbortController().signal, accepted: () => {}, isAsk: true };
+  return async (from: string, n: number, attempt: number) => {
+    const request = {
+      type: "deliver",
+      stream: "till/a",
+      message: { type: "add" },
+      call: { from, n, attempt },
+    } as const;
+    const response = await taken.answer(request, incoming, run);
+    return response.kind === "reply" ? response.value : response.kind;
+  };
+}
+
+test("a first attempt that arrives after the second is not handled, and does not take its reply", async () => {
+  const send = scripted();
+  assertEquals(await Promise.all([send("web", 1, 1), send("web", 1, 0)]), [1, "moved"]);
+  assertEquals(await send("web", 1, 0), 1);
+});
+
+test("a result is forgotten after many later ones", async () => {
+  const send = scripted();
+  const count = 2 * TAKEN_CALLS.allRepliesLength / TAKEN_CALLS.entryLength;
+  for (const n of range(count)) await send("web", n + 1, 0);
+  assertEquals(await send("web", count - 10_000, 1), count - 10_000);
+  assertEquals(await send("web", 1, 1), count + 1);
+});
