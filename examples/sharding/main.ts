@@ -28,7 +28,7 @@ async function join(): Promise<void> {
     await node.join(SEEDS ? SEEDS.split(",") : []);
   } catch (error) {
     if (!(error instanceof JoinError) || error.code !== "unreachable") throw error;
-    // The members cannot connect to ADVERTISE yet, as when DNS lags behind a new pod.
+    // The members cannot connect to ADVERTISE yet, as when a firewall's rules lag behind a new pod.
     console.warn(error.message);
     return await join();
   }
