@@ -12,6 +12,7 @@
  */
 
 import { waitAtMost } from "../../../internal/waiting/delay.ts";
+import { ignore } from "../../../internal/waiting/ignore.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { logWhileStuck, STUCK_MS } from "../../host/stuck_waits.ts";
 import { shardOf } from "../../store/shard_of.ts";
@@ -161,7 +162,12 @@ export class ExclusiveShards {
   #wantsStates({ id, index }: TermRef, hasHeir: boolean): boolean {
     if (this.#terms.values().some(({ followed }) => followed.has(id))) return true;
     // A shard that is open here has run beside that term, as in a partition. Its actors stay as they are.
-    return !hasHeir && this.#kind.own.get(index) === undefined;
+    if (hasHeir || this.#kind.own.get(index) !== undefined) return false;
+    // A late `close()` cannot wait for the next heartbeat. In an outage, an unanswered claim would outdate the states.
+    if (this.#options.stored?.heartbeat.isFailing === false) {
+      this.#kind.own.take(index).catch(ignore("The next question retries"));
+    }
+    return true;
   }
 
   #awaitedBy(index: number): string {

@@ -39,13 +39,13 @@ testBoth("states move twice in a row, and their actors start without a message",
   await assertAllKept(fleet, last);
 });
 
-// The next owner may claim a shard only at its next heartbeat, so the closes begin at different times between two.
+// The next owner must not wait for its next heartbeat, so the closes begin at different times between two.
 for (const offsetMs of [0, 250, 500, 750]) {
-  testWithStore(`close() with a timeout of a second keeps all states, ${offsetMs} ms into a beat`, async (fleet) => {
+  testWithStore(`close() with a timeout of 0 keeps all states, ${offsetMs} ms into a beat`, async (fleet) => {
     const old = await startOld(fleet);
     const next = await fleet.start("next", HANDOVER);
     await fleet.sim.advance(8_000 + offsetMs);
-    await fleet.sim.run(old.entities.close({ timeout: 1_000 }));
+    await fleet.sim.run(old.entities.close({ timeout: 0 }), 600);
     await assertAllKept(fleet, next);
   });
 }
