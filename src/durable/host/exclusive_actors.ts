@@ -31,6 +31,7 @@ interface Wait extends PromiseWithResolvers<void> {
 /** The loaded actors of an exclusive kind. */
 export class ExclusiveActors extends InMemoryActors {
   readonly locks: KeyLocks = new KeyLocks();
+  hasStartedAny = false;
   readonly #kind: InMemoryKind;
   readonly #context: HomeContext;
   readonly #states: CarriedStates | undefined;
@@ -74,6 +75,7 @@ export class ExclusiveActors extends InMemoryActors {
   }
 
   #start(entityId: string, changed: (entityId: string) => void): Addr<AnyMessage> {
+    this.hasStartedAny = true;
     const holder: KeyHolder = { acquired: () => this.#endWait(holder) };
     let factoryCalls = 0;
     let drained: AnyActor | undefined;

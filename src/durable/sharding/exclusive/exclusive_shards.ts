@@ -121,6 +121,7 @@ export class ExclusiveShards {
       index,
       epoch,
       previousEpoch: epoch === undefined ? undefined : lastUsedEpoch(index, epoch, holdings),
+      isAlone: epoch === undefined && holdings.length === 1,
       gone: () => this.#terms.delete(term.ref.id),
     });
     this.#terms.set(term.ref.id, term);
@@ -161,13 +162,23 @@ export class ExclusiveShards {
 
   #wantsStates({ id, index }: TermRef, hasHeir: boolean): boolean {
     if (this.#terms.values().some(({ followed }) => followed.has(id))) return true;
-    // A shard that is open here has run beside that term, as in a partition. Its actors stay as they are.
-    if (hasHeir || this.#kind.own.get(index) !== undefined) return false;
+    if (hasHeir) return false;
+    if (this.#kind.own.get(index) !== undefined) return this.#reopenIfBlank(index);
     // A late `close()` cannot wait for the next heartbeat. In an outage, an unanswered claim would outdate the states.
     if (this.#options.stored?.heartbeat.isFailing === false) {
       this.#kind.own.take(index).catch(ignore("The next question retries"));
     }
     return true;
+  }
+
+  /**
+   * Begins a new term, which can inherit, if a shard has opened without knowing of an earlier one, as on a seed that
+   * has restarted. A shard that has had actors stays as it is, because its keys may have run without their states.
+   */
+  #reopenIfBlank(index: number): boolean {
+    const isBlank = this.#terms.values().some((term) => term.ref.index === index && term.isBlank);
+    if (isBlank) this.#giveUp(index);
+    return isBlank;
   }
 
   #awaitedBy(index: number): string {

@@ -35,6 +35,8 @@ export interface TermOptions extends BalancerOptions {
   /** With a store, the epoch of the term's claim. */
   readonly epoch: number | undefined;
   readonly previousEpoch: Successor["previousEpoch"];
+  /** Whether the term opens with neither a store nor another host, as on a node that has started alone. */
+  readonly isAlone: boolean;
   /** Called when nothing of the term is left. */
   readonly gone: () => void;
 }
@@ -69,6 +71,11 @@ export class Term {
   /** Defined once the term has begun to drain. */
   get closed(): ClosedTerm | undefined {
     return this.#closed;
+  }
+
+  /** Whether the term has opened alone, and no key has run in it yet. */
+  get isBlank(): boolean {
+    return this.#options.isAlone && this.#closed === undefined && !this.actors.hasStartedAny;
   }
 
   /** Resolves when all keys of the `earlier` terms are locked, so that the shard may accept messages. */

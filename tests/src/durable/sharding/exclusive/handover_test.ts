@@ -1,7 +1,9 @@
 // The option `handover`: a key's state moves with it. In virtual time.
 
 import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
-import { ask, SupervisorStrategy, tell } from "../../../../../mod.ts";
+import { ClusterNode } from "../../../../../cluster/mod.ts";
+import { ActorSystem, ask, SupervisorStrategy, tell } from "../../../../../mod.ts";
+import { Entities } from "../../../../../src/durable/mod.ts";
 import {
   type Fleet,
   HANDOVER,
@@ -49,6 +51,22 @@ for (const offsetMs of [0, 250, 500, 750]) {
     await assertAllKept(fleet, next);
   });
 }
+
+testWithoutStore("states move to a host that was alone at first", async (fleet) => {
+  const old = await startOld(fleet);
+  const partition = fleet.sim.partition(["old"], ["new"]);
+  const next = await fleet.sim.start("new", async (process) => {
+    const node = new ClusterNode("new", process.addr, process);
+    await node.join(["old:7000"], { firstAfter: 100 });
+    const system = new ActorSystem(process);
+    return { node, system, entities: await Entities.open(system, { node }) };
+  });
+  fleet.host(next, HANDOVER);
+  partition.heal();
+  await fleet.sim.advance(15_000);
+  await fleet.stop(old);
+  await assertAllKept(fleet, next);
+});
 
 testBoth("states pass through a host that closes before they have reached it", async (fleet) => {
   const old = await startOld(fleet, { stopMs: 4_000 });
