@@ -177,6 +177,8 @@ export class Term {
       return `${node === undefined ? "a host" : `the node ${node}`} to take their states`;
     });
     let refusals = 0;
+    /** The next owner, if it has refused the states because the shard is open there already. */
+    let rival: string | undefined;
     while (refusals < REFUSALS_MAX && closed.offer === "open" && !members.isClosed) {
       const node = nextOwner();
       // The survey is not awaited, so that a silent member does not prolong the offer.
@@ -185,13 +187,17 @@ export class Term {
       // A yes is no progress of `close()`, because that node may never be able to open the shard.
       const isWanted = node !== undefined && await Promise.race([closed.offerEnded, members.insist(node, question)]);
       refusals = isWanted ? 0 : refusals + 1;
+      rival = isWanted === false ? node : undefined;
       await waitAtMost(context.clock, TERM_POLL_MS, closed.offerEnded);
     }
     logTimer.cancel();
     if (closed.offer === "done") return;
     if (closed.offer === "outdated") states.close("its shard has run without it, or on a host without handover");
     else if (closed.heir !== undefined) states.close(`the node ${closed.heir.node} has not confirmed its receipt`);
-    else states.close("no node with the option handover has taken it, or its shard has run without it");
+    else if (rival !== undefined) {
+      const causes = "a long pause, a partition or a restart of the only seed";
+      states.close(`its shard has run without it on the node ${rival}, as after ${causes}`);
+    } else states.close("no node with the option handover has taken it, or its shard has run without it");
   }
 
   /** Asks the members whether all hosts are closing, because gossip may not have brought news of a new one yet. */

@@ -322,7 +322,7 @@ testWithoutStore("reads during the long pause of a host do not erase its states"
   assertEquals(await fleet.read(other), ["", "x"]);
   await fleet.sim.advance(25_000);
   assertEquals(await fleet.read(other), ["x"]);
-  assertStringIncludes(fleet.logged("state-lost"), "its shard has run without it");
+  assertStringIncludes(fleet.logged("state-lost"), "its shard has run without it on the node old");
 });
 
 testWithStore("a host that was paused beyond its lease brings no old state back", async (fleet) => {
