@@ -129,8 +129,8 @@ export class ShardLocator {
   /** Asks a node to confirm that it owns a shard. */
   async confirm(node: string, { index, entityId, buffer }: WaitingShard): Promise<boolean> {
     if (!this.#unconfirmed.has(index)) {
-      const text =
-        `The node ${node} does not answer. It may be out of reach, or waiting for the store or a shard's move`;
+      const awaited = this.#options.hasStore ? "the store or a shard's move" : "a shard's move";
+      const text = `The node ${node} does not answer. It may be out of reach, or waiting for ${awaited}`;
       this.#unconfirmed.set(index, new Error(text));
     }
     const timed = { timeout: LEASE_MS, signal: this.#kind.closed };
