@@ -50,6 +50,14 @@ export class ExclusiveActors extends InMemoryActors {
     return this.locks.ids().some((entityId) => this.locks.holderOf(entityId)!.node === undefined);
   }
 
+  override heldIds(): string[] {
+    return this.locks.ids();
+  }
+
+  override holds(entityId: string): boolean {
+    return this.locks.holderOf(entityId) !== undefined;
+  }
+
   override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
     const { admitted, timeout = Infinity, signal } = options ?? {};
     const isRemote = admitted !== undefined;

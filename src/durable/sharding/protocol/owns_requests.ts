@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { LoanMessage, PeerRequest } from "./peers.ts";
+import type { LoanMessage, PeerRequest, RunningQuestion } from "./peers.ts";
 
 /** What a request of type `owns` asks for. The function that builds each request describes it. */
 export type OwnsRequest =
@@ -12,13 +12,15 @@ export type OwnsRequest =
   | { readonly type: "projection"; readonly kind: string; readonly projection: string }
   | { readonly type: "forwarding"; readonly kind: string; readonly index: number; readonly backlog: "coming" | "sent" }
   | { readonly type: "grace"; readonly node: string }
-  | { readonly type: "loan"; readonly loan: LoanMessage };
+  | { readonly type: "loan"; readonly loan: LoanMessage }
+  | { readonly type: "running"; readonly question: RunningQuestion };
 
 /** Tells the requests of type `owns` apart by their optional fields. */
 export function readOwnsRequest(request: Extract<PeerRequest, { type: "owns" }>): OwnsRequest {
-  const { kind, index, spare, loan, backlog, projection } = request;
+  const { kind, index, spare, loan, backlog, projection, running } = request;
   if (spare !== undefined) return { type: "grace", node: spare };
   if (loan !== undefined) return { type: "loan", loan };
+  if (running !== undefined) return { type: "running", question: running };
   if (backlog !== undefined) return { type: "forwarding", kind, index, backlog };
   if (projection !== undefined) return { type: "projection", kind, projection };
   return { type: "ownership", kind, index };
@@ -45,6 +47,11 @@ export function forwardingRequest(kind: string, index: number, backlog: "coming"
 /** Asks the receiver not to claim the shards of `node` in a store outage. Releases up to 4003dae1 reply `"moved"`. */
 export function graceRequest(node: string): PeerRequest {
   return { type: "owns", kind: "", index: 0, spare: node };
+}
+
+/** Asks which keys run on the receiver. Releases up to 8ca313da reply `"moved"`. */
+export function runningRequest(question: RunningQuestion): PeerRequest {
+  return { type: "owns", kind: "", index: 0, running: question };
 }
 
 /** Offers the receiver work that waits on the node `from`. Releases up to 112a8697 ignore it, and so never borrow. */

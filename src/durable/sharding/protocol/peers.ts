@@ -9,6 +9,7 @@ import type * as cluster from "../../../peers.ts";
 import type { Origin } from "../../actor/messages/delivery.ts";
 import type { Push } from "../../feed/protocol.ts";
 import type { Operation } from "../../host/routes.ts";
+import type { KeyRange } from "../../store/store.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import { ownershipRequest } from "./owns_requests.ts";
 import type { PeerResponse } from "./peer_response.ts";
@@ -67,6 +68,7 @@ export type PeerRequest =
     readonly backlog?: "coming" | "sent";
     readonly spare?: string;
     readonly loan?: LoanMessage;
+    readonly running?: RunningQuestion;
   }
   /** The sender has released a shard of this version, which the receiver should take. */
   | {
@@ -91,6 +93,21 @@ export interface LoanMessage {
   readonly kind: string;
   readonly from: string;
   readonly room?: number;
+}
+
+/** Asks whether a key runs in some shards of an in-memory kind, or which keys of a range do. */
+export interface RunningQuestion {
+  readonly kind: string;
+  readonly shards: readonly number[];
+  readonly wanted: string | KeyRange;
+}
+
+/** The sorted keys of those `shards` that the node can vouch for. With `isCut`, more follow. */
+export interface RunningAnswer {
+  readonly shards: readonly number[];
+  readonly keys: readonly string[];
+  readonly isCut?: boolean;
+  readonly isDurable?: boolean;
 }
 
 /** The values that entities exchange. */

@@ -256,6 +256,11 @@ export class ShardedKind implements Mailboxes {
     return this.#locator.nodeOf(this.#indexOf(entityId));
   }
 
+  /** The known or assigned owner of a shard. */
+  nodeOf(index: number): string | undefined {
+    return this.#locator.nodeOf(index);
+  }
+
   obstacleTo(entityId: string): unknown {
     return this.#options.trouble() ?? this.#obstacleTo(entityId);
   }
