@@ -2,7 +2,7 @@
  * Opens the shards of an exclusive kind. A _term_ is one node's time with one shard. Two waits keep the actors of a key
  * apart, and no timeout ends either of them:
  *
- * 1. A node opens a shard once every living member has said that it does not claim it. A node claims a shard before it
+ * 1. A node opens a shard once every living member has said that it does not hold it. A node holds a shard before it
  *    asks, so of two rivals at least one sees the other. With a store, it first needs the claim there. Meanwhile,
  *    messages wait in the `ShardBuffer` of their sender's node.
  * 2. The shard then accepts messages, but a key's actor is created only when the earlier terms have none. Meanwhile,
@@ -17,11 +17,11 @@ import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { logWhileStuck, STUCK_MS } from "../../host/stuck_waits.ts";
 import { shardOf } from "../../store/shard_of.ts";
 import { InMemoryShard, type Tenure } from "../in_memory/in_memory_shard.ts";
-import type { BalancerOptions } from "../ownership/balancer_options.ts";
-import type { Elsewhere, LocalShard } from "../ownership/own_shards.ts";
+import type { ExclusiveOptions } from "./exclusive_options.ts";
+import type { Elsewhere, LocalShard } from "../placement/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
 import type { Holdings, TermQuestion, TermRef } from "../protocol/term_questions.ts";
-import type { ShardedKind } from "../routing/sharded_kind.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
 import { Term } from "./term.ts";
 import { SILENT_MS, TermPeers } from "./term_peers.ts";
 
@@ -30,9 +30,9 @@ const UNUSED_CLAIMS_MAX = 8;
 
 /** Opens this node's shards of one exclusive kind, and answers the other nodes' questions about them. */
 export class ExclusiveShards {
-  readonly #options: BalancerOptions;
+  readonly #options: ExclusiveOptions;
   readonly #hosting: InMemoryKind;
-  readonly #kind: ShardedKind;
+  readonly #kind: PlacedKind;
   readonly #giveUp: (index: number) => void;
   readonly #members: TermPeers;
   readonly #terms: Map<string, Term> = new Map();
@@ -41,7 +41,7 @@ export class ExclusiveShards {
   /** The epochs of `Holdings.unused`, by shard. */
   readonly #unusedClaims: Map<number, number[]> = new Map();
 
-  constructor(options: BalancerOptions, hosting: InMemoryKind, giveUp: (index: number) => void) {
+  constructor(options: ExclusiveOptions, hosting: InMemoryKind, giveUp: (index: number) => void) {
     this.#options = options;
     this.#hosting = hosting;
     this.#kind = options.kinds.get(hosting.name)!;
@@ -49,7 +49,7 @@ export class ExclusiveShards {
     this.#members = new TermPeers(options, hosting.name, (question) => this.#answer(question));
   }
 
-  /** Opens a shard once no other node claims it, unless it is assigned to another node by then. */
+  /** Opens a shard once no other node holds it, unless it is assigned to another node by then. */
   async take(index: number, tenure: Tenure): Promise<LocalShard | Elsewhere> {
     this.#awaited.set(index, "the answers of all members");
     const logTimer = logWhileStuck(this.#options.context, this.#hosting.name, () => this.#awaitedBy(index));
@@ -89,7 +89,7 @@ export class ExclusiveShards {
     this.#members.close();
   }
 
-  /** Returns the holdings of all hosts once none of the others claims a shard, or undefined if this node gives up. */
+  /** Returns the holdings of all hosts once none of the others holds a shard, or undefined if this node gives up. */
   async #surveyUntilFree(index: number): Promise<Holdings[] | undefined> {
     const { context: { clock }, peers: { self } } = this.#options;
     const since = clock.now();
@@ -102,7 +102,7 @@ export class ExclusiveShards {
       else {
         const { hosts } = survey;
         const rival = hosts.keys().find((node) => node !== self && hosts.get(node)!.claimed.includes(index));
-        // If the placement has changed, this node may have told a rival meanwhile that it does not claim the shard.
+        // If the placement has changed, this node may have told a rival meanwhile that it does not hold the shard.
         if (rival === undefined && assignedNodes === this.#kind.assignedNodes) return [...hosts.values()];
         if (rival !== undefined) this.#awaited.set(index, `the node ${rival} to give the shard up`);
       }
@@ -126,7 +126,7 @@ export class ExclusiveShards {
     });
     this.#terms.set(term.ref.id, term);
     await term.open(holdings.flatMap(({ closed }) => closed.filter((earlier) => earlier.index === index)));
-    // The balancer moves only open shards, so it has missed a change of the placement during this claim.
+    // The balancer moves only open shards, so it has missed a change of the placement during this survey.
     this.#kind.own.take(index).then(() => this.#isMisplaced(index) && this.#giveUp(index));
     return new InMemoryShard(context, this.#hosting, (key) => shardOf(key, shards) === index, tenure, term);
   }
@@ -150,14 +150,14 @@ export class ExclusiveShards {
   #holdings(): Holdings {
     const { peers, stored } = this.#options;
     const placement = stored === undefined ? this.#kind.assignedNodes : [];
-    const claimed = new Set(placement.keys().filter((index) => placement[index] === peers.self));
+    const held = new Set(placement.keys().filter((index) => placement[index] === peers.self));
     const closed: TermRef[] = [];
     for (const term of this.#terms.values()) {
-      if (term.closed === undefined) claimed.add(term.ref.index);
+      if (term.closed === undefined) held.add(term.ref.index);
       else closed.push(term.ref);
     }
     const unused = [...this.#unusedClaims].flatMap(([index, epochs]) => epochs.map((epoch) => ({ index, epoch })));
-    return { claimed: [...claimed], closed, unused, isOffered: peers.hosts(this.#hosting.name).has(peers.self) };
+    return { claimed: [...held], closed, unused, isOffered: peers.hosts(this.#hosting.name).has(peers.self) };
   }
 
   #wantsStates({ id, index }: TermRef, hasHeir: boolean): boolean {

@@ -17,7 +17,7 @@ import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { logWhileStuck } from "../../host/stuck_waits.ts";
 import { newClaimId } from "../../store/store.ts";
 import { TERM_POLL_MS } from "../limits.ts";
-import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { Successor, TermRef } from "../protocol/term_questions.ts";
 import { ClosedTerm } from "./closed_term.ts";
 import type { TermPeers } from "./term_peers.ts";
@@ -28,7 +28,7 @@ const DRAIN_GRACE_MS = 25_000;
 /** How often states are offered in vain, `TERM_POLL_MS` apart, so that gossip can bring news of a host. */
 const REFUSALS_MAX = 6;
 
-export interface TermOptions extends BalancerOptions {
+export interface TermOptions extends ExclusiveOptions {
   readonly hosting: InMemoryKind;
   readonly members: TermPeers;
   readonly index: number;

@@ -7,7 +7,7 @@ import { Delay } from "../../../internal/waiting/delay.ts";
 import type { TermReply } from "../../../peers.ts";
 import { STUCK_MS } from "../../host/stuck_waits.ts";
 import { TERM_POLL_MS } from "../limits.ts";
-import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { Holdings, TermAnswers, TermQuestion } from "../protocol/term_questions.ts";
 
 /** How long a reply may take before its question is repeated. */
@@ -30,7 +30,7 @@ type AnswerTo<Q extends TermQuestion> = TermAnswers[Q["about"]];
 
 /** The members of the cluster, as the shards of one exclusive kind reach them. */
 export class TermPeers {
-  readonly #options: BalancerOptions;
+  readonly #options: ExclusiveOptions;
   readonly #topic: string;
   readonly #answer: (question: TermQuestion) => unknown;
   readonly #closed: AbortController = new AbortController();
@@ -41,7 +41,7 @@ export class TermPeers {
   #pause: Delay | undefined;
 
   /** From now on, `answer` gets the questions about `kind` to this node. */
-  constructor(options: BalancerOptions, kind: string, answer: (question: TermQuestion) => unknown) {
+  constructor(options: ExclusiveOptions, kind: string, answer: (question: TermQuestion) => unknown) {
     this.#options = options;
     this.#topic = `${options.stored === undefined ? "memory" : "store"}/${kind}`;
     this.#answer = answer;

@@ -5,12 +5,12 @@
 
 import type { SendOptions } from "../../../addr.ts";
 import type { HomeContext } from "../../host/entities_home.ts";
+import type { ExclusiveActors } from "../../host/exclusive_actors.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { InMemoryActors } from "../../host/living_actors.ts";
 import type { Operation } from "../../host/routes.ts";
 import { entityIdOf } from "../../store/turn.ts";
-import type { Term } from "../exclusive/term.ts";
-import type { LocalShard } from "../ownership/own_shards.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
 
 /** This node's ownership of an in-memory shard. There are no commits to fence, so only the lease protects it. */
 export interface Tenure {
@@ -23,6 +23,13 @@ export interface Tenure {
   readonly hasHost?: () => boolean;
 }
 
+/** What the shard of an exclusive kind needs of its term; see `exclusive/term.ts`. */
+export interface ShardTerm {
+  readonly actors: ExclusiveActors;
+  end(): Promise<void>;
+  releasable(): Promise<void>;
+}
+
 /** A shard that runs ordinary actors by key, and stores nothing. */
 export class InMemoryShard implements LocalShard {
   readonly actors: InMemoryActors;
@@ -30,7 +37,7 @@ export class InMemoryShard implements LocalShard {
   /** An exclusive shard forwards no messages, but it outlasts its `close` until its actors and states are gone. */
   forwardingDone: Promise<unknown> | undefined;
   /** Set if the kind is exclusive. */
-  readonly #term: Term | undefined;
+  readonly #term: ShardTerm | undefined;
   readonly #context: HomeContext;
   readonly #tenure: Tenure;
 
@@ -40,7 +47,7 @@ export class InMemoryShard implements LocalShard {
     kind: InMemoryKind,
     isHere: (key: string) => boolean,
     tenure: Tenure,
-    term?: Term,
+    term?: ShardTerm,
   ) {
     this.#context = context;
     this.#tenure = tenure;

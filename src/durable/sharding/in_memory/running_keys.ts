@@ -27,7 +27,7 @@ import type { KeyRange } from "../../store/store.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { runningRequest } from "../protocol/owns_requests.ts";
 import type { Peers, RunningAnswer, RunningQuestion } from "../protocol/peers.ts";
-import type { ShardedKind } from "../routing/sharded_kind.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
 
 /** The most keys in a page, of all nodes together. It is large, because a node scans all its keys for each page. */
 const PAGE_KEYS = 16_384;
@@ -46,7 +46,7 @@ export interface RunningKeysOptions {
   readonly shards: number;
   readonly askTimeoutMs: number;
   readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
-  kind(name: string): ShardedKind;
+  kind(name: string): PlacedKind;
   isClosed(): boolean;
 }
 

@@ -10,7 +10,7 @@ import { scheduleInBackground } from "../../../internal/waiting/background_timer
 import { warn } from "../../../log.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import type { Peers } from "../protocol/peers.ts";
-import type { ShardedKind } from "../routing/sharded_kind.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
 
 /** How long the hosts must be unchanged before a warning, because their lists may differ during a deployment. */
 const SETTLED_MS = 60_000;
@@ -18,7 +18,7 @@ const SETTLED_MS = 60_000;
 /** Announces a digest of this node's list, and compares it with those of the other hosts until it has warned. */
 export function watchSingletonLists(
   { name, always }: InMemoryKind,
-  { kind, peers, clock }: { readonly kind: ShardedKind; readonly peers: Peers; readonly clock: Clock },
+  { kind, peers, clock }: { readonly kind: PlacedKind; readonly peers: Peers; readonly clock: Clock },
 ): ClockTimer {
   // The digest travels as the version of an offer. No kind has a slash in its name, so none is mistaken for it.
   const offer = `${name}/always`;
@@ -26,7 +26,7 @@ export function watchSingletonLists(
   if (always.length > 0) peers.offer(offer, digest);
   const check = (): void => {
     const digests = peers.hosts(offer);
-    // A host without a digest may run a5a3f277 or earlier. If its list is empty instead, that host warns.
+    // A host without a digest may run an older release. If its list is empty instead, that host warns.
     const differs = (node: string) => (digests.get(node) ?? digest) !== digest;
     const other = kind.stableMs < SETTLED_MS ? undefined : kind.assignedNodes.find(differs);
     if (other === undefined) {

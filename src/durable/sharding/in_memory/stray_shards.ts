@@ -7,12 +7,13 @@
  * @module
  */
 
-import type { ClockTimer } from "../../../clock.ts";
+import type { Clock, ClockTimer } from "../../../clock.ts";
 import { lineOf } from "../../../internal/data/short_text.ts";
+import type { Reports } from "../../../internal/reporting/reports.ts";
 import { scheduleInBackground } from "../../../internal/waiting/background_timer.ts";
 import { LOGGED_CHARS_MAX } from "../../../limits.ts";
-import type { OwnShards } from "../ownership/own_shards.ts";
-import type { ShardedKindOptions } from "../routing/sharded_kind.ts";
+import type { OwnShards } from "../placement/own_shards.ts";
+import type { Peers } from "../protocol/peers.ts";
 
 /** How long a stray shard stays open after its last request, in case the sender's view proves right. */
 const UNUSED_MS = 5_000;
@@ -23,14 +24,24 @@ const WORK_MS = 60_000;
 /** How often a stray shard with work is checked. It is a prime, so that the checks do not keep meeting a poller. */
 const CHECK_MS = 97;
 
+export interface StrayShardsOptions {
+  /** The name of the kind. */
+  readonly name: string;
+  readonly clock: Clock;
+  readonly peers: Peers;
+  readonly reports: Reports;
+  /** Hands an open shard to its assigned node. */
+  readonly giveUp: (index: number) => void;
+}
+
 /** Gives up the shards that are open here but assigned to another node, once no other node uses them. */
 export class StrayShards {
-  readonly #options: ShardedKindOptions;
+  readonly #options: StrayShardsOptions;
   readonly #own: OwnShards;
   /** The latest check of each shard that has been a stray since the hosts last changed. */
   readonly #timers: Map<number, ClockTimer> = new Map();
 
-  constructor(options: ShardedKindOptions, own: OwnShards) {
+  constructor(options: StrayShardsOptions, own: OwnShards) {
     this.#options = options;
     this.#own = own;
   }

@@ -19,11 +19,11 @@ import { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
 import type { PostponedMoves } from "./postponed_moves.ts";
 import type { ShardLoans } from "../work_stealing/shard_loans.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
-import { ShardFence } from "../leases/shard_fence.ts";
+import { ShardFence } from "./shard_fence.ts";
 import { ShardMoves } from "./shard_moves.ts";
 import { ShardReconciler } from "./shard_reconciler.ts";
-import { loansOf } from "../work_stealing/shard_lending.ts";
-import { NonMemberDetector } from "../leases/non_member_detector.ts";
+import { loansOf } from "./shard_lending.ts";
+import { NonMemberDetector } from "./non_member_detector.ts";
 
 /** Claims and releases shards, so that this node owns those that the placement assigns to it. */
 export class Balancer {

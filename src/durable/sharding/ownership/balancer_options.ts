@@ -6,7 +6,7 @@
 import type { Hosting } from "../../host/features.ts";
 import type { HomeContext } from "../../host/entities_home.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
-import type { Stored } from "./claims.ts";
+import type { Stored } from "../leases/stored.ts";
 import type { Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 

@@ -17,28 +17,20 @@ import { Shard } from "../../host/shard.ts";
 import { UndeletedTells } from "../../host/tell_deleter.ts";
 import { TimerPermits } from "../../host/timer_permits.ts";
 import { shardOf } from "../../store/shard_of.ts";
-import type { SharedShard, SharedStore } from "../../store/shared_store.ts";
+import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../store/turn.ts";
 import type { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
-import type { Heartbeat } from "../leases/heartbeat.ts";
+import type { Stored } from "../leases/stored.ts";
 import { InMemoryShard, type Tenure } from "../in_memory/in_memory_shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import { LeasedWriter } from "../leases/leased_writer.ts";
 import { RETAKE_MS } from "../limits.ts";
-import type { Elsewhere, LocalShard, TakeOptions } from "./own_shards.ts";
+import type { Elsewhere, LocalShard, TakeOptions } from "../placement/own_shards.ts";
 import type { Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 import type { ShardedProjection } from "../projections/sharded_projection.ts";
-import type { OutageGrace } from "../leases/outage_grace.ts";
 import { UnhandledTells } from "./unhandled_tells.ts";
-
-/** The shared store, with the heartbeat and the outage grace period that protect this node's shard ownership. */
-export interface Stored {
-  readonly store: SharedStore;
-  readonly heartbeat: Heartbeat;
-  readonly grace: OutageGrace;
-}
 
 /** A claimed shard, with its handle in the store. */
 interface Claimed {

@@ -21,7 +21,7 @@ import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { AT_START, entityIdOf, kindOf } from "../../store/turn.ts";
 import { DORMANT_AFTER_MS, WAKE_AHEAD_MS } from "../limits.ts";
-import type { LocalShard } from "./own_shards.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
 
 export interface LazyShardOptions {
   readonly store: SharedShard;

@@ -7,7 +7,7 @@ import type { Gate } from "../../actor/gate.ts";
 import type { ShardWorkflows } from "../../host/features.ts";
 import { Shard } from "../../host/shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
-import type { LocalShard } from "./own_shards.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
 
 /** The shard that runs the durable actors or workflows of `shard`, unless that is dormant or has ordinary actors. */
 export function runningShard(shard: LocalShard | undefined): Shard | undefined {

@@ -14,8 +14,8 @@ import { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { LAST_BATCH_MS, MOVING_SHARE, UNASKED_MOVES_MAX } from "../limits.ts";
 import { PostponedMoves } from "./postponed_moves.ts";
 import { isTiedToWorker, mayReturn } from "../work_stealing/loan_rule.ts";
-import type { LocalShard } from "./own_shards.ts";
-import { shardsToGiveUp } from "./placement.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
+import { shardsToGiveUp } from "../placement/placement.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
 import { isDormant, runningShard, workflowsOf } from "./local_shards.ts";
 

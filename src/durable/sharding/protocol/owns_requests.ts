@@ -1,6 +1,16 @@
 /**
- * Builds and reads the requests of type `owns`. They share that type on the wire, because no release up to a5a3f277
- * replies to a type that it does not know.
+ * Builds and reads the requests of type `owns`. They share that type on the wire, because an older node does not
+ * reply to a type that it does not know.
+ *
+ * | a node that is too old for | does this instead                                                    |
+ * | -------------------------- | -------------------------------------------------------------------- |
+ * | `ownership`                | announces its kinds without a version, and is probed with `status`   |
+ * | `projection`               | ignores that field, and answers a number                             |
+ * | `forwarding`               | ignores `backlog`                                                    |
+ * | `grace`, `running`         | replies `"moved"`                                                    |
+ * | `loan`                     | ignores the offer, and so never borrows                              |
+ *
+ * An older node also keeps a redirect for good, and announces no digest of its singletons.
  * @module
  */
 
@@ -26,35 +36,32 @@ export function readOwnsRequest(request: Extract<PeerRequest, { type: "owns" }>)
   return { type: "ownership", kind, index };
 }
 
-/** Asks whether the receiver owns a shard, which it claims if it can. Releases up to cafcb1a do not support this. */
+/** Asks whether the receiver owns a shard, which it claims if it can. */
 export function ownershipRequest(kind: string, index: number): PeerRequest {
   return { type: "owns", kind, index };
 }
 
-/** Asks whether a projection runs on the receiver. Release b955204 ignores `projection`, and answers a number. */
+/** Asks whether a projection runs on the receiver. */
 export function projectionRequest(kind: string, index: number, projection: string): PeerRequest {
   return { type: "owns", kind, index, projection };
 }
 
-/**
- * Tells a shard's next owner that forwarded messages, which others must not overtake, are coming or have been sent.
- * Release b955204 ignores `backlog`.
- */
+/** Tells a shard's next owner that forwarded messages, which others must not overtake, are coming or have been sent. */
 export function forwardingRequest(kind: string, index: number, backlog: "coming" | "sent"): PeerRequest {
   return { type: "owns", kind, index, backlog };
 }
 
-/** Asks the receiver not to claim the shards of `node` in a store outage. Releases up to 4003dae1 reply `"moved"`. */
+/** Asks the receiver not to claim the shards of `node` in a store outage. */
 export function graceRequest(node: string): PeerRequest {
   return { type: "owns", kind: "", index: 0, spare: node };
 }
 
-/** Asks which keys run on the receiver. Releases up to 8ca313da reply `"moved"`. */
+/** Asks which keys run on the receiver. */
 export function runningRequest(question: RunningQuestion): PeerRequest {
   return { type: "owns", kind: "", index: 0, running: question };
 }
 
-/** Offers the receiver work that waits on the node `from`. Releases up to 112a8697 ignore it, and so never borrow. */
+/** Offers the receiver work that waits on the node `from`. */
 export function loanOffer(kind: string, from: string): PeerRequest {
   return { type: "owns", kind: "", index: 0, loan: { kind, from } };
 }

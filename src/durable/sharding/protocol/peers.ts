@@ -47,7 +47,7 @@ export type PeerRequest =
     readonly readsTags?: true | "live";
     /** Whether the message has addresses. */
     readonly isLive?: true;
-    /** Set if the message has an idempotency key. Releases up to 8ca313da neither send nor read it. */
+    /** Set if the message has an idempotency key. Older nodes neither send nor read it. */
     readonly call?: CallNumber;
     readonly bounces?: number | undefined;
   }

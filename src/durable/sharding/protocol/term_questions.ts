@@ -27,7 +27,7 @@ export interface PageQuestion {
 }
 
 export type TermQuestion =
-  /** Which shards does the receiver claim, and which of its terms still drain? */
+  /** Which shards does the receiver hold, and which of its terms still drain? */
   | { readonly about: "holdings" }
   /** Which keys had an actor or a state when a term closed? */
   | { readonly about: "keys" } & PageQuestion
@@ -46,7 +46,10 @@ export interface TermAnswers {
 
 /** What a node has of a kind. */
 export interface Holdings {
-  /** The indexes of the shards that the node has open or, without a store, assigns to itself. */
+  /**
+   * The indexes of the shards that the node holds: it has them open or, without a store, assigns them to itself. They
+   * are not claims in a store, but the name is part of the wire format.
+   */
   readonly claimed: readonly number[];
   readonly closed: readonly TermRef[];
   /** The node's latest claims in the store that it has released without opening their shards. */

@@ -11,7 +11,7 @@
 
 import type { Cell } from "../../../internal/life/cell.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
-import type { LocalShard } from "../ownership/own_shards.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
 
 /** The actors of one shard that have sent tells to another shard during its move. */
 class Senders {

@@ -15,7 +15,7 @@ import { MailboxClosedError, MessageError } from "../../../message_errors.ts";
 import { OwnerLostError } from "../../common/errors.ts";
 import { TRIED_KEPT_MS } from "../../common/limits.ts";
 import type { LossReason } from "./lost_tells.ts";
-import type { LocalShard } from "../ownership/own_shards.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
 import type { CallNumber, PeerRequest, Peers } from "../protocol/peers.ts";
 import type { RemoteAsks } from "./remote_asks.ts";

@@ -12,7 +12,7 @@ import type { IncomingCall } from "../../../peers.ts";
 import { closedError } from "../../host/living_actors.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { asJsonResponse } from "./json_askers.ts";
-import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "../ownership/own_shards.ts";
+import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "../placement/own_shards.ts";
 import { type PeerResponse, responseOf } from "../protocol/peer_response.ts";
 import { allowsLiveReply, doHere, type ShardTask, Undelivered } from "./shard_task.ts";
 import { isNumbered, type TakenCalls } from "./taken_calls.ts";

@@ -15,7 +15,7 @@ import { MessageError } from "../../../message_errors.ts";
 import { LEASE_MS } from "../../common/limits.ts";
 import type { StrayShards } from "../in_memory/stray_shards.ts";
 import { IN_FLIGHT_WAIT_MS, RETAKE_MS } from "../limits.ts";
-import type { Elsewhere, OwnShards } from "../ownership/own_shards.ts";
+import type { Elsewhere, OwnShards } from "../placement/own_shards.ts";
 import { ownershipRequest } from "../protocol/owns_requests.ts";
 import type { OutgoingHost, ShardLocation } from "./outgoing_message.ts";
 import { askNode } from "./remote_asks.ts";
@@ -134,8 +134,7 @@ export class ShardLocator {
       this.#unconfirmed.set(index, new Error(text));
     }
     const timed = { timeout: LEASE_MS, signal: this.#kind.closed };
-    // Releases up to cafcb1a lack "owns", so probe them with `status`. Any reply but a redirect, even an error, is the
-    // owner's.
+    // Probe a node that lacks "owns" with `status`. Any reply but a redirect, even an error, is the owner's.
     const status = operationOf(entityId, { name: "status" });
     const request = this.knowsOwns(node) ? ownershipRequest(this.#options.name, index) : status.request;
     const task = request === status.request ? status : { ...status, messageType: "owns" };
@@ -155,7 +154,7 @@ export class ShardLocator {
     return true;
   }
 
-  /** Whether a node supports the `owns` request. Releases up to cafcb1a announce no version, which counts as 0. */
+  /** Whether a node supports the `owns` request. An older one announces no version, which counts as 0. */
   knowsOwns(node: string): boolean {
     return (this.#kind.hosts().get(node) ?? 0) > 0;
   }

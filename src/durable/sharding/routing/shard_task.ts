@@ -16,7 +16,7 @@ import { withAddresses } from "../../host/message_addresses.ts";
 import type { Operation } from "../../host/routes.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { PageAsk } from "./json_askers.ts";
-import type { LocalShard } from "../ownership/own_shards.ts";
+import type { LocalShard } from "../placement/own_shards.ts";
 import type { PeerRequest } from "../protocol/peers.ts";
 
 /** A request to run on the shard's owner. */
@@ -74,7 +74,7 @@ export function taskOf(entityId: string, received: AnyMessage, how: "ask" | Page
 }
 
 /** Unwraps a request into the message for the actor, with its deduplication data if it has any. */
-export function receivedFrom({ message, origin, isLive }: PeerRequest & { type: "deliver" }): AnyMessage | Delivery {
+function receivedFrom({ message, origin, isLive }: PeerRequest & { type: "deliver" }): AnyMessage | Delivery {
   if (isLive) withAddresses.add(message);
   return origin === undefined ? message : new Delivery(message, origin);
 }

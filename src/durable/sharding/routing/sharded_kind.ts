@@ -52,9 +52,10 @@ import {
 import { logFailedTell, logLostTell } from "./lost_tells.ts";
 import { ShardBuffer } from "./shard_buffer.ts";
 import { ShardLocator } from "./shard_locator.ts";
-import { type Elsewhere, isElsewhere, type LocalShard, OwnShards, type TakeOptions } from "../ownership/own_shards.ts";
+import { type Elsewhere, isElsewhere, type LocalShard, OwnShards, type TakeOptions } from "../placement/own_shards.ts";
 import { forwardingRequest } from "../protocol/owns_requests.ts";
-import { assignByVersion } from "../ownership/placement.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
+import { assignByVersion } from "../placement/placement.ts";
 import { ShardRequestReceiver } from "./receiver.ts";
 import { type OutgoingHost, OutgoingMessage, type ShardLocation } from "./outgoing_message.ts";
 import { operationOf, resultOf, type ShardTask, taskOf } from "./shard_task.ts";
@@ -86,7 +87,7 @@ export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers"
 }
 
 /** Routes the messages of one kind to its shards, on this node or on others. */
-export class ShardedKind implements Mailboxes {
+export class ShardedKind implements Mailboxes, PlacedKind {
   readonly own: OwnShards;
   readonly receiver: ShardRequestReceiver;
   /** The shards that this node has borrowed through work stealing, although they are assigned to another node. */
@@ -340,7 +341,7 @@ export class ShardedKind implements Mailboxes {
     // With stable membership, a free shard that is assigned to another node can only be a loan to this node.
     const isStray = !this.own.has(index) && this.#assignedNodes[index] !== this.#options.peers.self;
     if (isStray && this.stableMs >= STABLE_MS) {
-      // Releases up to a5a3f277 keep a wrong route for good, and would reopen a stray shard each time that it ends.
+      // An older node keeps a wrong route for good, and would reopen a stray shard each time that it ends.
       if (wasConfirmed && !this.#options.hasStore) return { owner: this.#assignedNodes[index] };
       this.borrowed.add(index);
     }

@@ -11,7 +11,7 @@ import {
   type Workflow,
   workflow,
 } from "../../../../src/durable/mod.ts";
-import { assignShards } from "../../../../src/durable/sharding/ownership/placement.ts";
+import { assignShards } from "../../../../src/durable/sharding/placement/placement.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 

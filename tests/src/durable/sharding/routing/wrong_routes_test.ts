@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { STABLE_MS } from "../../../../../src/durable/sharding/limits.ts";
-import { assignByVersion } from "../../../../../src/durable/sharding/ownership/placement.ts";
+import { assignByVersion } from "../../../../../src/durable/sharding/placement/placement.ts";
 import type { PeerResponse } from "../../../../../src/durable/sharding/protocol/peer_response.ts";
 import { ShardedKind, type ShardedKindOptions } from "../../../../../src/durable/sharding/routing/sharded_kind.ts";
 import { ManualClock } from "../../../../../src/testing/manual_clock.ts";

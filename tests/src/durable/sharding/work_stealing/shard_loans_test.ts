@@ -4,7 +4,7 @@ import { assert, assertEquals, assertGreater, assertLess, assertMatch, fail } fr
 import { Rejection } from "../../../../../mod.ts";
 import type { StrictContext } from "../../../../../src/durable/mod.ts";
 import type { LoanMessage, Peers } from "../../../../../src/durable/sharding/protocol/peers.ts";
-import { assignShards } from "../../../../../src/durable/sharding/ownership/placement.ts";
+import { assignShards } from "../../../../../src/durable/sharding/placement/placement.ts";
 import { ShardLoans } from "../../../../../src/durable/sharding/work_stealing/shard_loans.ts";
 import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import type { StrictContext } from "../../../../../src/durable/mod.ts";
-import { assignShards } from "../../../../../src/durable/sharding/ownership/placement.ts";
+import { assignShards } from "../../../../../src/durable/sharding/placement/placement.ts";
 import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { type Job, Jobs, SHARDS, upTo, Workers } from "../simulated_workers.ts";

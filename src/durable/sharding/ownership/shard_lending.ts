@@ -4,10 +4,10 @@
  */
 
 import type { HostedWorkflow, ShardLoad } from "../../host/features.ts";
-import { ShardLoans } from "./shard_loans.ts";
-import type { BalancerOptions } from "../ownership/balancer_options.ts";
-import { workflowsOf } from "../ownership/local_shards.ts";
-import type { ShardMoves } from "../ownership/shard_moves.ts";
+import { ShardLoans } from "../work_stealing/shard_loans.ts";
+import type { BalancerOptions } from "./balancer_options.ts";
+import { workflowsOf } from "./local_shards.ts";
+import type { ShardMoves } from "./shard_moves.ts";
 
 /** Creates the {@linkcode ShardLoans} that lends and borrows the shards of a workflow kind. */
 export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOptions, moves: ShardMoves): ShardLoans {

@@ -5,7 +5,7 @@ import {
   assignShards,
   shardsToGiveUp,
   shardsToTake,
-} from "../../../../../src/durable/sharding/ownership/placement.ts";
+} from "../../../../../src/durable/sharding/placement/placement.ts";
 import { shardOf } from "../../../../../src/durable/store/shard_of.ts";
 
 const nodes = (count: number) => Array.from({ length: count }, (_, at) => `node-${at}`);

@@ -7,8 +7,8 @@ import { ShardLostError, WENT_BACK } from "../../actor/gate.ts";
 import type { Claim } from "../../store/store.ts";
 import { LEASE_RENEWAL_MS } from "../limits.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
-import type { BalancerOptions } from "../ownership/balancer_options.ts";
-import { claimHolder, runningShard } from "../ownership/local_shards.ts";
+import type { BalancerOptions } from "./balancer_options.ts";
+import { claimHolder, runningShard } from "./local_shards.ts";
 
 /** Stops this node's shards when its lease expires, or when the store may have lost commits in a failover. */
 export class ShardFence {

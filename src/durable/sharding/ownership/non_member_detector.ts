@@ -4,7 +4,7 @@
  */
 
 import { LEASE_MS } from "../../common/limits.ts";
-import type { BalancerOptions } from "../ownership/balancer_options.ts";
+import type { BalancerOptions } from "./balancer_options.ts";
 
 /** Reports nodes that hold a lease in the store but are not cluster members, since their actors are unreachable. */
 export class NonMemberDetector {

@@ -1,0 +1,20 @@
+/**
+ * The dependencies that the parts of an exclusive kind share.
+ * @module
+ */
+
+import type { HomeContext } from "../../host/entities_home.ts";
+import type { Stored } from "../leases/stored.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
+import type { Peers } from "../protocol/peers.ts";
+
+export interface ExclusiveOptions {
+  readonly context: HomeContext;
+  readonly peers: Peers;
+  /** Undefined without a store. */
+  readonly stored: Stored | undefined;
+  /** The number of shards per kind. */
+  readonly shards: number;
+  /** All kinds that are known here, by name. */
+  readonly kinds: ReadonlyMap<string, PlacedKind>;
+}
