@@ -15,6 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         task:
+          - test:slow guarantees
           - test:slow large-rows
           - test:slow large-values
           - test:slow small-heap

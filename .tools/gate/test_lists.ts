@@ -108,6 +108,7 @@ export const HEAVY: readonly string[] = [
   "tests/sim/chaos_",
   "tests/sim/durable_",
   "tests/sim/exclusive/",
+  "tests/sim/guarantees/histories_",
   "tests/sim/keyed_deployments_",
   "tests/sim/keyed_order_",
   "tests/sim/one_actor_per_key_",

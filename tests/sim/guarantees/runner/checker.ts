@@ -1,0 +1,44 @@
+import type { Dice } from "./dice.ts";
+import type { History } from "./history.ts";
+
+/** All that a seed decides, as plain data. Shrinking removes and simplifies steps, and keeps the setup. */
+export interface Plan<Setup = unknown, Step = unknown> {
+  readonly seed: number;
+  readonly setup: Setup;
+  readonly steps: readonly Step[];
+}
+
+/** A property test: it draws a plan from a seed, plays the plan, and judges what happens by its laws. */
+export interface Checker<Setup = unknown, Step = unknown> {
+  /** Its name on the command line and in the table of guarantees. */
+  readonly name: string;
+  /** What each law demands, by the law's name. */
+  readonly laws: Readonly<Record<string, string>>;
+  /** For each case that the laws let pass, the words or the link with which the page of guarantees excepts it. */
+  readonly excuses: Readonly<Record<string, string>>;
+  readonly seeds: {
+    /** The gate plays the seeds from 1 to this number. */
+    readonly gate: number;
+    /** `deno task test:slow guarantees` plays the seeds from 1 to this number. */
+    readonly slow: number;
+    /** The seeds that once found a fault, each with that fault. Both play them. */
+    readonly found?: Readonly<Record<number, string>>;
+  };
+  draw(dice: Dice, seed: number): Omit<Plan<Setup, Step>, "seed">;
+  /** Plays a plan in virtual time, and reports each broken law to `history`. */
+  play(plan: Plan<Setup, Step>, history: History): Promise<void>;
+  /** Simpler forms of a step, for shrinking. */
+  simplify?(step: Step): Step[];
+}
+
+/** The laws that the runner adds to those of each checker. */
+export const RUNNER_LAWS = {
+  "the run ends": "Playing a plan throws no error.",
+  "no unhandled rejection": "No promise rejects without a handler.",
+} as const;
+
+/** The seeds that once found a fault, and then those from 1 to `count`. */
+export function seedsOf({ seeds }: Checker, count: number): number[] {
+  const found = Object.keys(seeds.found ?? {}).map(Number);
+  return [...new Set([...found, ...Array.from({ length: count }, (_, index) => index + 1)])];
+}
