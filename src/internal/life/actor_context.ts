@@ -132,6 +132,13 @@ export class ActorContext implements Context<AnyMessage> {
 function remoteOf(ref: ActorRef<never>): Watchable {
   const watchable = watchableOf(ref);
   if (watchable !== undefined) return watchable;
-  const hint = "sendEnvelope" in Object(ref) ? ". Let the server's actor return its ctx.address, and watch that" : "";
-  throw wrongAddressError("watch", ref, `it is not the address of a local actor or of an actor in a cluster${hint}`);
+  const why = `it is not the address of a local actor or of an actor in a cluster${remedyFor(Object(ref))}`;
+  throw wrongAddressError("watch", ref, why);
+}
+
+/** Recognizes the addresses of the layers above by their members, because this layer cannot import their classes. */
+function remedyFor(ref: object): string {
+  if ("sendEnvelope" in ref) return ". Let the server's actor return its ctx.address, and watch that";
+  if ("key" in ref) return ". If it is an actor of hostInMemory, let it return its ctx.address, and watch that";
+  return "";
 }
