@@ -166,6 +166,14 @@ Deno.test(
   },
 );
 
+Deno.test("a string in a protobuf bytes field is read as base64, without a warning", { permissions: "none" }, () => {
+  using log = recordLog();
+  const { carry } = codecsOf("bytes n = 1;");
+  assertEquals(Array.from(carry({ n: "AQID" }).n as Uint8Array), [1, 2, 3]);
+  assertEquals(carry({ n: "good film" }).n, Uint8Array.fromBase64("goodfilm"));
+  assertEquals(log.records, []);
+});
+
 Deno.test("empty protobuf bytes arrive as a Uint8Array, at any depth and in replies", { permissions: "none" }, () => {
   const { type, codecs, carry } = codecsOf("message N { bytes body = 1; } N n = 1; optional bytes none = 2;");
   const got = carry({ n: { body: new Uint8Array(0) } }) as { n: { body: unknown }; none: unknown };
