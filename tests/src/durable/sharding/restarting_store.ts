@@ -12,8 +12,8 @@ export class RestartingStore {
   readonly store: Store;
   #restarts = 0;
 
-  constructor(clock: Clock, shards: number) {
-    const store = sharedStoreOf(new AuditedStore({ shards }), clock);
+  constructor(clock: Clock, shards: number, forgets = false) {
+    const store = sharedStoreOf(new AuditedStore({ shards, forgets }), clock);
     const [renewLease, shardAt] = [store.renewLease.bind(store), store.shard.bind(store)];
     let ownTimeline: string;
     store.renewLease = async (node) => {
@@ -23,7 +23,7 @@ export class RestartingStore {
     };
     store.shard = (kind, index) => {
       const shard = shardAt(kind, index);
-      const { take, commit } = Object.getPrototypeOf(shard) as SharedShard;
+      const { take, commit, moveCursor } = Object.getPrototypeOf(shard) as SharedShard;
       shard.take = async (node, terms) => {
         const taken = await take.call(shard, node, terms);
         return taken.claim ? { ...taken, claim: { ...taken.claim, timeline: this.#timeline } } : taken;
@@ -32,6 +32,10 @@ export class RestartingStore {
         claim.timeline === this.#timeline
           ? commit.call(shard, { ...claim, timeline: ownTimeline }, batch)
           : Promise.resolve({ kind: "went-back" });
+      shard.moveCursor = (name, id, claim) => {
+        const isCurrent = claim?.timeline === this.#timeline;
+        return moveCursor.call(shard, name, id, isCurrent ? { ...claim, timeline: ownTimeline } : claim);
+      };
       return shard;
     };
     this.store = onlyShared(store);

@@ -1,0 +1,43 @@
+/**
+ * What a fleet consists of before any fault, as plain data.
+ * @module
+ */
+
+/** The hosts of a fleet, and what each of them runs. */
+export interface FleetSetup {
+  readonly hosts: readonly string[];
+  /** The longest delay between two hosts. */
+  readonly delayMs: number;
+  readonly entities: "none" | "without store" | "with store";
+  /** Whether each host also runs a server, and a client of every other host's server. */
+  readonly hasServers: boolean;
+  /** One of `hosts` whose process is never ended or paused, so that it can watch a whole history. Its links do fail. */
+  readonly steadyHost?: string;
+  /** With `"offset"`, the clocks are up to a day apart. With `"drifting"`, some also run too fast or too slowly. */
+  readonly clocks?: "equal" | "offset" | "drifting";
+  /** After this time, a node that reaches no other starts a cluster of its own. By default, it keeps waiting. */
+  readonly firstAfterMs?: number;
+  readonly store?: StoreSetup;
+}
+
+/** The store that the hosts share. */
+export interface StoreSetup {
+  readonly shards: number;
+  /** Whether actors are loaded again after each change. */
+  readonly forgets: boolean;
+  /** The longest delay between a host and the store. */
+  readonly delayMs: number;
+  /** If false, the store accepts the writes of former owners, which a checker must then notice. */
+  readonly isFenced: boolean;
+}
+
+/** The name of the store's host, for partitions. */
+export const STORE_HOST = "store";
+
+/** The store's time when a simulation starts. */
+export const STORE_EPOCH = 1_800_000_000_000;
+
+/** The store of a setup, or a plain one if the setup does not describe it. */
+export function storeSetupOf({ store, delayMs }: FleetSetup): StoreSetup {
+  return store ?? { shards: 4, forgets: false, delayMs, isFenced: true };
+}
