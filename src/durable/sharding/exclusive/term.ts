@@ -170,7 +170,7 @@ export class Term {
 
   /** Waits until the heir has all states, or no node wants them. */
   async #offerStates(closed: ClosedTerm, states: CarriedStates): Promise<void> {
-    const { context, kinds, hosting, members, index } = this.#options;
+    const { context, kinds, hosting, members, index, stored } = this.#options;
     const nextOwner = () => closed.heir?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
     const logTimer = logWhileStuck(context, hosting.name, () => {
       const node = nextOwner();
@@ -195,7 +195,7 @@ export class Term {
     if (closed.offer === "outdated") states.close("its shard has run without it, or on a host without handover");
     else if (closed.heir !== undefined) states.close(`the node ${closed.heir.node} has not confirmed its receipt`);
     else if (rival !== undefined) {
-      const causes = "a long pause, a partition or a restart of the only seed";
+      const causes = stored ? "a long pause or a partition" : "a long pause, a partition or a restart of the only seed";
       states.close(`its shard has run without it on the node ${rival}, as after ${causes}`);
     } else states.close("no node with the option handover has taken it, or its shard has run without it");
   }
