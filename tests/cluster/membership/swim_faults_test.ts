@@ -36,7 +36,7 @@ test("a forged frame that declares every node down is refuted everywhere", () =>
     (now, swim) => swim.receive({ cluster: CLUSTER, sender, body: { kind: "gossip" }, updates }, now),
   );
   // What somebody says of others is a suspicion here: they have the time to contradict.
-  assertEquals(machines.heard(/suspect|down/), ["b: a suspect", "b: c suspect"]);
+  assertEquals(machines.heard(/ (suspect|down)/), ["b: a suspect", "b: c suspect"]);
   machines.run(1_000);
   assertEquals(believed(machines, "down"), new Set());
   for (const id of ["a", "b", "c"]) assertGreater(machines.nodes.get(id)!.self.incarnation, 0, id);
