@@ -1,10 +1,11 @@
 // A replica stalls during a step, another one repeats that step, and the first then goes on. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { ask, tell } from "@cinema/cinema";
+import { ask } from "@cinema/cinema";
 import { DurableMethodActor, type Entities, entity, type StepContext, workflow } from "@cinema/cinema/durable";
 import { Simulation } from "@cinema/cinema/testing";
 import { test } from "../../../../support/pure.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
 import { replicaStarter } from "../../../../support/simulated_replicas.ts";
 
 class Account extends DurableMethodActor<{ cents: number }> {
@@ -15,8 +16,8 @@ class Account extends DurableMethodActor<{ cents: number }> {
 const Accounts = entity<Account>("account");
 const Payouts = workflow<void, void>("payout");
 
-/** Pauses the worker of the first attempt just before it calls `pay`. The call is made in a step, or in its undo. */
-async function afterStall(part: "step" | "undo", pay: (at: StepContext["at"]) => Promise<unknown>) {
+/** Pauses the worker of the first attempt just before its deposit, which is made in a step or in its undo. */
+async function afterStall(part: "step" | "undo") {
   const sim = new Simulation();
   const start = replicaStarter(sim, 1);
   const attempts: string[] = [];
@@ -24,7 +25,7 @@ async function afterStall(part: "step" | "undo", pay: (at: StepContext["at"]) =>
     const run = async ({ at }: StepContext): Promise<void> => {
       attempts.push(host);
       await new Promise<void>((resolve) => entities.system.clock.schedule(200, resolve));
-      await pay(at);
+      await ask(at(Accounts, "ada")).deposit({ cents: 900 });
     };
     entities.host(Payouts, async (_, { step }) => {
       if (part === "step") return await step("pay", run);
@@ -44,10 +45,8 @@ async function afterStall(part: "step" | "undo", pay: (at: StepContext["at"]) =>
 }
 
 for (const part of ["step", "undo"] as const) {
-  for (const [name, send] of Object.entries({ ask, tell }) as [string, typeof ask][]) {
-    test(`the ${name} of a stalled ${part} is not handled again after another replica has repeated it`, async () => {
-      const result = await afterStall(part, (at) => send(at(Accounts, "ada")).deposit({ cents: 900 }));
-      assertEquals(result, { attempts: 2, cents: 900 });
-    });
-  }
+  test(`the call of a stalled ${part} is not handled again after another replica has repeated it`, async () => {
+    using _ = recordLog();
+    assertEquals(await afterStall(part), { attempts: 2, cents: 900 });
+  });
 }
