@@ -31,7 +31,8 @@ export function isNumbered(request: PeerRequest): request is NumberedRequest {
 
 /** A call that has no result yet. It belongs to its latest attempt, which alone can cancel it, and gets the result. */
 class OpenCall {
-  readonly stop: AbortController = new AbortController();
+  /** Undefined if `ask` is enough to cancel the call, because a signal is a large part of a small call's cost. */
+  readonly stop: AbortController | undefined;
   /** Undefined for a tell. */
   ask: OpenAsk | undefined;
   attempt = 0;
@@ -41,6 +42,23 @@ class OpenCall {
   isCutOff = false;
   /** Answers the latest attempt, and lets go of it. */
   answer: (response: PeerResponse) => void = () => {};
+  cancelled: { readonly reason: unknown } | undefined;
+
+  constructor(needsSignal: boolean) {
+    this.stop = needsSignal ? new AbortController() : undefined;
+  }
+
+  opened(ask: OpenAsk): void {
+    this.ask = ask;
+    // The call was cancelled while it passed on to the key's next actor.
+    if (this.cancelled !== undefined) ask.cancel(this.cancelled.reason);
+  }
+
+  cancel(reason: unknown): void {
+    this.cancelled = { reason };
+    this.stop?.abort(reason);
+    this.ask?.cancel(reason);
+  }
 }
 
 /** The calls with an idempotency key that this node's in-memory actors have taken from other nodes. */
@@ -61,7 +79,7 @@ export class TakenCalls {
     const name = `${from} ${n}`;
     const earlier = this.#open.get(name);
     // A cancelled call ends within microtasks, and only then is it known whether it has reached its actor.
-    if (earlier?.stop.signal.aborted) return earlier.ended!.then(() => this.answer(request, incoming, run));
+    if (earlier?.cancelled) return earlier.ended!.then(() => this.answer(request, incoming, run));
     if (earlier !== undefined) {
       // An attempt on a connection that the sender has given up can arrive after the next one.
       if (attempt < earlier.attempt) return UNREAD;
@@ -71,11 +89,11 @@ export class TakenCalls {
     }
     const kept = this.#newer.get(name) ?? this.#older.get(name);
     if (kept !== undefined) return decode<PeerResponse>(kept);
-    const call = new OpenCall();
+    const call = new OpenCall(request.isTell || incoming.signal.aborted);
     this.#open.set(name, call);
     const response = this.#follow(call, request, incoming);
     const { timeout, accepted } = incoming;
-    call.ended = run({ timeout, accepted, signal: call.stop.signal, opened: (ask) => call.ask = ask })
+    call.ended = run({ timeout, accepted, signal: call.stop?.signal, opened: (ask) => call.opened(ask) })
       .then((response) => this.#end(name, call, request, response));
     return response;
   }
@@ -84,7 +102,7 @@ export class TakenCalls {
   #follow(call: OpenCall, request: NumberedRequest, incoming: IncomingCall): Promise<PeerResponse> {
     const { promise, resolve } = Promise.withResolvers<PeerResponse>();
     const { signal } = incoming;
-    const cancel = () => call.stop.abort(signal.reason);
+    const cancel = () => call.cancel(signal.reason);
     const forget = onAbort(signal, () => {
       if (!incoming.isCutOff || !call.ask?.hasBegun) return cancel();
       call.isCutOff = true;
@@ -103,7 +121,7 @@ export class TakenCalls {
   #end(name: string, call: OpenCall, request: NumberedRequest, response: PeerResponse): void {
     this.#open.delete(name);
     const isReply = response.kind === "reply";
-    const hasFailed = response.kind !== "moved" && call.ask?.hasBegun && !call.stop.signal.aborted;
+    const hasFailed = response.kind !== "moved" && call.ask?.hasBegun && !call.cancelled;
     if (isReply ? !request.isTell || response.value === "sent" : hasFailed) this.#keep(name, response);
     if (!call.isCutOff) return call.answer(response);
     // As after any lost connection, the streams of a reply that nobody awaits are left alone.

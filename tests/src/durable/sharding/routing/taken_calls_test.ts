@@ -44,10 +44,10 @@ class Till extends MethodActor {
 const Tills = entity<Till>("till");
 
 /** A till on another node. `loseReplies` lets the next requests arrive, and then breaks the connection. */
-async function connected() {
+async function connected(options: { capacity?: number } = {}) {
   const { sim, sender, host, dialled } = await senderAndHost();
   const till = new Till();
-  host.hostInMemory(Tills, () => till);
+  host.hostInMemory(Tills, () => till, options);
   await sim.advance(2_000);
   await sim.run(ask(sender.at(Tills, "a")).print({ length: 0 }));
   till.sums.total = 0;
@@ -141,6 +141,39 @@ test("a long poll is handled again after a lost connection", async () => {
   assertEquals(till.polls.map(({ isWanted }) => isWanted), [false, true]);
   till.polls[1]!.resolve(7);
   assertEquals(await sim.run(reply), 7);
+});
+
+test("a cancelled call is not handled, whether it is an ask in the mailbox or a tell that waits for room", async () => {
+  for (const [send, capacity] of [[ask, 2], [tell as typeof ask, 1]] as const) {
+    const { sim, till, keyed, local } = await connected({ capacity });
+    await sim.run(tell(local).add({ ms: 500 }));
+    const stop = new AbortController();
+    send(keyed).add({}, { signal: stop.signal }).catch(ignore("Only the actor is observed"));
+    await sim.advance(50);
+    stop.abort();
+    await sim.advance(1_000);
+    assertEquals(till.sums.total, 1, send.name);
+  }
+});
+
+test("a call that is cancelled before it starts, or while it passes on to the next actor, stays cancelled", () => {
+  const request = { type: "deliver", stream: "till/a", message: { type: "add" } } as const;
+  const answer = (signal: AbortSignal): RunOptions => {
+    let options: RunOptions;
+    const incoming = { timeout: 1_000, signal, accepted: () => {}, isAsk: true };
+    new TakenCalls().answer({ ...request, call: { from: "web", n: 1, attempt: 0 } }, incoming, (given) => {
+      options = given;
+      return new Promise(() => {});
+    });
+    return options!;
+  };
+  assertEquals(answer(AbortSignal.abort()).signal?.aborted, true);
+  const stop = new AbortController();
+  const { opened } = answer(stop.signal);
+  stop.abort("gone");
+  const reasons: unknown[] = [];
+  opened!({ hasBegun: false, whenHeldOpen: () => {}, cancel: (reason) => reasons.push(reason) });
+  assertEquals(reasons, ["gone"]);
 });
 
 /** Returns a function that sends an attempt. Each run replies with its own number. */
